@@ -13,6 +13,7 @@
 #include "fcgi/formats/proposed.h"
 #include "fcgi/resources/batching.h"
 #include "fcgi/resources/write.h"
+#include "fcgi/server/refusals.h"
 #include "fcgi/server/request.h"
 #include "fcgi/server/server.h"
 #include "protocol/batches.pb-c.h"
@@ -21,6 +22,7 @@
 #include "store/base/clock.h"
 #include "store/base/conf.h"
 #include "store/base/identity.h"
+#include "store/base/log.h"
 #include "store/base/page.h"
 #include "store/node/role.h"
 #include "store/node/store.h"
@@ -35,6 +37,9 @@
 #define MOST_OPEN       256
 #define MOST_OPEN_BYTES ((size_t)64 << 20)
 
+/* A replica passes appends on one by one: for so long, then it answers. */
+#define SUBMIT_MS 20
+
 #define MS_PER_S  1000
 #define NS_PER_MS 1000000
 
@@ -46,6 +51,8 @@ struct part_append {
 	bool id_as_bits;
 	size_t bytes;     /* of its messages */
 	int64_t until_ms; /* the client waits so long, in clock_mono_ms() */
+	bool is_late;     /* it was not tried, or not again, for that reason */
+	uint64_t serial;  /* among the call's complete appends */
 	struct identity *who;
 	struct body body;
 	struct append append;
@@ -72,6 +79,10 @@ struct batching {
 	struct part_list ready; /* complete, and not yet with the writer */
 	struct sum is_open, is_complete;
 	size_t submitted; /* that the writer has, or is through with */
+	uint64_t serial;  /* of the next append that is complete */
+	uint64_t
+	    hopeless;    /* appends below this serial do not wait, since ... */
+	enum err outage; /* ... one of them has waited, and this came of it */
 	_Atomic(struct part_append *) done; /* the last one first */
 	int fd;
 	uint64_t untold; /* lists that were taken before fd told of them */
@@ -213,11 +224,14 @@ read_deadline(const Pb__WriteOptions *o)
 	case PB__WRITE_OPTIONS__DEADLINE_WITHIN:
 		if (o->within->seconds > INT32_MAX)
 			return INT64_MAX;
+		if (o->within->seconds < 0)
+			return 0;
 		return now + o->within->seconds * MS_PER_S +
 		       o->within->nanos / NS_PER_MS;
 	case PB__WRITE_OPTIONS__DEADLINE_UNTIL:
 		/* By the client's clock; a time that is over is a wrong one. */
-		if (o->until->seconds > INT32_MAX * INT64_C(2))
+		if (o->until->seconds < 0 ||
+		    o->until->seconds > INT32_MAX * INT64_C(2))
 			return INT64_MAX;
 		ms = o->until->seconds * MS_PER_S +
 		     o->until->nanos / NS_PER_MS -
@@ -294,6 +308,7 @@ complete(struct batching *b, struct part_append *a)
 	b->is_open.bytes -= a->bytes;
 	b->is_complete.n++;
 	b->is_complete.bytes += a->bytes;
+	a->serial = b->serial++;
 	/* Without events it only asks whether the stream is as expected. */
 	if (a->body.n == 0)
 		a->append.kind = APPEND_CONDITION;
@@ -384,6 +399,39 @@ batching_fd(const struct batching *b)
 	return b->fd;
 }
 
+static bool
+is_outage(enum err e)
+{
+	return e == ERR_NO_MASTER || e == ERR_NOT_ACKED || e == ERR_UNAVAILABLE;
+}
+
+/*
+ * Carry an append out, and wait for it.  When one has waited for a master in
+ * vain, all that are in hand give up with it: one after the other they would
+ * hold the thread for hours.
+ */
+static enum err
+await_append(struct batching *b, struct part_append *a)
+{
+	enum err e;
+
+	if (a->serial < b->hopeless)
+		return a->result == ERR_NOT_ACKED ? a->result : b->outage;
+	e = submit_change(b->server->store, &a->change);
+	if (is_outage(e)) {
+		b->hopeless = b->serial;
+		b->outage = e;
+	}
+	return e;
+}
+
+static bool
+has_time(struct part_append *a)
+{
+	a->is_late = clock_mono_ms() > a->until_ms;
+	return !a->is_late;
+}
+
 static void
 submit_append(struct batching *b, struct part_append *a, bool may_leave)
 {
@@ -391,10 +439,10 @@ submit_append(struct batching *b, struct part_append *a, bool may_leave)
 	enum err e = a->result;
 
 	b->submitted++;
-	if (e == ERR_OK && clock_mono_ms() > a->until_ms)
+	if (e == ERR_OK && !has_time(a))
 		e = ERR_UNAVAILABLE;
 	if (e == ERR_OK && !may_leave) {
-		e = submit_change(st, &a->change);
+		e = await_append(b, a);
 	} else if (e == ERR_OK) {
 		e = submit_change_later(st, &a->change, on_done, a);
 		if (e == ERR_OK)
@@ -406,15 +454,17 @@ submit_append(struct batching *b, struct part_append *a, bool may_leave)
 void
 batching_submit(struct batching *b)
 {
-	struct part_append *a = b->ready.first, *next;
+	struct part_append *a = b->ready.first;
+	int64_t end = clock_mono_ms() + SUBMIT_MS;
 	/* One that is alone is carried out by this thread: see writer.h. */
 	bool may_leave = submit_may_leave(b->server->store) &&
 			 (b->submitted > 0 || (a != NULL && a->next != NULL));
 
-	b->ready = (struct part_list){.last = &b->ready.first};
-	for (; a != NULL; a = next) {
-		next = a->next;
+	while ((a = b->ready.first) != NULL) {
+		remove_from(&b->ready, a);
 		submit_append(b, a, may_leave);
+		if (!may_leave && clock_mono_ms() >= end)
+			return;
 	}
 }
 
@@ -423,12 +473,22 @@ batching_submit(struct batching *b)
  * his replicas, is to be submitted again: that waits for the next master.
  */
 static enum err
-settle_append(struct store *st, struct part_append *a)
+settle_append(struct batching *b, struct part_append *a)
 {
-	if (role_has_peers(store_role(st)) &&
+	if (role_has_peers(store_role(b->server->store)) &&
 	    (a->result == ERR_NOT_MASTER || a->result == ERR_NOT_ACKED))
-		return submit_change(st, &a->change);
+		return has_time(a) ? await_append(b, a) : ERR_NOT_ACKED;
 	return a->result;
+}
+
+/* A client hears only a word for what the server has failed at. */
+static void
+log_failure(const struct batching *b, enum err e)
+{
+	const char *why = reply_failure(e);
+
+	if (why != NULL && refusals_admit(b->server->refusals, slice_str(why)))
+		log_warn("batch", "an append has failed: %s", why);
 }
 
 static void
@@ -455,8 +515,10 @@ batching_answer(struct batching *b, struct request *r)
 
 	for (a = take_done(b); a != NULL; a = next) {
 		next = a->next;
-		if ((e = settle_append(b->server->store, a)) == ERR_OK)
+		if ((e = settle_append(b, a)) == ERR_OK)
 			write_await_here(r, &a->append);
+		else if (!a->is_late)
+			log_failure(b, e);
 		print_answer(r, a, e);
 		b->submitted--;
 		b->is_complete.n--;

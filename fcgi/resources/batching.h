@@ -31,7 +31,10 @@ bool batching_take(struct batching *, struct request *, struct slice message);
 /* Whether there is room for more appends. */
 bool batching_has_room(const struct batching *);
 
-/* Give the writer what is complete. */
+/*
+ * Give the writer what is complete.  A replica waits for each append, so it may
+ * leave some for the next call; then there are answers.
+ */
 void batching_submit(struct batching *);
 
 /* Add the answers that there are to the body of the reply. */

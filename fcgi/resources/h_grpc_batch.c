@@ -74,6 +74,7 @@ static void
 answer_last(struct request *r, struct batching *b)
 {
 	while (batching_count(b) > 0) {
+		batching_submit(b);
 		await_news(r, b, false);
 		send_answers(r, b);
 	}

@@ -39,7 +39,7 @@ static const char without_memory[] =
     "Server Is Too Busy. The server is out of memory; a write may have been "
     "carried out all the same, and is safe to repeat.\n";
 
-static const struct {
+static const struct error_reply {
 	enum err err;
 	int status;
 	const char *reason;
@@ -217,23 +217,38 @@ reply_refuse_why(
 	return false;
 }
 
-void
-reply_error(struct reply *r, enum err e)
+static const struct error_reply *
+find_error_reply(enum err e)
 {
+	static const struct error_reply other = {ERR_IO, 500,
+	    "Internal Server Error", "The server's log says more."};
 	const size_t n = sizeof(error_replies) / sizeof(error_replies[0]);
 	size_t i;
 
 	assert(e != ERR_OK);
 	for (i = 0; i < n && error_replies[i].err != e; i++)
 		continue;
-	if (i < n)
-		reply_refuse_why(r, error_replies[i].status,
-		    error_replies[i].reason, error_replies[i].why);
-	else
-		reply_refuse_why(r, 500, "Internal Server Error",
-		    "The server's log says more.");
+	return i < n ? &error_replies[i] : &other;
+}
+
+void
+reply_error(struct reply *r, enum err e)
+{
+	const struct error_reply *found = find_error_reply(e);
+
+	reply_refuse_why(r, found->status, found->reason, found->why);
 	if (r->is_grpc)
 		grpc_note_error(r, e);
+}
+
+const char *
+reply_failure(enum err e)
+{
+	const struct error_reply *found = find_error_reply(e);
+
+	if (found->status == 500)
+		return err_text(e);
+	return found->status == 503 ? found->why : NULL;
 }
 
 static bool

@@ -88,6 +88,9 @@ bool reply_refuse_why(
 /* The answer to what the store said; not for ERR_OK. */
 void reply_error(struct reply *, enum err);
 
+/* Its cause, for the log, if it is the server's failure; else NULL. */
+const char *reply_failure(enum err);
+
 /*
  * If memory did not suffice for the answer, make it a 503; if it is too long, a
  * 413.

@@ -4,7 +4,7 @@ import grpc
 import pytest
 
 import record_calls
-from batches import Batch, part
+from batches import Batch, error_of, part
 from calls import Client, event, events_of, pb, read_request
 from node import START_SECONDS, wait_until
 
@@ -114,3 +114,20 @@ def test_batches_are_written_at_any_node_also_when_the_master_changes(lab):
                    .appended.number == TIMES, START_SECONDS, "there is a master")
         assert events_of(client.read("batched")) == [
             b"%d" % i for i in range(TIMES)] + [b"last"]
+
+
+@pytest.mark.parametrize("left", ["master", "replica"])
+def test_all_of_a_batch_is_answered_when_no_quorum_is_left(lab, left):
+    """If each append waited for a master by itself, this would take an hour."""
+    node = lab.master if left == "master" else lab.followers[0]
+    with connected(node) as client, Batch(client) as batch:
+        assert batch.append("before", event()).appended.number == 0
+        for each in lab.nodes:
+            if each is not node:
+                each.crash()
+        sent = [batch.send(part("after", event())) for _ in range(1000)]
+        answers = batch.end()
+    assert {each.correlation.text for each in answers} == {each.text for each in sent}
+    assert {error_of(each) for each in answers} == {"Timeout"}
+    wait_until(lambda: "an append has failed" in node.output, START_SECONDS,
+               "the log says why")

@@ -144,9 +144,10 @@ def test_an_append_that_is_too_large_is_refused_alone(batch):
     assert batch.append(name, event()).appended.number == 0
 
 
-def test_an_append_whose_time_is_over_is_not_written(batch, client):
+@pytest.mark.parametrize("seconds", [-1, -(1 << 63), -(1 << 60) + 1000])
+def test_an_append_whose_time_is_over_is_not_written(batch, client, seconds):
     name = new_name("batch")
-    answer = batch.append(name, event(), within=pb.Time(seconds=-1))
+    answer = batch.append(name, event(), within=pb.Time(seconds=seconds))
     assert (error_of(answer), answer.error.code) == ("Timeout", 4)
     assert client.read(name)[0].WhichOneof("content") == "not_found"
 
