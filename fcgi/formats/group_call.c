@@ -228,25 +228,34 @@ read_strategy(const Pb__GroupSettings *s, enum subscription_strategy *strategy)
 	return i < SUBSCRIPTION_STRATEGIES;
 }
 
-bool
+static bool
+read_settings(const Pb__GroupOptions *o, struct subscription_settings *s,
+    char why[SUBSCRIPTION_WHY_SIZE])
+{
+	if (o->settings == NULL)
+		return fail_with(why, "The group has no settings.");
+	if (!begin_settings(o, s, why))
+		return false;
+	read_times(o->settings, s->numbers);
+	read_numbers(o->settings, s->numbers);
+	return read_start(o, &s->numbers[SUBSCRIPTION_START]) ||
+	       fail_with(why, "The call does not say where the group begins.");
+}
+
+enum group_call_verdict
 group_call_settings(const Pb__GroupOptions *o, struct subscription_settings *s,
     char why[SUBSCRIPTION_WHY_SIZE])
 {
 	int64_t *n = s->numbers;
 
-	if (o->settings == NULL)
-		return fail_with(why, "The group has no settings.");
-	if (!begin_settings(o, s, why))
-		return false;
-	read_times(o->settings, n);
-	read_numbers(o->settings, n);
-	if (!read_start(o, &n[SUBSCRIPTION_START]))
-		return fail_with(
-		    why, "The call does not say where the group begins.");
-	if (!read_strategy(o->settings, &s->strategy))
-		return fail_with(why,
+	if (!read_settings(o, s, why))
+		return GROUP_CALL_MALFORMED;
+	if (!read_strategy(o->settings, &s->strategy)) {
+		fail_with(why,
 		    "The strategy must be RoundRobin, DispatchToSingle, Pinned "
 		    "or PinnedByCorrelation.");
+		return GROUP_CALL_UNFIT;
+	}
 	n[SUBSCRIPTION_ROUND_ROBIN] = s->strategy == SUBSCRIPTION_BY_TURNS;
-	return check_numbers(n, why);
+	return check_numbers(n, why) ? GROUP_CALL_FIT : GROUP_CALL_UNFIT;
 }

@@ -58,6 +58,14 @@ group_refuse(struct request *r, enum err e)
 	name_group(r);
 }
 
+/* The client's fault, but this is the error that clients know for it. */
+void
+group_refuse_settings(struct request *r, const char *why)
+{
+	refuse_as(r, GRPC_INTERNAL, "persistent-subscription-failed", why);
+	grpc_trailer(&r->reply, "reason", slice_str(why));
+}
+
 /* Python's client looks for the first words. */
 void
 group_refuse_more(struct request *r, int64_t limit)

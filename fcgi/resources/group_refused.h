@@ -14,6 +14,9 @@ struct request;
 /* For what came of a task; see task.h. */
 void group_refuse(struct request *, enum err);
 
+/* For settings that no group can have; why is a sentence. */
+void group_refuse_settings(struct request *, const char *why);
+
 /* To consumers: it has so many already, or it was changed. */
 void group_refuse_more(struct request *, int64_t limit);
 void group_refuse_changed(struct request *);

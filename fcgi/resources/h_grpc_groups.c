@@ -82,10 +82,17 @@ set_up(struct request *r, struct task *t)
 		name_group(r, o->stream->stream, o->group);
 	else if (o->feed_case == PB__GROUP_OPTIONS__FEED_ALL)
 		name_group(r, NULL, o->group);
-	if (group_call_settings(o, &t->settings, why))
+	switch (group_call_settings(o, &t->settings, why)) {
+	case GROUP_CALL_FIT:
 		manage(r, t);
-	else
+		break;
+	case GROUP_CALL_MALFORMED:
 		refuse_call(r, why);
+		break;
+	case GROUP_CALL_UNFIT:
+		group_refuse_settings(r, why);
+		break;
+	}
 }
 
 static void

@@ -110,10 +110,15 @@ grpc_trailer(struct reply *r, const char *name, struct slice value)
 struct slice
 grpc_message(const struct reply *r)
 {
-	struct slice told = slice_trim(buf_slice(&r->body)),
-		     phrase = slice_str("Bad Request. ");
+	static const char *const phrases[] = {
+	    "Bad Request. ", "Conflict. ", "Not Found. "};
+	struct slice told = slice_trim(buf_slice(&r->body));
+	size_t i;
 
-	return slice_starts(told, phrase.p) ? slice_from(told, phrase.n) : told;
+	for (i = 0; i < sizeof(phrases) / sizeof(phrases[0]); i++)
+		if (slice_starts(told, phrases[i]))
+			return slice_from(told, strlen(phrases[i]));
+	return told;
 }
 
 static void

@@ -72,8 +72,10 @@ def test_strategies_have_two_names(client, stream, given, told):
     ({"timeout_ms": -1}, "messageTimeoutMilliseconds is -1"),
     ({"strategy": b"ByWeight"}, "strategy")])
 def test_impossible_settings_are_refused(client, stream, given, why):
-    status, _, told = refused(client.create, stream, **given)
-    assert status == grpc.StatusCode.INVALID_ARGUMENT and why in told
+    status, trailers, told = refused(client.create, stream, **given)
+    assert (status, trailers["exception"]) == (
+        grpc.StatusCode.INTERNAL, "persistent-subscription-failed")
+    assert why in told and trailers["reason"] == told
     assert refused(client.info, stream)[0] == grpc.StatusCode.NOT_FOUND
 
 
