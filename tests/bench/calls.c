@@ -10,10 +10,10 @@
  *   batch    as many such appends under way as CALLS, but by one BatchAppend
  *   read     the first COUNT events of one of them
  *   all      the first COUNT events of $all
- *   consume  messages of the group billing of load-STREAMS, and answer for
- * them; so many may be unanswered as CALLS follow   one subscribes to $all, and
- * another connection appends an event whenever the one before has been both
- * answered and seen
+ *   consume  messages of the group billing of load-STREAMS, and acknowledge
+ *            them; each connection has up to CALLS in flight
+ *   follow   one subscribes to $all, and another connection appends an event
+ *            whenever the one before has been both answered and seen
  *
  * Prints what came of them as a JSON object, with times in microseconds as
  * times.h has them.  The first call that fails is the last: exit status 1.
@@ -92,7 +92,7 @@ static struct {
 	int epoll, port;
 	long streams;
 	uint64_t count;
-	int64_t end_us;
+	int64_t end_us, heard_us;
 	unsigned long under_way, at_once, calls, events;
 	struct times answered;
 
@@ -406,6 +406,7 @@ on_data(nghttp2_session *h2, uint8_t flags, int32_t id, const uint8_t *p,
 
 	(void)flags;
 	(void)arg;
+	self.heard_us = times_now_us();
 	for (; n > 0; p += part, n -= part) {
 		part = message_size(c) - c->got_n;
 		part = part < n ? part : n;
@@ -547,7 +548,9 @@ make_calls(void)
 
 	while (self.under_way > 0) {
 		n = epoll_wait(self.epoll, events, 256, SILENCE_MS);
-		if (n == 0)
+		/* A server that has nothing to say still sends PINGs. */
+		if (n == 0 ||
+		    times_now_us() - self.heard_us > SILENCE_MS * 1000)
 			fail("receiving", "nothing came for a minute");
 		for (i = 0; i < n; i++) {
 			receive(events[i].data.ptr);
@@ -616,6 +619,7 @@ main(int argc, char **argv)
 	}
 	self.port = (int)strtol(argv[1], NULL, 10);
 	self.end_us = began_us + (int64_t)(1e6 * strtod(argv[5], NULL));
+	self.heard_us = began_us;
 	self.streams = strtol(argv[6], NULL, 10);
 	self.count = strtoul(argv[7], NULL, 10);
 	self.epoll = epoll_create1(0);

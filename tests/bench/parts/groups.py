@@ -8,9 +8,10 @@ from parts.calls import rate
 from results import Row
 
 WORK, BUSY, QUIET = 0, 1001, 1002  # streams that other parts leave alone
-MESSAGES_A_SECOND = 100_000  # more than are taken
+MESSAGES_A_SECOND = 400_000  # more than are taken
 CONSUMERS, AT_ONCE = (1, 8, 64), (1, 20)
 LEAST = {1: 10_000, 8: 25_000}  # 20 at a time
+BESIDE_HTTP = 8  # so many consumers are to be as fast by gRPC
 GROUPS = 1000
 
 
@@ -30,6 +31,10 @@ def measure(bench, part):
             part.judge(f"messages, {row.label}, 20 at a time: at least "
                        f"{LEAST[clients]:,}/s", f"{found:,.0f}/s",
                        found >= LEAST[clients])
+        if clients == BESIDE_HTTP:
+            ratio = row.ratio("20 at a time", of="20 at a time by gRPC")
+            part.judge(f"messages, {row.label} by gRPC: at least 1.00 of HTTP",
+                       f"{ratio:.2f}", ratio >= 1)
     measure_appends(bench, part)
 
 
