@@ -23,7 +23,7 @@
 #include "store/subscriptions/change.h"
 
 #define QUEUE_MAX_BYTES  ((size_t)256 << 20)
-#define BATCH_MAX_JOBS   256
+#define BATCH_MAX_JOBS   1024 /* a tenth faster for BatchAppend than 256 */
 #define BATCH_MAX_EVENTS 4096 /* unless one request alone has more */
 
 /* How often, and how long, the writer leaves its processor to others. */
