@@ -20,6 +20,7 @@ TITLES = {
     "reads": "Reads a second, 32 clients",
     "appends": "Durable appends of 300 bytes, events a second",
     "calls": "gRPC calls, beside HTTP",
+    "dialogues": "Batches and consumers by gRPC",
     "indexes": "A stream, and a category with its index",
     "live": "Live feeds, from the answer of an append to the event at its reader",
     "polls": "Long polls, from the sending of an append to the answer of who "
@@ -234,6 +235,10 @@ def read_json(file):
     kept = json.loads(file.read_text())
     return {name: Part.from_json(name, {"machine": kept["machine"], **part})
             for name, part in kept["parts"].items()}
+
+
+def read_versions(file):
+    return json.loads(file.read_text())["versions"]
 
 
 def put_into(page, lines):

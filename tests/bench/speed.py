@@ -34,13 +34,13 @@ import results  # noqa: E402
 from events import await_accounts  # noqa: E402
 from load import Missing, fill  # noqa: E402
 from node import SOURCE, Node  # noqa: E402
-from parts import appends, calls, cluster, fronts, groups, growth, indexes, \
-    live, moving, polls, projections, reads, sizes  # noqa: E402
+from parts import appends, calls, cluster, dialogues, fronts, groups, growth, \
+    indexes, live, moving, polls, projections, reads, sizes  # noqa: E402
 
 MEASURES = {
     "reads": reads.measure, "appends": appends.measure,
-    "calls": calls.measure, "indexes": indexes.measure,
-    "live": live.measure, "polls": polls.measure,
+    "calls": calls.measure, "dialogues": dialogues.measure,
+    "indexes": indexes.measure, "live": live.measure, "polls": polls.measure,
     "groups": groups.measure, "projections": projections.measure,
     "moving": moving.measure, "sizes": sizes.measure,
     "stream": growth.measure_stream, "growth": growth.measure,
@@ -137,7 +137,9 @@ def write_results(options, measured):
     kept = results.read_json(out / "speed.json") if options.keep else {}
     parts = {**kept, **measured}
     parts = {name: parts[name] for name in MEASURES if name in parts}
-    found = results.versions()
+    # They stand beside the first part's machine and date.
+    found = (results.versions() if next(iter(parts)) in measured
+             else results.read_versions(out / "speed.json"))
     lines = "\n".join(results.table(parts, found)) + "\n"
     (out / "speed.md").write_text(lines)
     results.write_json(out / "speed.json", parts, found)

@@ -19,8 +19,6 @@ PROGRAM = BUILD / "tests/bench/calls"
 # who, how many at a time, over how many connections, target: of HTTP's rate
 APPENDS = [("1 client", 1, 1, None), ("64 clients", 64, 64, 0.90),
            ("64 at a time over one connection", 64, 1, None)]
-BATCHED = 2000  # appends under way in one call
-LEAST_BATCHED = 25_000
 READERS = 32
 READS = [("one event", 1, "/streams/load-N/0"),
          ("page of 20", 20, "/streams/load-N/0/forward/20?embed=body")]
@@ -34,7 +32,6 @@ BEGUN_SECONDS = 0.1  # of the worker's processor
 def measure(bench, part):
     for what in APPENDS:
         add_appends(bench, part, *what)
-    add_batches(bench, part)
     for what in READS:
         add_reads(bench, part, *what)
     add_delays(bench, part)
@@ -65,15 +62,6 @@ def add_appends(bench, part, who, at_once, connections, target):
         ("HTTP", lambda seconds: append_rate(
             bench.node.base, at_once, 1, bench.streams, seconds))])
     part.judge_ratio(f"appends by gRPC, {who}", row, "HTTP", target)
-    part.add(row)
-
-
-def add_batches(bench, part):
-    row = bench.compare(Row(f"appends by one BatchAppend, {BATCHED:,} under way", "/s"), [
-        ("gRPC", lambda seconds: rate(
-            bench.node.port, "batch", 1, BATCHED, seconds, bench.streams))])
-    part.judge(f"{row.label}: at least {LEAST_BATCHED:,}/s", row.cell("gRPC"),
-               row.median("gRPC") >= LEAST_BATCHED)
     part.add(row)
 
 

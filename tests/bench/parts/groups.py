@@ -4,14 +4,12 @@ costs whose stream has many groups."""
 from events import ADMIN, JSON, path
 from groups import command, group, info, make
 from load import EVENT_BYTES, fill, name_of, run, wrk, wrk_command
-from parts.calls import rate
 from results import Row
 
 WORK, BUSY, QUIET = 0, 1001, 1002  # streams that other parts leave alone
-MESSAGES_A_SECOND = 400_000  # more than are taken
+MESSAGES_A_SECOND = 100_000  # more than are taken
 CONSUMERS, AT_ONCE = (1, 8, 64), (1, 20)
 LEAST = {1: 10_000, 8: 25_000}  # 20 at a time
-BESIDE_HTTP = 8  # so many consumers are to be as fast by gRPC
 GROUPS = 1000
 
 
@@ -22,19 +20,13 @@ def measure(bench, part):
         row = bench.compare(Row(f"{clients} consumer{'s' * (clients > 1)}", "/s"), [
             (f"{count} at a time",
              lambda seconds, count=count: consume(node, clients, count, seconds))
-            for count in AT_ONCE] + [
-                ("20 at a time by gRPC",
-                 lambda seconds: consume_by_grpc(node, clients, 20, seconds))])
+            for count in AT_ONCE])
         part.add(row)
         if clients in LEAST:
             found = row.median("20 at a time")
             part.judge(f"messages, {row.label}, 20 at a time: at least "
                        f"{LEAST[clients]:,}/s", f"{found:,.0f}/s",
                        found >= LEAST[clients])
-        if clients == BESIDE_HTTP:
-            ratio = row.ratio("20 at a time", of="20 at a time by gRPC")
-            part.judge(f"messages, {row.label} by gRPC: at least 1.00 of HTTP",
-                       f"{ratio:.2f}", ratio >= 1)
     measure_appends(bench, part)
 
 
@@ -49,15 +41,6 @@ def consume(node, clients, at_once, seconds):
     assert told["totalInFlightMessages"] <= 2 * clients * at_once
     command(node, "DELETE", stream)
     return told["totalItemsProcessed"] / seconds
-
-
-def consume_by_grpc(node, clients, at_once, seconds):
-    """The same where a consumer is handed the next ones as it answers."""
-    make(node, name_of(WORK), startFrom=0, messageTimeoutMilliseconds=60000,
-         maxSubscriberCount=0)
-    messages = rate(node.port, "consume", clients, at_once, seconds, WORK)
-    command(node, "DELETE", name_of(WORK))
-    return messages
 
 
 def measure_appends(bench, part):
