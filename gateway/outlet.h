@@ -56,8 +56,7 @@ void outlet_fini(struct outlet *);
 /* Have fill called, and all written, before the loop waits again. */
 void outlet_flush(struct outlet *);
 
-/* Write what there is room for at once, since the connection is to be closed.
- */
+/* Write what there is room for now: the connection is about to be closed. */
 void outlet_write_last(struct outlet *);
 
 /* How many bytes the other side has not taken. */

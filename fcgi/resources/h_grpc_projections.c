@@ -125,8 +125,7 @@ update_projection(struct request *r)
 			   : NULL));
 }
 
-/* What a call says of a projection that is there; NULL: the reply refuses it.
- */
+/* Of a call for an existing projection; NULL: the reply refuses it. */
 static const Pb__ProjectionOptions *
 read_options(struct request *r)
 {

@@ -27,8 +27,7 @@ static const struct {
 	"There is such an account, with another password."},
     {ERR_DENIED, GRPC_DENIED, "access-denied",
 	"Accounts are for members of $admins; others may look at their own, "
-	"and "
-	"change a password that they know."},
+	"and change a password that they know."},
 };
 
 static void

@@ -411,8 +411,10 @@ group_look(struct env *env, struct group_state *s)
 	    .is_out = env->is_out,
 	    .log_file = stat->st_next_lsn.file};
 	s->master = node_of(env, (int)stat->st_master);
-	/* It calls itself master some time before it is done with becoming one,
-	 * which is when it tells of a mastership. */
+	/*
+	 * It calls itself master some time before it is done with becoming one,
+	 * which is when it tells of a mastership.
+	 */
 	if (stat->st_status == DB_REP_MASTER && masterships > 0)
 		s->role = GROUP_IS_MASTER;
 	else if (stat->st_status == DB_REP_CLIENT)

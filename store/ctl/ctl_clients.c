@@ -44,7 +44,8 @@ print_client(const json_t *client)
 	const char *name = ctl_text_of(client, "name"),
 		   *login = ctl_text_of(client, "login"),
 		   *address = ctl_text_of(client, "address");
-	long long port = ctl_text_number(client, "port");
+	long long port = ctl_text_number(client, "port"),
+		  calls = ctl_text_number(client, "calls");
 	const json_t *call;
 	size_t i;
 
@@ -55,8 +56,8 @@ print_client(const json_t *client)
 		print_text(" from ", address);
 	if (port != 0)
 		printf(" port %lld", port);
-	printf(" since %s, %lld calls, the last %s\n",
-	    ctl_text_of(client, "since"), ctl_text_number(client, "calls"),
+	printf(" since %s, %lld call%s, the last %s\n",
+	    ctl_text_of(client, "since"), calls, calls == 1 ? "" : "s",
 	    ctl_text_of(client, "last"));
 	json_array_foreach(json_object_get(client, "open"), i, call) {
 		print_call(call);
