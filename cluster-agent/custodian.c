@@ -37,6 +37,12 @@
 #define RETIRE_S 20   /* for all of a stop */
 #define LEAVE_MS 3000 /* for workers to leave when the agent stops */
 
+/*
+ * Scavenging is overdue in a data folder that was put aside for a day.  Whoever
+ * opens one gets time to look at it, or export it, before anything is removed.
+ */
+#define SCAVENGE_GRACE_MS (5 * 60 * 1000)
+
 struct custodian {
 	const struct conf *conf;
 	struct custody *custody;
@@ -139,8 +145,10 @@ seize_folder(struct custodian *c)
 static void
 start_services(struct custodian *c)
 {
-	c->scavenger = scavenger_start(
-	    c->env, c->conf->data, c->conf->scavenge_hours, c->role);
+	const struct scavenger_plan plan = {
+	    c->conf->scavenge_hours, SCAVENGE_GRACE_MS};
+
+	c->scavenger = scavenger_start(c->env, c->conf->data, plan, c->role);
 	c->archivist = archivist_start(c->conf, c->env,
 	    c->cluster == NULL ? NULL : cluster_store(c->cluster), c->keeper);
 	c->chronicler = chronicler_start(c->conf->data, c->tally, c->role);

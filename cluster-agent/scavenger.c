@@ -39,6 +39,7 @@ struct scavenger {
 	struct env *env;
 	const char *dir; /* the data folder */
 	unsigned int every_hours;
+	int64_t first_ms;  /* no pass is due before, in clock_mono_ms() */
 	struct role *role; /* or NULL */
 	struct tidying tidying;
 	enum err upgraded; /* what the last upgrade ended with */
@@ -85,7 +86,8 @@ is_due(const struct scavenger *sc)
 	else
 		mark_note(sc->dir, FILE_NAME, json_object(), "scavenge");
 	free(path);
-	return hours > 0 && age >= hours * 3600 && may_scavenge(sc);
+	return hours > 0 && age >= hours * 3600 &&
+	       clock_mono_ms() >= sc->first_ms && may_scavenge(sc);
 }
 
 /* A tidy_go_on_f.  Tidying makes way for a pass. */
@@ -320,14 +322,15 @@ scavenge_on(void *arg)
 }
 
 struct scavenger *
-scavenger_start(struct env *env, const char *dir, unsigned int every_hours,
+scavenger_start(struct env *env, const char *dir, struct scavenger_plan plan,
     struct role *role)
 {
 	struct scavenger *sc = xcalloc(1, sizeof(*sc));
 
 	sc->env = env;
 	sc->dir = dir;
-	sc->every_hours = every_hours;
+	sc->every_hours = plan.every_hours;
+	sc->first_ms = clock_mono_ms() + plan.grace_ms;
 	sc->role = role;
 	sc->tidying.tidy = (struct tidy){.go_on = may_tidy, .arg = sc};
 	sc->tidying.noted_ms = clock_mono_ms();

@@ -23,12 +23,15 @@ struct json_t; /* jansson's */
 struct role;
 struct scavenger;
 
-/*
- * With so many hours from one pass to the next, or 0: when asked.  Only a
- * master scavenges; without a role it is one.  All must stay.
- */
+/* When passes are made that nobody asks for. */
+struct scavenger_plan {
+	unsigned int every_hours; /* from one to the next; 0: never */
+	int64_t grace_ms;         /* from the start, in which none begins */
+};
+
+/* Only a master scavenges; without a role it is one.  All must stay. */
 struct scavenger *scavenger_start(
-    struct env *, const char *dir, unsigned int every_hours, struct role *);
+    struct env *, const char *dir, struct scavenger_plan, struct role *);
 
 /* Break off a pass, and end.  No other function may be called from now on. */
 void scavenger_stop(struct scavenger **);

@@ -1,6 +1,7 @@
 """Scavenging: asked for over HTTP and by rillctl, seen by clients."""
 
 import json
+import os
 import subprocess
 
 import pytest
@@ -85,6 +86,19 @@ def test_what_is_hidden_leaves_all_and_what_is_shown_stays(own):
     assert numbers(head) == [79, 78, 77]
     assert "removed     0 events" in scavenge(own)
     assert rillctl(own, "verify").returncode == 0
+
+
+def test_an_old_data_folder_can_be_read_before_it_is_scavenged(tmp_path):
+    node, cut = Node(tmp_path / "node"), new_name("cut")
+    with started(node):
+        set_metadata(node, cut, {"$maxCount": 1})
+        fill(node, cut, 5)
+    last_pass = node.data / "store/scavenged"
+    last_pass.write_text("{}\n")
+    os.utime(last_pass, (0, 0))
+    with started(node):
+        assert of(cut, everything(node)) == list(range(5))
+        assert "removed     4 events" in scavenge(node)
 
 
 def test_a_late_repeat_of_a_removed_event_is_a_success(own):

@@ -244,7 +244,8 @@ release_scavenging_that_nobody_holds(void *arg)
 {
 	const struct fixture *f = arg;
 
-	scavenger_release(scavenger_start(NULL, f->dir, 0, NULL));
+	scavenger_release(
+	    scavenger_start(NULL, f->dir, (struct scavenger_plan){0}, NULL));
 }
 
 static void

@@ -17,7 +17,8 @@
 static struct scavenger *
 start(struct fixture *f, unsigned every_hours)
 {
-	return scavenger_start(f->env, f->dir, every_hours, NULL);
+	return scavenger_start(
+	    f->env, f->dir, (struct scavenger_plan){every_hours, 0}, NULL);
 }
 
 static void
@@ -132,6 +133,20 @@ it_is_made_when_the_last_one_is_long_ago(void **state)
 	scavenger_stop(&sc);
 }
 
+static void
+one_that_is_overdue_is_made_after_the_grace(void **state)
+{
+	struct fixture *f = *state;
+	struct scavenger *sc;
+
+	hide_events(f, "s", 10);
+	set_age(f, 2 * 3600 + 10);
+	sc = scavenger_start(
+	    f->env, f->dir, (struct scavenger_plan){2, 500}, NULL);
+	wait_for_pass(f, 10);
+	scavenger_stop(&sc);
+}
+
 /* Whether it was made would show in the file, which a pass writes. */
 static void
 it_is_not_made_before(void **state)
@@ -208,6 +223,7 @@ main(void)
 	    FIXTURE_TEST(one_pass_is_made_at_a_time),
 	    FIXTURE_TEST(a_stop_breaks_it_off),
 	    FIXTURE_TEST(it_is_made_when_the_last_one_is_long_ago),
+	    FIXTURE_TEST(one_that_is_overdue_is_made_after_the_grace),
 	    FIXTURE_TEST(it_is_not_made_before),
 	    FIXTURE_TEST(a_new_stores_clock_begins_to_run),
 	    FIXTURE_TEST(it_tidies_between_passes),

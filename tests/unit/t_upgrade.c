@@ -327,7 +327,8 @@ static void
 the_agent_does_it_by_itself(void **state)
 {
 	struct fixture *f = *state;
-	struct scavenger *sc = scavenger_start(f->env, f->dir, 0, NULL);
+	struct scavenger *sc =
+	    scavenger_start(f->env, f->dir, (struct scavenger_plan){0}, NULL);
 	int64_t deadline = clock_mono_ms() + WAIT_MS;
 
 	while (mark_of(f) < EVENTS && clock_mono_ms() < deadline)
