@@ -37,7 +37,8 @@ store_libs = store/librill.a $(DB_LIBS) $(JANSSON_LIBS) $(NETTLE_LIBS) \
 bin_PROGRAMS = store/rillctl
 include store/ctl/files.am
 store_rillctl_SOURCES = $(store_ctl_files)
-store_rillctl_LDADD = $(store_libs) $(CRYPT_LIBS) $(LIBCURL_LIBS)
+store_rillctl_LDADD = $(store_libs) protocol/libprotocol.a $(CRYPT_LIBS) $(LIBCURL_LIBS) \
+	$(PROTOBUF_LIBS)
 
 dist_man_MANS = store/rill.json.5 store/rillctl.1
 EXTRA_DIST += store/rill.json store/rillctl.bash
@@ -77,7 +78,8 @@ $(protocol_schemas:.proto=.pb-c.h): %.pb-c.h: %.proto
 	$(AM_V_GEN)$(MKDIR_P) $(@D) && $(PROTOC_C) --proto_path=$(srcdir) --c_out=. \
 	    $(srcdir)/$*.proto
 $(protocol_schemas:.proto=.pb-c.c): %.pb-c.c: %.pb-c.h
-$(protocol_libprotocol_a_OBJECTS): | $(protocol_made)
+$(protocol_libprotocol_a_OBJECTS) $(store_librill_a_OBJECTS) $(store_rillctl_OBJECTS): \
+	| $(protocol_made)
 BUILT_SOURCES += $(protocol_made)
 CLEANFILES += $(protocol_made)
 EXTRA_DIST += $(protocol_schemas)
@@ -104,7 +106,7 @@ EXTRA_DIST += fcgi/openapi.json
 
 rillexec_PROGRAMS = fcgi/rill.fcgi
 fcgi_rill_fcgi_SOURCES = fcgi/worker/main.c
-fcgi_rill_fcgi_LDADD = fcgi/libworker.a protocol/libprotocol.a $(store_libs) \
+fcgi_rill_fcgi_LDADD = fcgi/libworker.a $(store_libs) protocol/libprotocol.a \
 	$(FCGI_LIBS) $(CRYPT_LIBS) $(PROTOBUF_LIBS) $(XML_LIBS)
 
 dist_man_MANS += fcgi/rill.fcgi.8

@@ -1,10 +1,10 @@
 #include "config.h"
 
 #include "fcgi/formats/batched.h"
-#include "fcgi/formats/message.h"
 #include "fcgi/formats/proposed.h"
 #include "protocol/batches.pb-c.h"
 #include "store/base/buf.h"
+#include "store/base/message.h"
 #include "store/streams/append.h"
 
 /* Codes of google.rpc. */

@@ -4,10 +4,11 @@
 #include <stdio.h>
 
 #include "fcgi/formats/group_call.h"
-#include "fcgi/formats/message.h"
 #include "store/base/buf.h"
 #include "store/base/clock.h"
+#include "store/base/expression.h"
 #include "store/base/json_string.h"
+#include "store/base/message.h"
 
 #define TICKS_PER_MS (CLOCK_TICKS_PER_S / 1000)
 
@@ -140,19 +141,13 @@ check_numbers(const int64_t *n, char why[SUBSCRIPTION_WHY_SIZE])
 static void
 print_prefixes(struct buf *b, const Pb__Expression *x)
 {
-	struct slice prefix;
-	size_t i, j;
+	size_t i;
 
 	buf_add_str(b, "^(");
 	for (i = 0; i < x->n_prefixes; i++) {
-		prefix = message_text(x->prefixes[i]);
 		if (i > 0)
 			buf_add_char(b, '|');
-		for (j = 0; j < prefix.n; j++) {
-			if (memchr(".[]{}()*+?|^$\\", prefix.p[j], 14) != NULL)
-				buf_add_char(b, '\\');
-			buf_add_char(b, prefix.p[j]);
-		}
+		expression_quote(b, message_text(x->prefixes[i]));
 	}
 	buf_add_char(b, ')');
 }

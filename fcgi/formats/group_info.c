@@ -4,11 +4,11 @@
 #include <stdio.h>
 
 #include "fcgi/formats/group_info.h"
-#include "fcgi/formats/message.h"
 #include "protocol/groups.pb-c.h"
 #include "store/base/be.h"
 #include "store/base/buf.h"
 #include "store/base/clock.h"
+#include "store/base/message.h"
 #include "store/node/clients_list.h"
 #include "store/subscriptions/status.h"
 

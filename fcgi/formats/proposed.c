@@ -1,9 +1,9 @@
 #include "config.h"
 
 #include "fcgi/formats/body.h"
-#include "fcgi/formats/message.h"
 #include "fcgi/formats/proposed.h"
 #include "store/base/json.h"
+#include "store/base/message.h"
 #include "store/streams/append.h"
 
 bool

@@ -1,12 +1,12 @@
 #include "config.h"
 
 #include "fcgi/formats/entry.h"
-#include "fcgi/formats/message.h"
 #include "fcgi/formats/read_answer.h"
 #include "fcgi/formats/read_call.h"
 #include "protocol/groups.pb-c.h"
 #include "store/base/buf.h"
 #include "store/base/clock.h"
+#include "store/base/message.h"
 
 /* An event as a client gets it; the parts stand in here. */
 struct recorded {
@@ -73,6 +73,10 @@ read_answer_event(
 		set_recorded(&event, c->guid_as_bits, entry_subject_stream(e),
 		    entry_subject(e));
 		m.event = &event.event;
+	}
+	if (e->link == LINK_NONE && c->tells_flags) {
+		m.event->has_flags_case = PB__RECORDED_EVENT__HAS_FLAGS_FLAGS;
+		m.event->flags = e->event.flags;
 	}
 	if (e->link != LINK_NONE) {
 		set_recorded(&link, c->guid_as_bits, e->stream, &e->event);

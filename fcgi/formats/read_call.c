@@ -3,10 +3,10 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "fcgi/formats/message.h"
 #include "fcgi/formats/read_call.h"
 #include "store/base/alloc.h"
 #include "store/base/expression.h"
+#include "store/base/message.h"
 #include "store/base/page.h"
 
 /* Events between two checkpoints, for who asks for the usual number. */
@@ -166,6 +166,7 @@ read_options(struct read_call *c, const Pb__ReadOptions *o, struct page *pg,
 	c->guid_as_bits = o->uuid_form->form_case == PB__UUID_FORM__FORM_BITS;
 	c->resolve_links = o->resolve_links;
 	c->tells_last = o->control != NULL && o->control->compatibility > 0;
+	c->tells_flags = o->with_flags;
 	if (!read_extent(c, o, why))
 		return false;
 	if (o->feed_case == PB__READ_OPTIONS__FEED__NOT_SET)

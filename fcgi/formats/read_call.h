@@ -32,7 +32,8 @@ struct read_call {
 	uint64_t window; /* positions from one checkpoint to the next; 0:
 			    there are none */
 	bool guid_as_bits;
-	bool tells_last; /* the client takes a stream's newest number */
+	bool tells_last;  /* the client takes a stream's newest number */
+	bool tells_flags; /* and those of each event: it is rillctl migrate */
 
 	/* How far the answer is, for who makes it. */
 	bool has_begun, has_caught_up;

@@ -3,12 +3,12 @@
 #include <stdlib.h>
 
 #include "fcgi/formats/body.h"
-#include "fcgi/formats/message.h"
 #include "fcgi/formats/recorded.h"
 #include "fcgi/formats/value.h"
 #include "store/base/alloc.h"
 #include "store/base/buf.h"
 #include "store/base/json.h"
+#include "store/base/message.h"
 #include "store/streams/append.h"
 
 static enum err

@@ -4,11 +4,11 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "fcgi/formats/message.h"
 #include "fcgi/formats/value.h"
 #include "store/base/alloc.h"
 #include "store/base/json.h"
 #include "store/base/json_string.h"
+#include "store/base/message.h"
 
 #define NUMBER_SIZE 32 /* of a double's text */
 

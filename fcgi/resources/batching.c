@@ -9,7 +9,6 @@
 
 #include "fcgi/formats/batched.h"
 #include "fcgi/formats/body.h"
-#include "fcgi/formats/message.h"
 #include "fcgi/formats/proposed.h"
 #include "fcgi/resources/batching.h"
 #include "fcgi/resources/write.h"
@@ -23,6 +22,7 @@
 #include "store/base/conf.h"
 #include "store/base/identity.h"
 #include "store/base/log.h"
+#include "store/base/message.h"
 #include "store/base/page.h"
 #include "store/node/role.h"
 #include "store/node/store.h"

@@ -3,7 +3,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "fcgi/formats/message.h"
 #include "fcgi/formats/read_answer.h"
 #include "fcgi/resources/consumer.h"
 #include "fcgi/resources/group_refused.h"
@@ -16,6 +15,7 @@
 #include "store/base/conf.h"
 #include "store/base/identity.h"
 #include "store/base/index_name.h"
+#include "store/base/message.h"
 #include "store/node/clients_list.h"
 #include "store/node/consume.h"
 #include "store/node/role.h"

@@ -11,13 +11,11 @@
 #include "fcgi/formats/media.h"
 #include "fcgi/formats/uri.h"
 #include "fcgi/resources/consistent_read.h"
+#include "fcgi/resources/exporting.h"
 #include "fcgi/resources/options.h"
 #include "fcgi/resources/resource.h"
 #include "fcgi/server/caching.h"
 #include "fcgi/server/request.h"
-#include "store/base/identity.h"
-#include "store/bdb/tbl_subscriptions.h"
-#include "store/subscriptions/moving.h"
 #include "store/upkeep/event_line.h"
 #include "store/upkeep/export.h"
 
@@ -31,15 +29,6 @@ struct serving {
 	uint64_t end;
 	size_t want;
 };
-
-/* Passwords' hashes are among the lines. */
-static bool
-check_admin(struct request *r)
-{
-	return identity_is_admin(r->who) ||
-	       reply_refuse_why(&r->reply, 401, "Unauthorized",
-		   "Only members of $admins may do this.");
-}
 
 static enum err
 read_events(struct txn *tx, void *arg)
@@ -112,7 +101,7 @@ events(struct request *r)
 	struct consistent_read read = {
 	    &s.options, slice_str("$all"), read_events, &s, ERR_OK};
 
-	if (!check_admin(r) || !options_for_all_poll(r, &s.options))
+	if (!exporting_may(r) || !options_for_all_poll(r, &s.options))
 		return;
 	if (!header_number(r->args[0], &s.from)) {
 		reply_refuse_why(&r->reply, 400, "Bad Request",
@@ -141,7 +130,7 @@ empty_streams(struct request *r)
 	struct consistent_read read = {
 	    &options, slice("", 0), export_empty_streams, &names, ERR_OK};
 
-	if (!check_admin(r) || !options_for_all(r, &options) ||
+	if (!exporting_may(r) || !options_for_all(r, &options) ||
 	    !consistent_read_whole(r, &read))
 		return;
 	caching_never(r);
@@ -150,30 +139,14 @@ empty_streams(struct request *r)
 		    slice(names.last, names.last_len));
 }
 
-/* All that there are, as at one moment. */
-static enum err
-read_groups(struct txn *tx, void *arg)
-{
-	struct serving *s = arg;
-	struct subscription_key last = {.n = 0};
-	enum err e;
-
-	buf_reset(&s->request->reply.body);
-	do
-		e = moving_print(
-		    tx, slice("", 0), &last, &s->request->reply.body);
-	while (e == ERR_OK);
-	return e == ERR_NO_EVENT ? ERR_OK : e;
-}
-
 static void
 groups(struct request *r)
 {
-	struct serving s = {.request = r};
+	struct options options;
 	struct consistent_read read = {
-	    &s.options, slice("", 0), read_groups, &s, ERR_OK};
+	    &options, slice("", 0), exporting_groups, &r->reply.body, ERR_OK};
 
-	if (check_admin(r) && options_for_all(r, &s.options) &&
+	if (exporting_may(r) && options_for_all(r, &options) &&
 	    consistent_read_whole(r, &read))
 		caching_never(r);
 }

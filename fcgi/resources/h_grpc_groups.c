@@ -6,7 +6,6 @@
 
 #include "fcgi/formats/group_call.h"
 #include "fcgi/formats/group_info.h"
-#include "fcgi/formats/message.h"
 #include "fcgi/resources/group_refused.h"
 #include "fcgi/resources/managing.h"
 #include "fcgi/resources/resource.h"
@@ -17,6 +16,7 @@
 #include "protocol/groups.pb-c.h"
 #include "store/base/conf.h"
 #include "store/base/identity.h"
+#include "store/base/message.h"
 #include "store/node/clients_list.h"
 #include "store/node/submit.h"
 #include "store/subscriptions/status.h"

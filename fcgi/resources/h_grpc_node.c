@@ -7,12 +7,12 @@
 #include <ctype.h>
 
 #include "fcgi/formats/media.h"
-#include "fcgi/formats/message.h"
 #include "fcgi/resources/members.h"
 #include "fcgi/resources/resource.h"
 #include "fcgi/resources/services.h"
 #include "fcgi/server/call.h"
 #include "fcgi/server/request.h"
+#include "store/base/message.h"
 
 /*
  * What clients take the server for: they ask it for what that version can do,

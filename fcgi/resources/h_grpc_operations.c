@@ -4,7 +4,6 @@
  */
 #include "config.h"
 
-#include "fcgi/formats/message.h"
 #include "fcgi/resources/operating.h"
 #include "fcgi/resources/resource.h"
 #include "fcgi/resources/sending.h"
@@ -15,6 +14,7 @@
 #include "protocol/operations.pb-c.h"
 #include "store/base/clock.h"
 #include "store/base/json.h"
+#include "store/base/message.h"
 
 #define MOST_BYTES      1024 /* of a message */
 #define MOST_STATISTICS 64

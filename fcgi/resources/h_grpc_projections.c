@@ -4,7 +4,6 @@
  */
 #include "config.h"
 
-#include "fcgi/formats/message.h"
 #include "fcgi/formats/value.h"
 #include "fcgi/resources/projections_changed.h"
 #include "fcgi/resources/projections_shown.h"
@@ -15,6 +14,7 @@
 #include "protocol/projections.pb-c.h"
 #include "store/base/identity.h"
 #include "store/base/json.h"
+#include "store/base/message.h"
 #include "store/projections/projected.h"
 
 #define MOST_BYTES (PROJECTION_MAX_SOURCE + 4096) /* of a message */

@@ -11,6 +11,7 @@
 #include "fcgi/formats/read_answer.h"
 #include "fcgi/formats/read_call.h"
 #include "fcgi/resources/consistent_read.h"
+#include "fcgi/resources/exporting.h"
 #include "fcgi/resources/feed.h"
 #include "fcgi/resources/following.h"
 #include "fcgi/resources/options.h"
@@ -247,6 +248,9 @@ begin_call(struct request *r)
 			   : reply_refuse_why(
 				 &r->reply, 400, "Bad Request", why);
 	r->live = (struct live){.beat_ms = INT64_MAX, .end_ms = INT64_MAX};
+	/* Others who may read $all get it without the accounts. */
+	if (r->reading->tells_flags && !exporting_may(r))
+		return false;
 	return feed_check_name(r, r->reading->stream);
 }
 

@@ -6,7 +6,6 @@
 
 #include <stdlib.h>
 
-#include "fcgi/formats/message.h"
 #include "fcgi/formats/recorded.h"
 #include "fcgi/resources/records_refused.h"
 #include "fcgi/resources/resource.h"
@@ -17,6 +16,7 @@
 #include "fcgi/server/server.h"
 #include "store/base/alloc.h"
 #include "store/base/conf.h"
+#include "store/base/message.h"
 #include "store/node/submit.h"
 
 /* A call while its messages are read. */

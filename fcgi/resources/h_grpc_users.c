@@ -4,7 +4,6 @@
  */
 #include "config.h"
 
-#include "fcgi/formats/message.h"
 #include "fcgi/resources/accounts.h"
 #include "fcgi/resources/resource.h"
 #include "fcgi/server/call.h"
@@ -12,6 +11,7 @@
 #include "fcgi/server/request.h"
 #include "protocol/users.pb-c.h"
 #include "store/base/identity.h"
+#include "store/base/message.h"
 
 #define MOST_BYTES 131072 /* of a message */
 

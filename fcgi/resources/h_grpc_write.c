@@ -6,7 +6,6 @@
 #include <inttypes.h>
 #include <stdio.h>
 
-#include "fcgi/formats/message.h"
 #include "fcgi/formats/proposed.h"
 #include "fcgi/resources/resource.h"
 #include "fcgi/resources/write.h"
@@ -15,6 +14,7 @@
 #include "fcgi/server/request.h"
 #include "fcgi/server/server.h"
 #include "store/base/conf.h"
+#include "store/base/message.h"
 #include "store/node/submit.h"
 
 /* Of a call that only names a stream. */

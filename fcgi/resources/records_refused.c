@@ -2,13 +2,13 @@
 
 #include <nettle/base64.h>
 
-#include "fcgi/formats/message.h"
 #include "fcgi/resources/records_refused.h"
 #include "fcgi/resources/several.h"
 #include "fcgi/server/grpc.h"
 #include "fcgi/server/request.h"
 #include "fcgi/server/server.h"
 #include "store/base/conf.h"
+#include "store/base/message.h"
 #include "store/streams/refusal.h"
 
 /* States of streams that no append expects. */

@@ -5,6 +5,7 @@
 
 extern const struct resource h_grpc_batch_resources[];
 extern const struct resource h_grpc_consume_resources[];
+extern const struct resource h_grpc_export_resources[];
 extern const struct resource h_grpc_groups_resources[];
 extern const struct resource h_grpc_node_resources[];
 extern const struct resource h_grpc_operations_resources[];
@@ -17,6 +18,7 @@ extern const struct resource h_grpc_write_resources[];
 const struct resource *const services[SERVICES] = {
     h_grpc_batch_resources,
     h_grpc_consume_resources,
+    h_grpc_export_resources,
     h_grpc_groups_resources,
     h_grpc_node_resources,
     h_grpc_operations_resources,

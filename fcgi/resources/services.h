@@ -8,7 +8,7 @@ struct resource;
 
 /* The first are of calls that go both ways at once. */
 #define SERVICES_TWO_WAY 2
-#define SERVICES         10
+#define SERVICES         11
 extern const struct resource *const services[SERVICES];
 
 #endif

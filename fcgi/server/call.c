@@ -2,12 +2,12 @@
 
 #include <stdio.h>
 
-#include "fcgi/formats/message.h"
 #include "fcgi/server/call.h"
 #include "fcgi/server/grpc.h"
 #include "fcgi/server/intake.h"
 #include "fcgi/server/request.h"
 #include "store/base/be.h"
+#include "store/base/message.h"
 
 /* In front of a message: whether it is compressed, and its length. */
 #define HEAD 5

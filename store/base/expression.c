@@ -129,3 +129,15 @@ expression_to_filter(
 	filter_fini(f);
 	return false;
 }
+
+void
+expression_quote(struct buf *b, struct slice text)
+{
+	size_t i;
+
+	for (i = 0; i < text.n; i++) {
+		if (memchr(".[]{}()*+?|^$\\", text.p[i], 14) != NULL)
+			buf_add_char(b, '\\');
+		buf_add_char(b, text.p[i]);
+	}
+}

@@ -21,6 +21,7 @@
 #include "store/base/pattern.h"
 #include "store/base/slice.h"
 
+struct buf;
 struct filter;
 
 #define EXPRESSION_MOST_REGEX 4096 /* bytes */
@@ -38,5 +39,8 @@ struct expression {
  */
 bool expression_to_filter(
     const struct expression *, struct filter *, char why[PATTERN_WHY_SIZE]);
+
+/* Add the regular expression that matches this very text. */
+void expression_quote(struct buf *, struct slice text);
 
 #endif

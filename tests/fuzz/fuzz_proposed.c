@@ -4,9 +4,9 @@
 #include <stdint.h>
 
 #include "fcgi/formats/body.h"
-#include "fcgi/formats/message.h"
 #include "fcgi/formats/proposed.h"
 #include "store/base/json.h"
+#include "store/base/message.h"
 #include "store/base/page.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t n);

@@ -7,7 +7,7 @@ import pytest
 import source
 
 ALLOWED = {
-    "store": {"store"},
+    "store": {"protocol", "store"},
     "cluster-agent": {"cluster-agent", "store"},
     "fcgi": {"fcgi", "protocol", "store"},
     "gateway": {"gateway", "store"},

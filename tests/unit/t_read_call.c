@@ -8,9 +8,9 @@
 
 #include <cmocka.h>
 
-#include "fcgi/formats/message.h"
 #include "fcgi/formats/read_call.h"
 #include "store/base/buf.h"
+#include "store/base/message.h"
 #include "store/base/page.h"
 
 static Pb__Nothing nothing = PB__NOTHING__INIT;

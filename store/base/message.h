@@ -1,8 +1,8 @@
 /*
  * message - protobuf, as gRPC sends it: see protocol/.
  */
-#ifndef FCGI_FORMATS_MESSAGE_H
-#define FCGI_FORMATS_MESSAGE_H
+#ifndef STORE_BASE_MESSAGE_H
+#define STORE_BASE_MESSAGE_H
 
 #include <protobuf-c/protobuf-c.h>
 #include <stdbool.h>
@@ -29,6 +29,12 @@ void message_add_nothing(struct buf *);
 void *message_read(
     const ProtobufCMessageDescriptor *, struct slice, struct page *);
 
+/*
+ * Take the first message off bytes that came, without its length.  False: it
+ * has not come whole, or is compressed; *rest stays as it is.
+ */
+bool message_take(struct slice *rest, struct slice *message);
+
 /* Bytes of a message that is sent, borrowed, and of one that came. */
 ProtobufCBinaryData message_bytes(struct slice);
 struct slice message_text(ProtobufCBinaryData);
@@ -46,6 +52,9 @@ void message_guid_set(struct message_guid *, const struct guid *, bool as_bits);
 
 /* The same of one that came; text is room for it.  Empty: there is none. */
 struct slice message_guid_text(const Pb__Uuid *, char text[GUID_TEXT_LEN + 1]);
+
+/* False: there is none, or its text is no GUID. */
+bool message_guid_read(struct guid *, const Pb__Uuid *);
 
 /*
  * Clients take position 0 for "nothing yet", so theirs are one more than ours.

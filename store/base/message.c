@@ -1,8 +1,8 @@
 #include "config.h"
 
-#include "fcgi/formats/message.h"
 #include "store/base/be.h"
 #include "store/base/buf.h"
+#include "store/base/message.h"
 #include "store/base/page.h"
 
 #define HEAD 5 /* a zero, since it is not compressed, and the length */
@@ -80,6 +80,21 @@ message_read(
 	return m;
 }
 
+bool
+message_take(struct slice *rest, struct slice *message)
+{
+	size_t n;
+
+	if (rest->n < HEAD || rest->p[0] != 0)
+		return false;
+	n = be_get32((const unsigned char *)rest->p + 1);
+	if (n > rest->n - HEAD)
+		return false;
+	*message = slice(rest->p + HEAD, n);
+	*rest = slice_from(*rest, HEAD + n);
+	return true;
+}
+
 ProtobufCBinaryData
 message_bytes(struct slice s)
 {
@@ -109,6 +124,18 @@ message_guid_set(struct message_guid *m, const struct guid *id, bool as_bits)
 	m->uuid.text = message_bytes(slice(m->text, GUID_TEXT_LEN));
 }
 
+bool
+message_guid_read(struct guid *id, const Pb__Uuid *uuid)
+{
+	if (uuid != NULL && uuid->value_case == PB__UUID__VALUE_TEXT)
+		return guid_parse(id, message_text(uuid->text));
+	if (uuid == NULL || uuid->value_case != PB__UUID__VALUE_BITS)
+		return false;
+	be_put64(id->b, (uint64_t)uuid->bits->high);
+	be_put64(id->b + 8, (uint64_t)uuid->bits->low);
+	return true;
+}
+
 struct slice
 message_guid_text(const Pb__Uuid *uuid, char text[GUID_TEXT_LEN + 1])
 {
@@ -116,10 +143,8 @@ message_guid_text(const Pb__Uuid *uuid, char text[GUID_TEXT_LEN + 1])
 
 	if (uuid != NULL && uuid->value_case == PB__UUID__VALUE_TEXT)
 		return message_text(uuid->text);
-	if (uuid == NULL || uuid->value_case != PB__UUID__VALUE_BITS)
+	if (!message_guid_read(&id, uuid))
 		return slice("", 0);
-	be_put64(id.b, (uint64_t)uuid->bits->high);
-	be_put64(id.b + 8, (uint64_t)uuid->bits->low);
 	guid_print(text, &id);
 	return slice(text, GUID_TEXT_LEN);
 }
