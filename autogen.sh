@@ -10,8 +10,9 @@ build_packages="build-essential autoconf automake pkg-config libdb5.3-dev
     protobuf-c-compiler libuv1-dev libxml2-dev nettle-dev uuid-dev libcrypt-dev
     libcurl4-openssl-dev lighttpd curl"
 check_packages="libcmocka-dev python3 python3-pytest python3-pytest-xdist
-    python3-feedparser python3-grpcio python3-hypothesis python3-protobuf
-    python3-seccomp systemd universal-ctags mandoc iproute2 libfaketime nodejs"
+    python3-feedparser python3-grpcio python3-h2 python3-hypothesis
+    python3-protobuf python3-seccomp systemd universal-ctags mandoc iproute2
+    libfaketime nodejs"
 # The web UI's tests, which are skipped without them; npm brings
 # playwright-core, axe-core and cloudevents.
 browser_packages="chromium-headless-shell"

@@ -165,7 +165,7 @@ AC_MSG_RESULT([${PYTHON:-no}])
 AS_IF([test -z "$PYTHON"],
     [RILL_WANT([a python3 with pytest], [python3-pytest])])
 # As they are imported, and as Debian calls them.
-for rill_try in feedparser xdist:pytest-xdist hypothesis seccomp grpc:grpcio \
+for rill_try in feedparser xdist:pytest-xdist hypothesis seccomp grpc:grpcio h2 \
     google.protobuf:protobuf; do
     rill_package=${rill_try#*:}
     AS_IF([test -n "$PYTHON" &&

@@ -74,7 +74,7 @@ static const struct row {
 	"access list"},
     {"reader", "STREAM/N", TEXT, PLACE(reader), TAKES_CHOICE,
 	"copy nothing, but print the number here of what the other\n"
-	"server has there, such as '$ce-order/1234'"},
+	"server has there, such as '$ce-order/1234' or '$all/56789'"},
     {"dry-run", NULL, FLAG, PLACE(dry_run), TAKES_CHOICE,
 	"write nothing, and say what would not come over"},
     {"to", "DATA", TEXT, PLACE(to), TAKES_TO, "restore into this folder"},

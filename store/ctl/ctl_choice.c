@@ -152,6 +152,9 @@ ctl_choice_fits(const struct ctl_choice *c, struct slice stream,
 {
 	if (!name_check(stream, why))
 		return false;
+	*why = "It has no number there.";
+	if (ev->number < 0)
+		return false;
 	*why = "Its type has more than 1000 bytes.";
 	if (ev->type.n > EVENT_MAX_TYPE)
 		return false;

@@ -7,9 +7,9 @@
 
 #include "store/accounts/own_event.h"
 #include "store/base/name.h"
+#include "store/ctl/ctl_asking.h"
 #include "store/ctl/ctl_choice.h"
 #include "store/ctl/ctl_closing.h"
-#include "store/ctl/ctl_http.h"
 #include "store/ctl/ctl_text.h"
 #include "store/node/run.h"
 #include "store/streams/access.h"
@@ -18,7 +18,6 @@
 #include "store/upkeep/event_line.h"
 
 #define SETTINGS "$settings"
-#define PROBE    "rillctl-looks-who-may-read"
 
 #define CLOSED                                    \
 	"{\"$r\":\"$admins\",\"$w\":\"$admins\"," \
@@ -51,18 +50,6 @@ ctl_closing_replace(struct event_line *l)
 	l->event.data =
 	    slice_str(name_is_meta(l->stream) ? CLOSED_STREAM : CLOSED_ALL);
 	l->event.flags |= EVENT_DATA_IS_JSON;
-}
-
-bool
-ctl_closing_is_shut(const struct ctl_http *http)
-{
-	struct ctl_http *anybody = ctl_http_copy_as_anybody(http);
-	struct ctl_call call = {.path = "/streams/" PROBE,
-	    .type = "application/vnd.eventstore.atom+json"};
-	bool is_shut = ctl_http_call(anybody, &call) == ERR_DENIED;
-
-	ctl_http_close(&anybody);
-	return is_shut;
 }
 
 /* Where nobody comes in without an account, everybody is who has one. */
@@ -145,7 +132,7 @@ static enum err
 look_whether_open(struct txn *tx, void *is_open)
 {
 	struct stream s;
-	enum err e = access_lookup(tx, NULL, slice_str(PROBE), &s);
+	enum err e = access_lookup(tx, NULL, slice_str(CTL_ASKING_PROBE), &s);
 
 	*(bool *)is_open = e == ERR_NO_STREAM;
 	return e == ERR_NO_STREAM || e == ERR_DENIED ? ERR_OK : e;
@@ -156,7 +143,7 @@ ctl_closing_tell(const struct ctl_http *http, struct store *st)
 {
 	bool is_open = true;
 
-	if (ctl_closing_is_shut(http) &&
+	if (ctl_asking_is_shut(http) &&
 	    (st == NULL ||
 		run_read(st, look_whether_open, &is_open) == ERR_OK) &&
 	    is_open)

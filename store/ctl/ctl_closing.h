@@ -33,9 +33,6 @@ void ctl_closing_replace(struct event_line *);
  */
 char *ctl_closing_add(struct slice settings);
 
-/* Whether the other server wants an account before it says anything. */
-bool ctl_closing_is_shut(const struct ctl_http *);
-
 /*
  * Write them if those that are here do not say so.  Returns what
  * own_event_write() does; the user has been told why.

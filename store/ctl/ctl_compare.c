@@ -20,8 +20,8 @@ struct stream {
 	int64_t last;      /* the greatest number there */
 	int64_t since;     /* from this one on they came in this run */
 	uint64_t n, missing;
-	int64_t first_missing, first_other; /* -1: none */
-	uint64_t more;                      /* events here alone */
+	int64_t first_missing, first_other, first_damaged; /* -1: none */
+	uint64_t more; /* events here alone */
 };
 
 /* The lines that are printed. */
@@ -29,7 +29,7 @@ struct printing {
 	struct store *store;
 	bool lacks_past;
 	enum err error;
-	uint64_t streams, differ, with_more, with_faults;
+	uint64_t streams, differ, with_more, with_faults, with_damage;
 };
 
 void
@@ -56,7 +56,7 @@ find_stream(struct ctl_compare *c, struct slice name)
 	s = xcalloc(1, sizeof(*s) + name.n);
 	s->name = slice(memcpy(s + 1, name.p, name.n), name.n);
 	s->since = INT64_MAX;
-	s->last = s->first_missing = s->first_other = -1;
+	s->last = s->first_missing = s->first_other = s->first_damaged = -1;
 	if (tsearch(s, &c->streams, compare_names) == NULL)
 		abort(); /* as xcalloc() would */
 	return s;
@@ -81,6 +81,8 @@ ctl_compare_note(
 		s->first_missing = number;
 	if (ev->verdict == CTL_ANOTHER && s->first_other < 0)
 		s->first_other = number;
+	if (ev->verdict == CTL_DAMAGED && s->first_damaged < 0)
+		s->first_damaged = number;
 }
 
 /* Find out how many events the stream has here behind those from there. */
@@ -105,18 +107,22 @@ print_stream(struct printing *p, const struct stream *s)
 	log_quote(name, s->name);
 	p->with_faults += s->missing > 0 || s->first_other >= 0;
 	p->with_more += s->more > 0;
-	p->differ += s->missing > 0 || s->first_other >= 0 || s->more > 0;
+	p->with_damage += s->first_damaged >= 0;
 	if (s->missing > 0 || s->more > 0)
 		printf("%s has %" PRIu64 " events there and %" PRIu64 " here",
 		    name, s->n, s->n - s->missing + s->more);
-	else if (s->first_other >= 0)
+	else if (s->first_other >= 0 || s->first_damaged >= 0)
 		printf("%s is not the same", name);
 	else
 		return;
+	p->differ++;
 	if (s->missing > 0)
 		printf("; event %" PRId64 " is missing here", s->first_missing);
 	if (s->first_other >= 0)
 		printf("; event %" PRId64 " is another here", s->first_other);
+	if (s->first_damaged >= 0)
+		printf(
+		    "; event %" PRId64 " lacks bytes here", s->first_damaged);
 	putchar('\n');
 }
 
@@ -151,6 +157,10 @@ ctl_compare_print(const struct ctl_compare *c, struct store *st,
 		puts("Where there are more events here, somebody already "
 		     "writes here.  That is right once\nthe writers have "
 		     "moved; until then, stop whoever does.");
+	if (p.with_damage > 0)
+		puts("Events that lack bytes came over HTTP, which hands out "
+		     "neither hidden data nor binary\nmetadata.  To have every "
+		     "byte, move by gRPC into an empty data folder.");
 	if (p.with_faults > 0)
 		puts(
 		    "To bring what is missing here, have the other server "

@@ -13,6 +13,7 @@
 #include "store/base/alloc.h"
 #include "store/base/buf.h"
 #include "store/base/clock.h"
+#include "store/ctl/ctl_address.h"
 #include "store/ctl/ctl_http.h"
 #include "store/ctl/ctl_progress.h"
 #include "store/ctl/ctl_text.h"
@@ -33,8 +34,10 @@
 
 struct ctl_http {
 	CURL *easy;
-	char *url; /* without a slash at its end */
-	bool has_login;
+	char *urls[CTL_ADDRESS_NODES]; /* without a slash at their ends */
+	size_t n, at;                  /* which of them is asked */
+	size_t untried;                /* since the last wait */
+	bool is_grpc, has_tls, has_login;
 	struct ctl_progress progress;
 	int64_t failing_since; /* clock_mono_ms(); 0: the last call went well */
 	int64_t wait_ms;       /* before the next try */
@@ -71,7 +74,7 @@ on_progress(void *arg, curl_off_t all, curl_off_t now, curl_off_t up_all,
 	silent_ms = clock_mono_ms() - h->heard_ms;
 	if (silent_ms > LONG_SILENCE_MS && ctl_progress_takes_long()) {
 		snprintf(sentence, sizeof(sentence),
-		    "%s has not answered for %d s", h->url,
+		    "%s has not answered for %d s", ctl_http_node(h),
 		    (int)(silent_ms / 1000));
 		ctl_progress_say(&h->progress, sentence);
 	}
@@ -89,16 +92,47 @@ watch_progress(struct ctl_http *h)
 	curl_easy_setopt(h->easy, CURLOPT_XFERINFODATA, h);
 }
 
+static void
+set_nodes(struct ctl_http *h, const struct ctl_address *a)
+{
+	size_t n = a->url == NULL ? 0 : strlen(a->url);
+
+	h->is_grpc = a->url == NULL;
+	h->has_tls = a->has_tls;
+	while (n > 0 && a->url[n - 1] == '/')
+		n--;
+	if (!h->is_grpc)
+		h->urls[h->n++] = xstrndup(a->url, n);
+	for (; h->is_grpc && h->n < a->n; h->n++)
+		h->urls[h->n] = xasprintf(
+		    "http%s://%s", a->has_tls ? "s" : "", a->nodes[h->n]);
+}
+
+static void
+set_trust(struct ctl_http *h, const struct ctl_address *a)
+{
+	h->has_login = a->login != NULL;
+	if (h->has_login) {
+		curl_easy_setopt(h->easy, CURLOPT_HTTPAUTH, CURLAUTH_BASIC);
+		curl_easy_setopt(h->easy, CURLOPT_USERNAME, a->login);
+		curl_easy_setopt(h->easy, CURLOPT_PASSWORD, a->password);
+	}
+	if (a->authorities != NULL)
+		curl_easy_setopt(h->easy, CURLOPT_CAINFO, a->authorities);
+	if (a->trusts_any) {
+		curl_easy_setopt(h->easy, CURLOPT_SSL_VERIFYPEER, 0L);
+		curl_easy_setopt(h->easy, CURLOPT_SSL_VERIFYHOST, 0L);
+	}
+	curl_easy_setopt(h->easy, CURLOPT_SSLCERT, a->certificate);
+	curl_easy_setopt(h->easy, CURLOPT_SSLKEY, a->key);
+}
+
 struct ctl_http *
-ctl_http_open(const char *url, const char *login, const char *password,
-    const char *authorities)
+ctl_http_open(const struct ctl_address *a)
 {
 	struct ctl_http *h = xcalloc(1, sizeof(*h));
-	size_t n = strlen(url);
 
-	while (n > 0 && url[n - 1] == '/')
-		n--;
-	h->url = xstrndup(url, n);
+	set_nodes(h, a);
 	if (curl_global_init(CURL_GLOBAL_DEFAULT) != CURLE_OK ||
 	    (h->easy = curl_easy_init()) == NULL)
 		exit(ctl_text_fail(EX_OSERR, NO_CURL));
@@ -120,14 +154,7 @@ ctl_http_open(const char *url, const char *login, const char *password,
 	curl_easy_setopt(h->easy, CURLOPT_LOW_SPEED_TIME, SILENCE_SECONDS);
 	curl_easy_setopt(
 	    h->easy, CURLOPT_USERAGENT, "rillctl/" PACKAGE_VERSION);
-	h->has_login = login != NULL;
-	if (h->has_login) {
-		curl_easy_setopt(h->easy, CURLOPT_HTTPAUTH, CURLAUTH_BASIC);
-		curl_easy_setopt(h->easy, CURLOPT_USERNAME, login);
-		curl_easy_setopt(h->easy, CURLOPT_PASSWORD, password);
-	}
-	if (authorities != NULL)
-		curl_easy_setopt(h->easy, CURLOPT_CAINFO, authorities);
+	set_trust(h, a);
 	watch_progress(h);
 	return h;
 }
@@ -137,7 +164,11 @@ ctl_http_copy(const struct ctl_http *h)
 {
 	struct ctl_http *copy = xcalloc(1, sizeof(*copy));
 
-	copy->url = xstrdup(h->url);
+	for (; copy->n < h->n; copy->n++)
+		copy->urls[copy->n] = xstrdup(h->urls[copy->n]);
+	copy->at = h->at;
+	copy->is_grpc = h->is_grpc;
+	copy->has_tls = h->has_tls;
 	copy->has_login = h->has_login;
 	if ((copy->easy = curl_easy_duphandle(h->easy)) == NULL)
 		exit(ctl_text_fail(EX_OSERR, NO_CURL));
@@ -169,9 +200,28 @@ ctl_http_close(struct ctl_http **h)
 		return;
 	ctl_progress_end(&(*h)->progress);
 	curl_easy_cleanup((*h)->easy);
-	free((*h)->url);
+	while ((*h)->n > 0)
+		free((*h)->urls[--(*h)->n]);
 	free(*h);
 	*h = NULL;
+}
+
+bool
+ctl_http_is_grpc(const struct ctl_http *h)
+{
+	return h->is_grpc;
+}
+
+bool
+ctl_http_has_several(const struct ctl_http *h)
+{
+	return h->n > 1;
+}
+
+const char *
+ctl_http_node(const struct ctl_http *h)
+{
+	return h->is_grpc ? strrchr(h->urls[h->at], '/') + 1 : h->urls[h->at];
 }
 
 static long
@@ -282,11 +332,27 @@ make_headers(const struct ctl_call *call)
 	return all;
 }
 
+/*
+ * Without TLS gRPC begins with HTTP/2 at once.  libcurl 7.88 fails the second
+ * request on such a connection, so each call has its own.
+ */
+static void
+choose_version(struct ctl_http *h, const struct ctl_call *call)
+{
+	long is_bare = call->judge != NULL && !h->has_tls;
+
+	curl_easy_setopt(h->easy, CURLOPT_HTTP_VERSION,
+	    is_bare ? (long)CURL_HTTP_VERSION_2_PRIOR_KNOWLEDGE
+		    : (long)CURL_HTTP_VERSION_2TLS);
+	curl_easy_setopt(h->easy, CURLOPT_FRESH_CONNECT, is_bare);
+	curl_easy_setopt(h->easy, CURLOPT_FORBID_REUSE, is_bare);
+}
+
 static CURLcode
 perform(struct ctl_http *h, struct exchange *x)
 {
 	const struct ctl_call *call = x->call;
-	char *url = xasprintf("%s%s", h->url, call->path);
+	char *url = xasprintf("%s%s", h->urls[h->at], call->path);
 	struct curl_slist *headers = make_headers(call);
 	CURLcode code;
 
@@ -298,6 +364,8 @@ perform(struct ctl_http *h, struct exchange *x)
 	} else {
 		curl_easy_setopt(h->easy, CURLOPT_HTTPGET, 1L);
 	}
+	choose_version(h, call);
+	curl_easy_setopt(h->easy, CURLOPT_TIMEOUT, call->seconds);
 	curl_easy_setopt(h->easy, CURLOPT_CUSTOMREQUEST, call->method);
 	curl_easy_setopt(h->easy, CURLOPT_URL, url);
 	curl_easy_setopt(h->easy, CURLOPT_HTTPHEADER, headers);
@@ -313,6 +381,41 @@ perform(struct ctl_http *h, struct exchange *x)
 	return code;
 }
 
+static enum ctl_http_cause
+cause_of(struct ctl_http *h, CURLcode code)
+{
+	curl_off_t connected_us = 0;
+
+	curl_easy_getinfo(h->easy, CURLINFO_CONNECT_TIME_T, &connected_us);
+	if (code == CURLE_COULDNT_RESOLVE_HOST)
+		return CTL_HTTP_NO_HOST;
+	if (code == CURLE_COULDNT_CONNECT ||
+	    (code == CURLE_OPERATION_TIMEDOUT && connected_us == 0))
+		return CTL_HTTP_NO_PORT;
+	if (code == CURLE_PEER_FAILED_VERIFICATION)
+		return CTL_HTTP_UNTRUSTED;
+	return code == CURLE_SSL_CACERT_BADFILE || code == CURLE_SSL_CERTPROBLEM
+		   ? CTL_HTTP_BAD_FILE
+		   : CTL_HTTP_OTHER;
+}
+
+/*
+ * A node that goes down breaks off a handshake as well, and its name may be
+ * gone meanwhile.  A cluster may tell of its nodes by addresses that their
+ * certificates do not have: then those that the user has named are left.
+ */
+static bool
+may_pass(const struct ctl_http *h, CURLcode code)
+{
+	return code == CURLE_COULDNT_CONNECT || code == CURLE_GOT_NOTHING ||
+	       code == CURLE_PARTIAL_FILE || code == CURLE_RECV_ERROR ||
+	       code == CURLE_SEND_ERROR || code == CURLE_OPERATION_TIMEDOUT ||
+	       code == CURLE_HTTP2 || code == CURLE_HTTP2_STREAM ||
+	       (h->is_grpc && (code == CURLE_SSL_CONNECT_ERROR ||
+				  code == CURLE_COULDNT_RESOLVE_HOST)) ||
+	       (h->n > 1 && code == CURLE_PEER_FAILED_VERIFICATION);
+}
+
 /* There was no whole answer. */
 static enum err
 explain_failure(struct exchange *x, CURLcode code)
@@ -321,21 +424,20 @@ explain_failure(struct exchange *x, CURLcode code)
 
 	if (x->is_alien) {
 		snprintf(call->why, sizeof(call->why),
-		    "%s answers, but not as a node of Rill does", x->http->url);
+		    "%s answers, but not as a node of Rill does",
+		    ctl_http_node(x->http));
 		return ERR_UNAVAILABLE;
 	}
 	if (code == CURLE_WRITE_ERROR)
 		return ERR_IO;
 	if (code == CURLE_ABORTED_BY_CALLBACK)
 		return ERR_UNAVAILABLE; /* whoever ended it knows why */
-	call->may_pass =
-	    code == CURLE_COULDNT_CONNECT || code == CURLE_GOT_NOTHING ||
-	    code == CURLE_PARTIAL_FILE || code == CURLE_RECV_ERROR ||
-	    code == CURLE_SEND_ERROR || code == CURLE_OPERATION_TIMEDOUT ||
-	    code == CURLE_HTTP2 || code == CURLE_HTTP2_STREAM;
-	snprintf(call->why, sizeof(call->why), "%s: %s%s", x->http->url,
+	call->may_pass = may_pass(x->http, code);
+	call->cause = cause_of(x->http, code);
+	snprintf(call->why, sizeof(call->why), "%s: %s%s",
+	    ctl_http_node(x->http),
 	    x->fault[0] != '\0' ? x->fault : curl_easy_strerror(code),
-	    code == CURLE_PEER_FAILED_VERIFICATION
+	    call->cause == CTL_HTTP_UNTRUSTED && !x->http->is_grpc
 		? "; --cacert names the file of the authority to trust"
 		: "");
 	return ERR_UNAVAILABLE;
@@ -386,7 +488,7 @@ shorten_why(struct exchange *x)
 		*end = '\0';
 	if (call->why[0] == '\0' || !is_of_type(x->http, "text/plain"))
 		snprintf(call->why, sizeof(call->why), "%s answers with %ld",
-		    x->http->url, call->status);
+		    ctl_http_node(x->http), call->status);
 }
 
 /* Where the last answer came from, if that is another server; else NULL. */
@@ -396,8 +498,9 @@ sent_to(struct ctl_http *h)
 	const char *url = NULL;
 
 	curl_easy_getinfo(h->easy, CURLINFO_EFFECTIVE_URL, &url);
-	return url != NULL && strncmp(url, h->url, strlen(h->url)) != 0 ? url
-									: NULL;
+	return url != NULL && !slice_starts(slice_str(url), h->urls[h->at])
+		   ? url
+		   : NULL;
 }
 
 static enum err
@@ -417,7 +520,7 @@ explain_refusal(struct exchange *x)
 		snprintf(call->why, sizeof(call->why),
 		    "%s sends requests on to %s, which gets no password: name "
 		    "that address",
-		    x->http->url, elsewhere);
+		    ctl_http_node(x->http), elsewhere);
 	return err_of_status(x->http, call->status);
 }
 
@@ -426,7 +529,9 @@ ctl_http_call(struct ctl_http *h, struct ctl_call *call)
 {
 	struct exchange x = {.http = h, .call = call};
 	CURLcode code;
+	enum err e = ERR_OK;
 
+	call->cause = CTL_HTTP_OTHER;
 	call->may_pass = false;
 	call->why[0] = '\0';
 	call->status = 0;
@@ -438,12 +543,21 @@ ctl_http_call(struct ctl_http *h, struct ctl_call *call)
 	buf_fini(&x.rest);
 	call->status = status_of(h);
 	if (code != CURLE_OK)
-		return explain_failure(&x, code);
-	if (call->status / 100 != 2)
-		return explain_refusal(&x);
+		e = explain_failure(&x, code);
+	else if (call->status / 100 != 2)
+		e = explain_refusal(&x);
+	if (call->judge != NULL)
+		e = call->judge(h, call, e);
+	if (e == ERR_OK)
+		ctl_http_note_success(h);
+	return e;
+}
+
+void
+ctl_http_note_success(struct ctl_http *h)
+{
 	h->failing_since = 0;
 	ctl_progress_end(&h->progress);
-	return ERR_OK;
 }
 
 void
@@ -461,14 +575,23 @@ ctl_http_again(
 {
 	int64_t now = clock_mono_ms();
 
+	if (patience_ms == CTL_HTTP_ONCE)
+		return false;
 	if (h->failing_since == 0) {
 		h->failing_since = now;
 		h->wait_ms = FIRST_WAIT_MS;
+		h->untried = h->n - 1;
+	}
+	if (call->may_pass && h->untried > 0 && !atomic_load(&h->is_over)) {
+		h->at = (h->at + 1) % h->n;
+		h->untried--;
+		return true;
 	}
 	if (!call->may_pass || atomic_load(&h->is_over) ||
 	    (patience_ms >= 0 &&
 		now + h->wait_ms - h->failing_since > patience_ms)) {
 		ctl_progress_end(&h->progress);
+		h->untried = h->n - 1; /* for the next question */
 		return false;
 	}
 	ctl_http_say(h, call);
@@ -476,6 +599,8 @@ ctl_http_again(
 		return false;
 	if ((h->wait_ms *= 2) > LONGEST_WAIT_MS)
 		h->wait_ms = LONGEST_WAIT_MS;
+	h->at = (h->at + 1) % h->n;
+	h->untried = h->n - 1;
 	return true;
 }
 
@@ -505,8 +630,8 @@ ctl_http_header(struct ctl_http *h, const char *name)
 {
 	struct curl_header *found;
 
-	if (curl_easy_header(h->easy, name, 0, CURLH_HEADER, -1, &found) !=
-	    CURLHE_OK)
+	if (curl_easy_header(h->easy, name, 0, CURLH_HEADER | CURLH_TRAILER, -1,
+		&found) != CURLHE_OK)
 		return NULL;
 	return found->value;
 }

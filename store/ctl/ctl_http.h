@@ -1,9 +1,9 @@
 /*
  * ctl_http - requests to a node, by libcurl.
  *
- * The only file that knows libcurl.  It connects to the URL that it is given,
- * and to where that redirects within http and https, but to no proxy that the
- * environment names.  Login and password go to the host of the URL alone.
+ * The only file that knows libcurl.  It connects to the nodes that it is given,
+ * and to where they redirect within http and https, but to no proxy that the
+ * environment names.  Login and password go to those nodes alone.
  */
 #ifndef STORE_CTL_CTL_HTTP_H
 #define STORE_CTL_CTL_HTTP_H
@@ -15,17 +15,21 @@
 #include "store/base/err.h"
 #include "store/base/slice.h"
 
+struct ctl_address;
+struct ctl_call;
 struct ctl_http;
 struct json_t; /* of jansson */
 
-/*
- * A connection that is made by the first call.  url is like http://host:2113;
- * login is NULL for who has none.  authorities is a file of certificates: what
- * they have signed is trusted; or NULL.  All is copied.
- */
-struct ctl_http *ctl_http_open(const char *url, const char *login,
-    const char *password, const char *authorities);
+/* A connection that is made by the first call.  All is copied. */
+struct ctl_http *ctl_http_open(const struct ctl_address *);
 void ctl_http_close(struct ctl_http **);
+
+/* Whether the address was one of gRPC, and whether it has several nodes. */
+bool ctl_http_is_grpc(const struct ctl_http *);
+bool ctl_http_has_several(const struct ctl_http *);
+
+/* The node that is asked now, for messages; until the next call. */
+const char *ctl_http_node(const struct ctl_http *);
 
 /* Another connection to the same, as the same; for another thread. */
 struct ctl_http *ctl_http_copy(const struct ctl_http *);
@@ -39,6 +43,22 @@ void ctl_http_end(struct ctl_http *);
 /* Told of each line, without its end.  False: stop, with ERR_IO. */
 typedef bool ctl_http_line_f(void *arg, struct slice line);
 
+/* Has the last word on how a call of gRPC has ended: see ctl_grpc.h. */
+typedef enum err ctl_http_judge_f(
+    struct ctl_http *, struct ctl_call *, enum err);
+
+/* Causes of a failure that the user can do something about. */
+enum ctl_http_cause {
+	CTL_HTTP_OTHER,
+	CTL_HTTP_NO_HOST,   /* of this name */
+	CTL_HTTP_NO_PORT,   /* nothing accepts the connection */
+	CTL_HTTP_UNTRUSTED, /* the server's certificate */
+	CTL_HTTP_BAD_FILE   /* of certificates, or of a key */
+};
+
+#define CTL_HTTP_ATOM  "application/vnd.eventstore.atom+json"
+#define CTL_HTTP_LINES "application/x-ndjson"
+
 #define CTL_HTTP_WHY_SIZE 600
 #define CTL_HTTP_HEADERS  6
 
@@ -51,9 +71,13 @@ struct ctl_call {
 	struct buf *text;         /* gets the body of a 2xx; or NULL */
 	ctl_http_line_f *on_line; /* in place of text, one by one; or NULL */
 	void *arg;
+	ctl_http_judge_f *judge; /* NULL: it is no call of gRPC */
+	long seconds;            /* that it may take; 0: while bytes come */
 	/* Out: */
-	long status; /* of HTTP; 0: there was no answer */
+	long status;     /* of HTTP; 0: there was no answer */
+	int grpc_status; /* -1: there was none */
 	/* When it failed: */
+	enum ctl_http_cause cause;
 	bool may_pass;               /* the same call may go well in a moment */
 	char why[CTL_HTTP_WHY_SIZE]; /* a sentence: the node's own, if any */
 };
@@ -67,13 +91,18 @@ struct ctl_call {
 enum err ctl_http_call(struct ctl_http *, struct ctl_call *);
 
 /*
- * Whether to make a call again that has failed, having waited for a while.
+ * Whether to make a call again that has failed: at the next node, or when all
+ * have been tried, having waited for a while.
  * After patience_ms without a call that went well it is enough; -1: never.  So
  * it is when the user wants it to stop (ctl_progress.h).  What is waited for is
  * told as ctl_progress_say() does.
  */
+#define CTL_HTTP_ONCE (-2) /* as patience: not even at another node */
 bool ctl_http_again(
     struct ctl_http *, const struct ctl_call *, int64_t patience_ms);
+
+/* Let a call that has failed count as one that went well: it brought some. */
+void ctl_http_note_success(struct ctl_http *);
 
 /*
  * Make a call, again and again if that may help, for a document, which the
@@ -86,7 +115,8 @@ enum err ctl_http_document(struct ctl_http *, struct ctl_call *,
 /* Say why a call is made again, as ctl_progress_say() does. */
 void ctl_http_say(struct ctl_http *, const struct ctl_call *);
 
-/* What a header of the last answer says, until the next call; or NULL. */
+/* What a header or trailer of the last answer says, until the next call; or
+ * NULL. */
 const char *ctl_http_header(struct ctl_http *, const char *name);
 
 /* A name percent-encoded; the caller frees it. */

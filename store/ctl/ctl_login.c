@@ -11,6 +11,8 @@
 #include <unistd.h>
 
 #include "store/accounts/users.h"
+#include "store/base/alloc.h"
+#include "store/ctl/ctl_address.h"
 #include "store/ctl/ctl_args.h"
 #include "store/ctl/ctl_http.h"
 #include "store/ctl/ctl_login.h"
@@ -143,7 +145,7 @@ option_or_variable(const char *option, const char *variable)
 static bool
 is_bare(const char *url, const char *login)
 {
-	if (strpbrk(url, "@?#") != NULL)
+	if (url != NULL && strpbrk(url, "@?#") != NULL)
 		return ctl_text_fail(false, "a URL is like http://host:2113; "
 					    "the login stands in --user");
 	if (login != NULL && strchr(login, ':') != NULL)
@@ -187,21 +189,45 @@ find_password(char out[CTL_LOGIN_PASSWORD], const char *path, const char *login)
 	return n >= 0;
 }
 
+/* False: there are two that differ, which is said. */
+static bool
+take_either(char **said, const char *option, const char *name)
+{
+	if (*said == NULL && option != NULL)
+		*said = xstrdup(option);
+	return option == NULL || strcmp(*said, option) == 0 ||
+	       ctl_text_fail(
+		   false, "the address and --%s differ: leave one out", name);
+}
+
+bool
+ctl_login_complete(struct ctl_address *a, const struct ctl_args *args)
+{
+	const char *login = a->login != NULL
+				? args->user
+				: option_or_variable(args->user, "RILL_USER");
+	char password[CTL_LOGIN_PASSWORD] = "";
+
+	if (!is_bare(a->url, login) || !take_either(&a->login, login, "user") ||
+	    !take_either(&a->authorities, args->cacert, "cacert"))
+		return false;
+	if (a->login == NULL || (a->password != NULL && args->passfile == NULL))
+		return true;
+	if (!find_password(password, args->passfile, a->login))
+		return false;
+	free(a->password);
+	a->password = xstrdup(password);
+	explicit_bzero(password, sizeof(password));
+	return true;
+}
+
 int
 ctl_login_open(struct ctl_http **out, const struct ctl_args *args)
 {
 	const char *url = option_or_variable(args->url, "RILL_URL");
-	const char *login = option_or_variable(args->user, "RILL_USER");
-	char password[CTL_LOGIN_PASSWORD] = "";
+	struct ctl_address a = {.url = xstrdup(url == NULL ? USUAL_URL : url)};
 
-	*out = NULL;
-	if (url == NULL)
-		url = USUAL_URL;
-	if (!is_bare(url, login))
-		return EX_DATAERR;
-	if (login != NULL && !find_password(password, args->passfile, login))
-		return EX_DATAERR;
-	*out = ctl_http_open(url, login, password, args->cacert);
-	explicit_bzero(password, sizeof(password));
-	return EX_OK;
+	*out = ctl_login_complete(&a, args) ? ctl_http_open(&a) : NULL;
+	ctl_address_fini(&a);
+	return *out == NULL ? EX_DATAERR : EX_OK;
 }

@@ -8,6 +8,7 @@
 
 #include "store/accounts/account.h"
 
+struct ctl_address;
 struct ctl_args;
 struct ctl_http;
 
@@ -16,6 +17,12 @@ struct ctl_http;
  * exit status; unless it is EX_OK standard error says why.
  */
 int ctl_login_open(struct ctl_http **, const struct ctl_args *);
+
+/*
+ * Give an address the login, password and authorities that the options or the
+ * environment name, unless it has them.  False: standard error says why not.
+ */
+bool ctl_login_complete(struct ctl_address *, const struct ctl_args *);
 
 #define CTL_LOGIN_PASSWORD (ACCOUNT_MAX_PASSWORD + 2) /* line's end and NUL */
 

@@ -5,21 +5,22 @@
 #include <stdlib.h>
 #include <sysexits.h>
 
-#include "store/accounts/own_event.h"
-#include "store/base/alloc.h"
 #include "store/base/clock.h"
 #include "store/base/conf.h"
-#include "store/base/json.h"
-#include "store/base/json_string.h"
 #include "store/base/log.h"
 #include "store/base/name.h"
+#include "store/ctl/ctl_address.h"
 #include "store/ctl/ctl_args.h"
+#include "store/ctl/ctl_asking.h"
 #include "store/ctl/ctl_choice.h"
 #include "store/ctl/ctl_closing.h"
 #include "store/ctl/ctl_commands.h"
+#include "store/ctl/ctl_greeting.h"
 #include "store/ctl/ctl_http.h"
 #include "store/ctl/ctl_login.h"
+#include "store/ctl/ctl_mark.h"
 #include "store/ctl/ctl_moved.h"
+#include "store/ctl/ctl_moved_groups.h"
 #include "store/ctl/ctl_moved_projections.h"
 #include "store/ctl/ctl_progress.h"
 #include "store/ctl/ctl_readers.h"
@@ -31,82 +32,18 @@
 #include "store/upkeep/import.h"
 #include "store/upkeep/import_batch.h"
 
-#define TOLD_MOST 100 /* events that are named one by one */
-
-/*
- * Up to where another server has been read.  That is the newest event of a
- * stream of its own for each server, and is written in the transaction that
- * writes the last events before that place.  It may lag: what comes twice is
- * passed over.
- */
-struct mark {
-	char *stream;               /* where it stands */
-	char place[CTL_PART_PLACE]; /* "": nothing has been read */
-	bool is_there;              /* there is one in the store */
-};
-
-#define MARK_METADATA "{\"$maxCount\":1}" /* scavenging removes older ones */
-
-static enum err
-read_mark(struct mark *m, struct store *st)
-{
-	struct buf data = {0};
-	enum err e = own_event_read(st, slice_str(m->stream), &data, NULL);
-	struct json_value all, place;
-
-	m->is_there = e == ERR_OK;
-	if (e == ERR_OK && json_parse(&all, buf_slice(&data), NULL)) {
-		place = json_member(all, "place");
-		if (place.kind == JSON_STRING &&
-		    place.text.n - 2 < sizeof(m->place))
-			snprintf(m->place, sizeof(m->place), "%.*s",
-			    (int)(place.text.n - 2), place.text.p + 1);
-	}
-	buf_fini(&data);
-	return e == ERR_NO_STREAM ? ERR_OK : e;
-}
-
-/* Have a batch write an event behind the stream's last one. */
-static enum err
-add_event(struct import_batch *b, const char *stream, const char *type,
-    const char *data)
-{
-	struct event_line l = {.stream = slice_str(stream),
-	    .event = {.number = EVENT_NUMBER_NONE,
-		.created = clock_now_ticks(),
-		.flags = EVENT_DATA_IS_JSON,
-		.type = slice_str(type),
-		.data = slice_str(data)}};
-
-	guid_random(&l.event.id);
-	return import_batch_add(b, &l, 0, false);
-}
-
-static enum err
-add_mark(struct mark *m, struct import_batch *b)
-{
-	char *meta = xasprintf("$$%s", m->stream);
-	char *data = xasprintf("{\"place\":\"%s\"}", m->place);
-	enum err e = ERR_OK;
-
-	if (!m->is_there)
-		e = add_event(b, meta, "$metadata", MARK_METADATA);
-	m->is_there = true;
-	if (e == ERR_OK)
-		e = add_event(b, m->stream, "$moved", data);
-	free(data);
-	free(meta);
-	return e;
-}
+#define TOLD_MOST  100   /* events that are named one by one */
+#define RESTART_MS 10000 /* for which a server is waited for at first */
 
 struct migration {
 	const struct ctl_args *args;
+	struct ctl_address address;
 	struct ctl_choice choice;
 	struct ctl_http *http;
 	struct ctl_source *source;
 	struct store *store;     /* NULL: nothing is written */
 	struct ctl_moved *moved; /* NULL: nothing is compared */
-	struct mark mark;
+	struct ctl_mark mark;
 	struct import_batch *batch; /* waits to be written */
 
 	struct ctl_progress progress;
@@ -121,6 +58,8 @@ struct migration {
 	bool is_open_told;
 	bool closes_lists; /* that name everybody: there they had accounts */
 	uint64_t end;      /* of its way; 0: where events end */
+	bool is_stopping;  /* it has followed, and goes to that end */
+	bool has_old_page; /* the next was fetched before it was told to stop */
 	bool is_cut;       /* it was interrupted before the end */
 };
 
@@ -258,9 +197,11 @@ take_event(struct migration *m, struct ctl_part_event *ev)
 	if (l.event.number != EVENT_NUMBER_TOMB && !l.is_next &&
 	    ctl_choice_appends(l.stream))
 		l.event.number = EVENT_NUMBER_NONE;
-	/* An account that was made here first is another. */
-	yields =
-	    ctl_choice_yields(l.stream) && (l.event.number > 0 || text != NULL);
+	/* An account that was made here first is another; --closed came first.
+	 */
+	yields = ctl_choice_yields(l.stream) &&
+		 (l.event.number > 0 || text != NULL ||
+		     (m->args->closed && !name_is_account(l.stream)));
 	e = import_batch_add(m->batch, &l, 0, yields);
 	free(text);
 	if (e == ERR_OK && import_batch_is_full(m->batch))
@@ -279,7 +220,7 @@ move_mark(struct migration *m, const char *place)
 	if (m->store == NULL)
 		return ERR_OK;
 	before = import_batch_count(m->batch);
-	if ((e = add_mark(&m->mark, m->batch)) != ERR_OK)
+	if ((e = ctl_mark_add(&m->mark, m->batch)) != ERR_OK)
 		return e;
 	m->counts.written -= import_batch_count(m->batch) - before;
 	return write_batch(m);
@@ -304,8 +245,7 @@ take_page(struct migration *m, struct ctl_part *page)
 	enum err e = ERR_OK;
 
 	/* A Rill's are ordinary events. */
-	if (m->store != NULL && m->args->stream == NULL &&
-	    page->from[0] != '\0')
+	if (m->store != NULL && m->args->stream == NULL && !page->is_rills)
 		e = ctl_moved_projections_take(m->store, page);
 	m->left += ctl_choice_take_out(&m->choice, page);
 	if (e == ERR_OK && (e = ctl_source_fill(m->source)) == ERR_OK)
@@ -343,7 +283,8 @@ look_back(struct migration *m)
 
 	if (m->moved != NULL) {
 		e = ctl_moved_look_back(m->moved);
-		ctl_source_poll(m->source, ctl_moved_is_whole(m->moved));
+		ctl_source_poll(
+		    m->source, ctl_moved_is_whole(m->moved) && !m->is_stopping);
 	}
 	return e;
 }
@@ -358,6 +299,27 @@ tell_if_open(struct migration *m)
 }
 
 /*
+ * Whether there is more once it is told to stop following.  The page in hand
+ * and the next may be older than the last write before that, even if empty.
+ */
+static bool
+catches_up(struct migration *m, const struct ctl_part *page)
+{
+	bool is_old = !m->is_stopping || m->has_old_page;
+
+	m->has_old_page = !m->is_stopping && page->n > 0;
+	if (!m->is_stopping) {
+		ctl_source_poll(m->source, false);
+		m->end = ctl_source_find_end(m->source, m->http);
+		m->is_stopping = true;
+	}
+	if (m->end == 0)
+		return page->n > 0;
+	return (page->n > 0 || is_old) &&
+	       ctl_source_way(m->mark.place) < m->end;
+}
+
+/*
  * Whether there is more for this run.  An empty page is the end, but while
  * others write there none may ever come: then it goes to where they were when
  * it had caught up, or was told to stop.
@@ -367,17 +329,14 @@ goes_on(struct migration *m, const struct ctl_part *page, bool follows)
 {
 	uint64_t way = ctl_source_way(m->mark.place), end,
 		 all = ctl_source_all(m->source);
-	bool stops = ctl_progress_is_to_stop();
 
-	if (stops != follows)
+	if (ctl_progress_is_to_stop())
+		return follows && catches_up(m, page);
+	if (follows || page->n == 0)
 		return follows;
-	if (page->n == 0)
-		return false;
-	if (m->end == 0 && (stops || (all > 0 && way >= all))) {
-		end = ctl_source_find_end(m->source, m->http);
-		if (stops || end > all)
-			m->end = end;
-	}
+	if (m->end == 0 && all > 0 && way >= all &&
+	    (end = ctl_source_find_end(m->source, m->http)) > all)
+		m->end = end;
 	return m->end == 0 || way < m->end;
 }
 
@@ -388,6 +347,8 @@ copy_events(struct migration *m)
 	struct ctl_part *page;
 	enum err e;
 
+	if (m->store != NULL)
+		ctl_mark_tell(&m->mark, m->store);
 	if (m->args->verify && m->store != NULL)
 		m->moved =
 		    ctl_moved_new(m->http, m->store, &m->choice, m->mark.place);
@@ -468,25 +429,6 @@ print_comparison(struct migration *m)
 	return differ == 0 ? e : ERR_INVALID;
 }
 
-/* What was chosen is part of the mark's name: it holds for nothing else. */
-static char *
-mark_name(const struct ctl_args *args)
-{
-	const char *streams = args->stream, *since = args->since, *why;
-	char id[GUID_TEXT_LEN + 1];
-	struct guid guid;
-	char *name = xasprintf(CTL_CHOICE_MARKS "%s%s%s%s%s", args->words[0],
-	    streams == NULL ? "" : " ", streams == NULL ? "" : streams,
-	    since == NULL ? "" : " since ", since == NULL ? "" : since);
-
-	if (name_check(slice_str(name), &why))
-		return name;
-	guid_from_name(&guid, slice_str(name));
-	guid_print(id, &guid);
-	free(name);
-	return xasprintf(CTL_CHOICE_MARKS "%s", id);
-}
-
 static enum err
 open_store(struct migration *m)
 {
@@ -494,7 +436,7 @@ open_store(struct migration *m)
 	enum err e = ctl_store_open(&m->store, m->args->conf);
 
 	if (e == ERR_OK && (e = import_begin(m->store, why)) == ERR_OK)
-		e = read_mark(&m->mark, m->store);
+		e = ctl_mark_read(&m->mark, m->store, &m->address, m->args);
 	if (e != ERR_OK)
 		ctl_text_fail(0, "%s", why[0] != '\0' ? why : err_text(e));
 	return e;
@@ -517,19 +459,16 @@ static enum err
 move_rest(struct migration *m)
 {
 	struct ctl_readers groups = {.http = m->http, .store = m->store};
-	enum err e;
 
 	if (m->args->stream == NULL)
 		ctl_moved_projections_end(m->store, m->http);
 	if (!m->args->with_groups) {
-		ctl_readers_count_groups(m->http);
+		ctl_moved_groups_count(m->http);
 		return ERR_OK;
 	}
 	if (m->store == NULL)
 		return ERR_OK;
-	e = ctl_readers_make_groups(&groups);
-	m->refused += groups.left;
-	return e;
+	return ctl_moved_groups_make(&groups, &m->refused);
 }
 
 static enum err
@@ -539,7 +478,7 @@ migrate(struct migration *m)
 
 	if (m->args->reader != NULL)
 		return print_reader(m);
-	m->closes_lists = m->args->closed && ctl_closing_is_shut(m->http);
+	m->closes_lists = m->args->closed && ctl_asking_is_shut(m->http);
 	if (m->args->closed && m->store != NULL)
 		e = ctl_closing_write(m->store);
 	if (e != ERR_OK)
@@ -553,6 +492,18 @@ migrate(struct migration *m)
 	return e;
 }
 
+/*
+ * An address that has worked before is that of a server that restarts; another
+ * that does not answer is more likely mistyped.
+ */
+static int64_t
+choose_patience(const struct migration *m)
+{
+	if (!m->mark.is_there)
+		return 0;
+	return m->args->follow ? -1 : RESTART_MS;
+}
+
 static int
 run_migration(struct migration *m)
 {
@@ -561,7 +512,11 @@ run_migration(struct migration *m)
 	if (!m->args->dry_run)
 		e = open_store(m);
 	if (e == ERR_OK)
+		e = ctl_greeting_open(
+		    &m->http, &m->address, choose_patience(m));
+	if (e == ERR_OK)
 		e = migrate(m);
+	ctl_http_close(&m->http);
 	ctl_moved_free(&m->moved);
 	if (m->store != NULL)
 		store_close(&m->store);
@@ -571,28 +526,37 @@ run_migration(struct migration *m)
 	return e == ERR_OK && m->refused > 0 ? EX_DATAERR : ctl_http_exit(e);
 }
 
+/* An exit status; unless it is EX_OK standard error says why. */
+static int
+read_arguments(struct migration *m)
+{
+	const struct ctl_args *args = m->args;
+
+	/* First, since a password may stand there for others to see. */
+	if (!ctl_address_read(&m->address, args->words[0]))
+		return EX_DATAERR;
+	if (args->dry_run && args->reader != NULL)
+		return EX_USAGE;
+	if (!ctl_choice_read(&m->choice, args->stream, args->since))
+		return EX_DATAERR;
+	if (!args->dry_run && !ctl_store_has_agent(args->conf))
+		return EX_UNAVAILABLE;
+	return ctl_login_complete(&m->address, args) ? EX_OK : EX_DATAERR;
+}
+
 int
 ctl_migrate(const struct ctl_args *args)
 {
 	struct migration m = {.args = args,
 	    .choice.max_event_bytes = args->conf->max_event_bytes};
-	struct ctl_args login = *args;
-	int status;
+	int status = read_arguments(&m);
 
-	if (args->dry_run && args->reader != NULL)
-		return EX_USAGE;
-	if (!ctl_choice_read(&m.choice, args->stream, args->since))
-		return EX_DATAERR;
-	if (!args->dry_run && !ctl_store_has_agent(args->conf))
-		return EX_UNAVAILABLE;
-	login.url = args->words[0];
-	if ((status = ctl_login_open(&m.http, &login)) != EX_OK)
-		return status;
-	m.mark.stream = mark_name(args);
-	ctl_progress_take_long();
-	import_heed(ctl_progress_is_to_stop);
-	status = run_migration(&m);
+	if (status == EX_OK) {
+		ctl_progress_take_long();
+		import_heed(ctl_progress_is_to_stop);
+		status = run_migration(&m);
+	}
 	free(m.mark.stream);
-	ctl_http_close(&m.http);
+	ctl_address_fini(&m.address);
 	return status;
 }

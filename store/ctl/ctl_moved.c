@@ -74,6 +74,15 @@ has_data(const struct ctl_part_event *there, struct slice here)
 	return is;
 }
 
+/* Whether it is the same event, as it comes by AtomPub. */
+static bool
+is_damaged(const struct ctl_part_event *there, const struct event *here)
+{
+	return guid_cmp(&here->id, &there->line.event.id) == 0 &&
+	       (here->data.n == 0 || ctl_part_is_damaged(here->data) ||
+		   ctl_part_is_damaged(here->metadata));
+}
+
 /* Compare with the event of the same number here. */
 static enum err
 judge_event(
@@ -91,7 +100,7 @@ judge_event(
 	    slice_eq(here.metadata, there->metadata))
 		ev->verdict = CTL_SAME;
 	else
-		ev->verdict = CTL_ANOTHER;
+		ev->verdict = is_damaged(ev, &here) ? CTL_DAMAGED : CTL_ANOTHER;
 	return ERR_OK;
 }
 
@@ -162,7 +171,10 @@ ctl_moved_compare(struct ctl_moved *m, struct ctl_part *part)
 	return e;
 }
 
-/* What could not come, or as it is, was told when it was copied. */
+/*
+ * What could not come, or as it is, was told when it was copied.  What stands
+ * behind the mark may not be here yet, and is compared when it comes.
+ */
 static void
 judge_changed(struct ctl_moved *m, struct ctl_part *page)
 {
@@ -174,7 +186,8 @@ judge_changed(struct ctl_moved *m, struct ctl_part *page)
 		ev = &page->events[i];
 		if (ev->line.stream.n == 0)
 			continue;
-		if (ctl_choice_fits(
+		if (ev->at.commit <= m->until &&
+		    ctl_choice_fits(
 			m->choice, ev->line.stream, &ev->line.event, &why))
 			ev->is_changed = !ctl_closing_fits(&ev->line, NULL);
 		else
@@ -186,6 +199,18 @@ bool
 ctl_moved_is_whole(const struct ctl_moved *m)
 {
 	return m->past == NULL;
+}
+
+/* A transaction may go on in the next page, which AtomPub does not tell. */
+static bool
+is_last(const struct ctl_moved *m, const struct ctl_part *page)
+{
+	uint64_t commit =
+	    page->n == 0 ? 0 : page->events[page->n - 1].at.commit;
+
+	if (commit > 0)
+		return commit > m->until;
+	return page->n == 0 || ctl_source_way(page->next) >= m->until;
 }
 
 enum err
@@ -205,7 +230,7 @@ ctl_moved_look_back(struct ctl_moved *m)
 		e = ctl_moved_compare(m, page);
 	}
 	m->is_past = false;
-	if (page->n == 0 || ctl_source_way(page->next) >= m->until)
+	if (is_last(m, page))
 		ctl_source_close(&m->past);
 	return e;
 }

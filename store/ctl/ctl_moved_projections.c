@@ -9,7 +9,7 @@
 #include "store/base/alloc.h"
 #include "store/base/log.h"
 #include "store/bdb/tbl_streams.h"
-#include "store/ctl/ctl_http.h"
+#include "store/ctl/ctl_asking.h"
 #include "store/ctl/ctl_moved_projections.h"
 #include "store/ctl/ctl_part.h"
 #include "store/ctl/ctl_text.h"
@@ -222,26 +222,13 @@ ctl_moved_projections_disable(const struct event_line *l)
 	return text;
 }
 
-/* The document of a path; NULL: there is none to be had. */
-static json_t *
-get_document(struct ctl_http *http, const char *path)
-{
-	struct ctl_call call = {.path = path, .type = "application/json"};
-	json_t *found;
-
-	ctl_http_document(http, &call, 0, &found);
-	return found;
-}
-
 /* Ask for one that was read past, as earlier versions did. */
 static void
 take_newest(struct store *st, struct ctl_http *http, const char *name)
 {
 	char *stream = xasprintf(THERE "%s", name);
-	char *newest = ctl_http_stream(slice_str(stream), "/head");
 
-	take_definition(st, slice_str(name), get_document(http, newest));
-	free(newest);
+	take_definition(st, slice_str(name), ctl_asking_newest(http, stream));
 	free(stream);
 }
 
@@ -300,10 +287,10 @@ print_waiting(void *arg, struct slice name, const struct projection *p)
 void
 ctl_moved_projections_end(struct store *st, struct ctl_http *http)
 {
-	json_t *all = get_document(http, "/projections/all-non-transient");
+	json_t *all = ctl_asking_projections(http);
 	bool is_begun = false;
 
-	take_rest(st, http, json_object_get(all, "projections"));
+	take_rest(st, http, all);
 	json_decref(all);
 	if (st != NULL)
 		projection_list(st, print_waiting, &is_begun);

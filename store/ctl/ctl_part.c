@@ -8,6 +8,7 @@
 #include "store/base/clock.h"
 #include "store/base/json.h"
 #include "store/base/json_string.h"
+#include "store/base/message.h"
 #include "store/base/name.h"
 #include "store/base/settings.h"
 #include "store/ctl/ctl_part.h"
@@ -51,7 +52,7 @@ ctl_part_read_lines(struct ctl_part *p, struct buf *text)
 	struct slice rest, line;
 	bool ok = true;
 
-	*p = (struct ctl_part){.memory = *text};
+	*p = (struct ctl_part){.memory = *text, .is_rills = true};
 	*text = (struct buf){.limit = text->limit};
 	rest = buf_slice(&p->memory);
 	p->events = xcalloc(count_lines(rest) + 1, sizeof(*p->events));
@@ -61,6 +62,7 @@ ctl_part_read_lines(struct ctl_part *p, struct buf *text)
 		/* One without an end was cut off. */
 		ok = rest.p != NULL &&
 		     event_line_parse(&ev->line, line, &ev->memory, &fault);
+		ev->at.commit = MESSAGE_POSITION(ev->line.event.position);
 	}
 	if (!ok)
 		ctl_part_fini(p);
@@ -131,20 +133,6 @@ ctl_part_is_damaged(struct slice text)
 	return memmem(text.p, text.n, REPLACED, sizeof(REPLACED) - 1) != NULL;
 }
 
-/* One flag stands for both parts, and what was said to be JSON may be none. */
-static void
-set_flags(struct entry *e)
-{
-	struct event *ev = &e->event->line.event;
-
-	if (e->is_json && is_json(ev->data))
-		ev->flags |= EVENT_DATA_IS_JSON;
-	if (json_is_container(ev->metadata))
-		ev->flags |= EVENT_METADATA_IS_JSON;
-	e->event->lacks_data = ev->number != EVENT_NUMBER_TOMB &&
-			       (!e->is_json || ctl_part_is_damaged(ev->data));
-}
-
 /* What version 3 wrote when it deleted a stream for good, or softly. */
 static void
 modernize(struct ctl_part_event *event)
@@ -168,6 +156,19 @@ modernize(struct ctl_part_event *event)
 	l->event.data = buf_slice(&event->memory);
 }
 
+/* One flag stands for both parts, and what was said to be JSON may be none. */
+void
+ctl_part_adapt(struct ctl_part_event *event, bool is_called_json)
+{
+	struct event *ev = &event->line.event;
+
+	modernize(event);
+	if (is_called_json && is_json(ev->data))
+		ev->flags |= EVENT_DATA_IS_JSON;
+	if (json_is_container(ev->metadata))
+		ev->flags |= EVENT_METADATA_IS_JSON;
+}
+
 static const char *
 read_entry(
     struct ctl_part *a, struct ctl_part_event *event, struct json_value v)
@@ -182,8 +183,10 @@ read_entry(
 	json_iter_init(&it, v);
 	while (json_iter_member(&it, &name, &value))
 		read_member(a, &e, name, value);
-	modernize(event);
-	set_flags(&e);
+	ctl_part_adapt(event, e.is_json);
+	event->lacks_data =
+	    event->line.event.number != EVENT_NUMBER_TOMB &&
+	    (!e.is_json || ctl_part_is_damaged(event->line.event.data));
 	if (e.has_time && (!e.has_id || !slice_eq(e.place, event->line.stream)))
 		return "it shows links as what they lead to, as older versions "
 		       "of Rill do: use rillctl export there and import here";

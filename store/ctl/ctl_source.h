@@ -1,12 +1,13 @@
 /*
  * ctl_source - the events of another server, in the order of its $all.
  *
- * A Rill gives lines of an export, which have everything; others pages of
- * AtomPub.  While the caller is busy with a page the next one is fetched.
- * Whatever passes is waited for: a restart, a server that is not ready or too
- * slow; then less is asked for at once.  Data that does not stand in a page is
- * text, which comes by reading that page in another way, or bytes, each of
- * which comes by a request of its own, several at a time.
+ * They come by gRPC or by HTTP, as the connection's address says.  While the
+ * caller is busy with a page the next one is fetched.  Whatever passes is
+ * waited for: a restart, a server that is not ready or too slow.
+ *
+ * A place is the same by both protocols: the least position that has not been
+ * read.  Of a Rill that is a decimal number; of others 16 hexadecimal digits
+ * for the commit, and 16 for the prepare.
  */
 #ifndef STORE_CTL_CTL_SOURCE_H
 #define STORE_CTL_CTL_SOURCE_H
@@ -22,7 +23,7 @@ struct ctl_source;
 
 /*
  * Begin at a place that an earlier page said; "": at the beginning.  With
- * waits, a page without events comes only after some seconds, and a server that
+ * waits, a page without events comes only after a while, and a server that
  * does not answer is waited for as long as it takes.  It makes a connection of
  * its own like this one.
  */

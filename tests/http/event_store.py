@@ -99,15 +99,17 @@ class EventStore:
         self.is_down = False  # whatever is asked for by itself
         self.groups, self.group = [("order-1", "mail")], GROUP
         self.lock = threading.Condition()
-        self.server = None
+        self.server, self.handler = None, Handler
 
     @property
-    def url(self):
+    def base(self):
         scheme = "https" if self.certificate else "http"
         return f"{scheme}://127.0.0.1:{self.port}"
 
+    url = base  # for rillctl migrate
+
     def start(self):
-        handler = type("Handler", (Handler,), {"store": self})
+        handler = type("Handler", (self.handler,), {"store": self})
         self.server = http.server.ThreadingHTTPServer(
             ("127.0.0.1", self.port), handler)
         self.server.daemon_threads = True
@@ -121,6 +123,8 @@ class EventStore:
             context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
             context.load_cert_chain(
                 self.certificate, f"{self.certificate}.key")
+            if self.handler is not Handler:
+                context.set_alpn_protocols(["h2", "http/1.1"])
             self.server.socket = context.wrap_socket(
                 self.server.socket, server_side=True)
         self.port = self.server.server_port
@@ -236,11 +240,11 @@ class Handler(http.server.BaseHTTPRequestHandler):
                 return
         if place == "head":
             events, behind = [], self.store.end
-        else:
+        else:  # a prepare behind its commit stands behind that event
             events, behind = self.store.page(
-                int(place[:16], 16), min(int(count), self.store.most),
+                int(place[:16], 16) + (place[16:] > place[:16]), min(int(count), self.store.most),
                 int(self.headers.get("ES-LongPoll", 0)))
-        feed = f"{self.store.url}/streams/%24all"
+        feed = f"{self.store.base}/streams/%24all"
         links = [{"uri": feed, "relation": "self"}]
         if events or place == "head":
             links.append({"uri": f"{feed}/{digits(behind)}{digits(0)}"
@@ -256,7 +260,10 @@ class Handler(http.server.BaseHTTPRequestHandler):
         if tries_harder:
             event = try_harder(event)
         name, number = event["streamId"], event["eventNumber"]
-        where = f"{self.store.url}/streams/{quote(name)}/{number}"
+        where = f"{self.store.base}/streams/{quote(name)}/{number}"
+        if "metaData" in event:  # bytes that are no UTF-8 are lost
+            event = {**event, "metaData": event["metaData"].encode(
+                errors="surrogateescape").decode(errors="replace")}
         return {"isMetaData": "metaData" in event, "isLinkMetaData": False,
                 "positionEventNumber": number, "positionStreamId": name,
                 **{k: v for k, v in event.items() if k != "bytes"},

@@ -16,12 +16,9 @@ import pytest
 
 from event_store import GROUP, EventStore
 from events import basic, started
-from migration import command, migrate
+from migration import assert_same, command, here, lines, migrate, status_of, there
 from node import BUILD, SOURCE, Node, rillctl, wait_until
 from projections import make, status
-
-OWN = ("$projections-", "$persistent", "$stats-", "$scavenges", "$migration-")
-MADE = ("$users", "$user-admin", "$users-password-notifications")
 
 
 @pytest.fixture
@@ -35,62 +32,6 @@ def node(tmp_path):
     with started(Node(tmp_path / "new", password_cost=1,
                       scavenge_hours=0)) as node:
         yield node
-
-
-def base_of(stream):
-    return stream[2:] if stream.startswith("$$") else stream
-
-
-def is_copied(stream):
-    return not base_of(stream).startswith(OWN) and \
-        base_of(stream) not in MADE
-
-
-def here(node):
-    """What the node has, as the old server would tell it."""
-    status, lines = rillctl(node.data / "run/rill.json", "export")
-    assert status == 0, lines
-    events = []
-    for line in map(json.loads, lines.splitlines()):
-        if not is_copied(line["stream"]):
-            continue
-        if "dataText" in line:
-            data = line["dataText"].encode()
-        elif "data" in line:  # JSON that stands as it is
-            data = json.dumps(line["data"]).encode()
-        else:
-            data = base64.b64decode(line.get("dataBase64", ""))
-        events.append((line["stream"], line["number"], line["id"],
-                       line["type"], line["created"], line["dataIsJson"],
-                       data))
-    return events
-
-
-def there(old):
-    events = []
-    for _, e in old.events:
-        if not is_copied(e["streamId"]):
-            continue
-        data = base64.b64decode(e["bytes"]) if "bytes" in e else \
-            e.get("data", "").encode()
-        if e["isJson"] and b"\n" not in data:
-            data = json.dumps(json.loads(data)).encode()
-        seconds, _, rest = e["updated"].rstrip("Z").partition(".")
-        events.append((e["streamId"], e["eventNumber"], e["eventId"],
-                       e["eventType"], f"{seconds}.{rest:0<7}Z", e["isJson"],
-                       data))
-    return events
-
-
-def assert_same(node, old):
-    assert here(node) == there(old)
-    status, output = rillctl(node.data / "run/rill.json", "verify")
-    assert status == 0, output
-
-
-def status_of(node, where, login="admin:changeit"):
-    return node.request(
-        "GET", where, headers=basic(*login.split(":"))).status
 
 
 def test_all_comes_over_as_it_was(node, old):
@@ -543,15 +484,6 @@ def former(tmp_path):
     with started(Node(tmp_path / "former", password_cost=1,
                       scavenge_hours=0)) as node:
         yield node
-
-
-def lines(node):
-    """Of an export, but for what each store has of its own."""
-    status, output = rillctl(node.data / "run/rill.json", "export")
-    assert status == 0, output
-    return [re.sub(r'"position":\d+,', "", line)
-            for line in output.splitlines()
-            if not re.match(r'{"stream":"(\$\$)?\$(user|migration)', line)]
 
 
 def test_from_a_rill_comes_what_atompub_does_not_have(node, former):

@@ -1,29 +1,18 @@
 """rillctl migrate, from each version of Event Store that answers differently."""
 
-import base64
 import json
-import uuid
 
 import pytest
 
 from event_store import VERSIONS, EventStore
 from events import ADMIN, basic, started
-from migration import migrate
+from migration import event, migrate
 from node import Node, rillctl, wait_until
 from projections import command, status
 
 BIGS = """fromCategory('invoice').when({
   placed: (s, e) => { if (e.data.total > 900) emit('bigs', 'big', e.data); }
 })"""
-
-
-def event(stream, number, kind, data, **more):
-    """data is bytes, or what is sent as JSON."""
-    given = {"bytes": base64.b64encode(data).decode()} \
-        if isinstance(data, bytes) else {"data": json.dumps(data)}
-    return {"streamId": stream, "eventNumber": number, "eventType": kind,
-            "eventId": str(uuid.uuid4()), "updated": "2026-12-20T00:00:00Z",
-            "isJson": "data" in given, **given, **more}
 
 
 def fill(old):
@@ -139,6 +128,16 @@ def test_who_has_no_account_stays_outside(node, old, settings):
         "$r": "$accounts", "$w": ["$accounts"] if "$w" in settings else
         "$accounts", "$d": "$admins",
         "$mr": "$accounts", "$mw": "$accounts"}
+
+
+@pytest.mark.parametrize("old", ["5.0"], indirect=True)
+def test_settings_that_close_more_than_that_come_over(node, old):
+    """Though --closed has written its own first."""
+    old.scavenge(lambda e: e["streamId"] == "$settings")
+    old.append(**event("$settings", 0, "settings", {"$userStreamAcl": dict.fromkeys(
+        ("$r", "$w", "$d", "$mr", "$mw"), "$admins")}))
+    migrate(node, old, "--closed")
+    assert status_of(node, "/streams/order-1", basic("bob", "pass phrase")) == 401
 
 
 @pytest.mark.parametrize("old,strangers", [("4.1.1", 200), ("5.0", 401)],
