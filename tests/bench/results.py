@@ -28,6 +28,7 @@ TITLES = {
     "groups": "Consumer groups, messages that are taken and answered for",
     "projections": "Projections that people write, from their making on",
     "moving": "Moving in",
+    "moving-grpc": "Moving in by gRPC, beside HTTP",
     "sizes": "Memory",
     "stream": "One stream of a million events, 64 clients, a cache of 1 GiB",
     "growth": "As the store grows: streams of 100 events, 64 clients at all "

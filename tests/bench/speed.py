@@ -42,7 +42,8 @@ MEASURES = {
     "calls": calls.measure, "dialogues": dialogues.measure,
     "indexes": indexes.measure, "live": live.measure, "polls": polls.measure,
     "groups": groups.measure, "projections": projections.measure,
-    "moving": moving.measure, "sizes": sizes.measure,
+    "moving": moving.measure, "moving-grpc": moving.measure_grpc,
+    "sizes": sizes.measure,
     "stream": growth.measure_stream, "growth": growth.measure,
     "cluster": cluster.measure, "failover": cluster.measure_failover,
     "fronts": fronts.measure, "cache": fronts.measure_cache}

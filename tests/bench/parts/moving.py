@@ -9,25 +9,37 @@ from parts.sizes import running
 from results import Row
 
 STREAMS, EVENTS = 1000, 100
-LEAST = 10_000
+LEAST, LEAST_BY_GRPC = 10_000, 50_000
 
 
 def measure(bench, part):
     with running(bench) as old:
         fill(old, range(1, STREAMS + 1), EVENTS, EVENTS)
-        row = bench.compare(Row("", "/s"), [("events", lambda _: move(bench, old))])
+        row = bench.compare(Row("", "/s"), [("events", lambda _: move(bench, old.base))])
     part.judge("`rillctl migrate` from a Rill on this machine: at least "
                f"{LEAST:,} events/s",
                row.cell("events"), row.median("events") >= LEAST)
 
 
-def move(bench, old):
+def measure_grpc(bench, part):
+    with running(bench) as old:
+        fill(old, range(1, STREAMS + 1), 3 * EVENTS, EVENTS)
+        row = bench.compare(Row("events of 300 bytes", "/s"), [
+            ("gRPC", lambda _: move(bench, f"esdb://{old.host}:{old.port}?tls=false")),
+            ("HTTP", lambda _: move(bench, old.base))])
+    part.add(row)
+    part.judge("`rillctl migrate` by gRPC from a Rill on this machine: at least "
+               f"{LEAST_BY_GRPC:,} events/s",
+               row.cell("gRPC"), row.median("gRPC") >= LEAST_BY_GRPC)
+
+
+def move(bench, address):
     """Events a second, into a new store."""
     with running(bench) as new:
         login = new.data / "login"
         login.write_text("changeit\n")
         begun = time.monotonic()
-        status, said = rillctl(new.data / "run/rill.json", "migrate", old.base,
+        status, said = rillctl(new.data / "run/rill.json", "migrate", address,
                                "--user", "admin", "--passfile", login)
         took = time.monotonic() - begun
     assert status == 0, said
