@@ -186,6 +186,8 @@ find_password(char out[CTL_LOGIN_PASSWORD], const char *path, const char *login)
 	close(fd);
 	if (n < 0)
 		ctl_text_fail(0, "no password was read");
+	else /* of a file from Windows; no password has control characters */
+		out[strcspn(out, "\r")] = '\0';
 	return n >= 0;
 }
 

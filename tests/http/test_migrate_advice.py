@@ -83,6 +83,12 @@ def test_a_wrong_password_is_named(rehearse, version):
     assert "RILL_PASSWORD" in said and "secret" not in said
 
 
+def test_a_password_file_may_come_from_windows(rehearse, tmp_path):
+    (tmp_path / "password").write_bytes(b"changeit\r\n")
+    with Kurrent() as old:
+        rehearse(f"{old.url} --user admin --passfile password", password="another")
+
+
 def test_no_password_is_sent_where_tls_was_wanted_and_is_not_there(rehearse):
     with Kurrent() as old:
         rehearse(f"esdb://admin@{old.node}", 69)
