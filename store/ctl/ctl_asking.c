@@ -37,8 +37,9 @@ bool
 ctl_asking_is_shut(const struct ctl_http *h)
 {
 	struct ctl_http *anybody = ctl_http_copy_as_anybody(h);
-	struct ctl_reading r = {
-	    .stream = slice_str(CTL_ASKING_PROBE), .count = 1};
+	struct ctl_reading r = {.stream = slice_str(CTL_ASKING_PROBE),
+	    .count = 1,
+	    .patience_ms = CTL_ASKING_PATIENCE_MS};
 	struct ctl_call call = {0};
 	struct ctl_part part = {0};
 	enum err e;
@@ -48,7 +49,10 @@ ctl_asking_is_shut(const struct ctl_http *h)
 	} else {
 		call.path = "/streams/" CTL_ASKING_PROBE;
 		call.type = CTL_HTTP_ATOM;
-		e = ctl_http_call(anybody, &call);
+		do
+			e = ctl_http_call(anybody, &call);
+		while (e != ERR_OK &&
+		       ctl_http_again(anybody, &call, r.patience_ms));
 	}
 	ctl_part_fini(&part);
 	ctl_http_close(&anybody);

@@ -335,7 +335,7 @@ greet_by_http(struct ctl_http *h, const struct ctl_address *a)
 	enum err e = ctl_http_call(h, &call);
 
 	if (e == ERR_OK || ctl_progress_is_to_stop())
-		return ERR_OK;
+		return e;
 	if (call.cause == CTL_HTTP_NO_PORT)
 		advise_port(a);
 	if (e == ERR_DENIED || call.cause != CTL_HTTP_OTHER ||

@@ -113,7 +113,7 @@ place_in_stream(struct group *g, const json_t *info, const json_t *checkpoint)
 		last = *start - 1;
 	if (last < 0)
 		return NULL; /* it begins as its settings say */
-	if (!find_place_here(g, &last))
+	if (last == INT64_MAX || !find_place_here(g, &last))
 		return "its place is not known here";
 	*start = last + 1;
 	return NULL;

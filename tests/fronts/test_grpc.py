@@ -15,7 +15,7 @@ from calls import FEATURES, STREAMS, event, events_of, read_request
 from events import ADMIN, basic, new_name
 from front import Apache, Nginx, name_of
 from group_calls import GroupClient
-from node import START_SECONDS, wait_until
+from node import START_SECONDS, rillctl, wait_until
 
 MANY = 20000  # events
 CURL = os.environ.get("RILL_CURL", "curl")
@@ -116,6 +116,16 @@ def subscribe(client, stream):
 def next_event(call):
     return next(each.event.event.data for each in call
                 if each.WhichOneof("content") == "event")
+
+
+def test_rillctl_migrate_reads_all_through_it(way, backend, long_stream, tmp_path):
+    """libcurl is another client than the official ones, and needs the trailers."""
+    (tmp_path / "password").write_text("changeit\n")
+    how = f"tlsCaFile={way.certificate}" if way.certificate else "tls=false"
+    status, said = rillctl(
+        backend.config, "migrate", f"esdb://admin@{way.address}?{how}", "--dry-run",
+        "--stream", long_stream, "--passfile", tmp_path / "password")
+    assert status == 0 and f"{MANY} events would be written" in said, said
 
 
 def test_events_are_written_and_read(client):

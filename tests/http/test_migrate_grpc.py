@@ -9,7 +9,7 @@ import pytest
 
 from calls import STREAMS, Client, events_of, pb
 from events import ADMIN, started
-from kurrent import VERSIONS, Kurrent, recorded
+from kurrent import VERSIONS, Kurrent, Refusal, recorded
 from migration import assert_same, command, event, migrate, status_of
 from node import BUILD, Node, rillctl, wait_until
 
@@ -83,6 +83,14 @@ def test_a_part_is_chosen_as_by_http(node, old):
 @pytest.mark.parametrize("old", ["26"], indirect=True)
 def test_who_has_no_account_stays_outside(node, old):
     old.append(**event("$$order-1", 0, "$metadata", {"$acl": {"$r": "$all"}}))
+    usual, failures = old.read, [Refusal(14)]
+
+    def busy(options, login, requires_leader):
+        if login is None and failures:  # just when it looks whether one is needed
+            raise failures.pop()
+        return usual(options, login, requires_leader)
+
+    old.read = busy
     assert "without an account" not in migrate(node, old, "--closed")
     assert node.request("GET", "/streams/order-1").status == 401
     assert status_of(node, "/streams/order-1", "bob:pass phrase") == 200
