@@ -114,14 +114,16 @@ find_in_all(const struct ctl_readers *r, const char *text, int64_t *position)
 	struct ctl_position there;
 
 	if (!ctl_http_is_grpc(r->http))
-		return ctl_text_fail(ERR_INVALID,
+		ctl_text_fail(0,
 		    "a position in $all is found only by gRPC: name the "
 		    "server as esdb://HOST:PORT");
-	if (!ctl_positions_read(&there, text))
-		return ctl_text_fail(ERR_INVALID,
+	else if (!ctl_positions_read(&there, text))
+		ctl_text_fail(0,
 		    "--reader takes a position in $all as '$all/1234' or "
 		    "'$all/C:1234/P:1200'");
-	return ctl_positions_find(r, there, true, position);
+	else
+		return ctl_positions_find(r, there, true, position);
+	return ERR_INVALID;
 }
 
 enum err
