@@ -55,7 +55,8 @@ cluster_agent_rill_agent_LDADD = cluster-agent/libagent.a $(store_libs)
 
 dist_man_MANS += cluster-agent/rill-agent.8
 
-# gateway: HTTP/2 for gRPC clients.  Of the store's library it uses what needs no database.
+# gateway: HTTP/2 for gRPC clients, and the TCP protocol.  Of the store's library it uses what
+# needs no database.
 
 noinst_LIBRARIES += gateway/libgateway.a
 include gateway/files.am
@@ -63,7 +64,8 @@ gateway_libgateway_a_SOURCES = $(gateway_files)
 
 sbin_PROGRAMS += gateway/rill-gateway
 gateway_rill_gateway_SOURCES = gateway/main.c
-gateway_rill_gateway_LDADD = gateway/libgateway.a store/librill.a $(NGHTTP2_LIBS) $(UV_LIBS)
+gateway_rill_gateway_LDADD = gateway/libgateway.a store/librill.a $(NETTLE_LIBS) \
+	$(NGHTTP2_LIBS) $(UV_LIBS)
 # Or libuv would call the store's listen(), which is made for the nodes' own connections.
 gateway_rill_gateway_LDFLAGS = $(AM_LDFLAGS) -Wl,--exclude-libs,ALL
 
@@ -82,7 +84,7 @@ $(protocol_libprotocol_a_OBJECTS) $(store_librill_a_OBJECTS) $(store_rillctl_OBJ
 	| $(protocol_made)
 BUILT_SOURCES += $(protocol_made)
 CLEANFILES += $(protocol_made)
-EXTRA_DIST += $(protocol_schemas)
+EXTRA_DIST += $(protocol_schemas) protocol/relay.h
 
 # fcgi: the worker, and the only code that sees FastCGI.
 
@@ -122,14 +124,14 @@ dist_man_MANS += projector/rill-projector.8
 include www/files.am
 dist_man_MANS += www/rill.1
 
-# make run [LISTEN=127.0.0.1] [PORT=2113] [DATA=./var] [WORKERS=1] [INSECURE=1].  make
-# hands variables of its command line to the recipe's environment.
+# make run [LISTEN=127.0.0.1] [PORT=2113] [TCP=1113] [DATA=./var] [WORKERS=1] [INSECURE=1].
+# make hands variables of its command line to the recipe's environment.
 
 insecure = $$(test "$$INSECURE" != 1 || echo --insecure)
 run: www/run.sh $(bin_PROGRAMS) $(sbin_PROGRAMS) $(rillexec_PROGRAMS)
 	@exec ./www/run.sh --listen "$${LISTEN-127.0.0.1}" \
 	    --port "$${PORT-2113}" --workers "$${WORKERS-1}" \
-	    $(insecure) "$${DATA-./var}"
+	    --tcp "$${TCP-}" $(insecure) "$${DATA-./var}"
 
 # make cluster [PORT=2120] [DATA=./var/cluster] [WORKERS=1] [INSECURE=1].
 

@@ -25,9 +25,6 @@
 /* In front of a gRPC message; the last four bytes are its length. */
 #define MESSAGE_HEAD 5
 
-/* A connection that holds more of all room gets none of its last half. */
-#define MODEST_SHARE 16 /* the 16th part */
-
 #define OUT_FULL 65536 /* bytes that the client has not taken: stop reading */
 #define OUT_LOW  32768 /* go on */
 
@@ -333,13 +330,8 @@ tell_metrics(struct call *c)
 static bool
 has_room_for(struct call *c, size_t n)
 {
-	struct gateway *g = c->session->gateway;
-	bool is_modest = c->session->held <= g->max_unread / MODEST_SHARE;
-	size_t most = is_modest ? g->max_unread : g->max_unread / 2;
-
-	if (g->counts.unread_bytes + n <= most)
+	if (gateway_has_room(c->session->gateway, c->session->held, n))
 		return true;
-	gateway_note_limit(g, LIMIT_BYTES);
 	end_call(c, NO_ROOM);
 	return false;
 }

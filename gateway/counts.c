@@ -39,6 +39,8 @@ counts_print(struct buf *b, const struct counts *c)
 
 	print_gauge(b, "connections", "Connections but for those handed on.",
 	    c->connections);
+	print_gauge(b, "tcp_connections", "Those that speak the TCP protocol.",
+	    c->tcp_connections);
 	print_gauge(b, "handed_on_connections",
 	    "Connections that the web server has.", c->passages);
 	print_gauge(b, "calls", "Calls under way.", c->calls);
@@ -51,6 +53,10 @@ counts_print(struct buf *b, const struct counts *c)
 		    "rill_gateway_calls_ended_total{outcome=\"%s\"} %" PRIu64
 		    "\n",
 		    outcomes[i], c->ended[i]);
+	print_total(b, "tcp_answers_total",
+	    "Answers and events of workers for TCP clients.");
+	buf_printf(
+	    b, "rill_gateway_tcp_answers_total %" PRIu64 "\n", c->tcp_answers);
 	print_total(b, "limited_total", "What was refused, by the limit.");
 	for (i = 0; i < LIMITS; i++)
 		buf_printf(b,

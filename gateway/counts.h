@@ -27,7 +27,10 @@ enum limit {
 };
 
 struct counts {
-	uint64_t connections;  /* that speak HTTP/2, or nothing yet */
+	uint64_t connections; /* but for the passages */
+	uint64_t
+	    tcp_connections;   /* those of them that speak the TCP protocol */
+	uint64_t tcp_answers;  /* packages that workers have sent to these */
 	uint64_t passages;     /* handed on to the web server */
 	uint64_t calls;        /* under way */
 	uint64_t unread_bytes; /* of requests and answers, in the gateway */

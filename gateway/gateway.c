@@ -8,9 +8,11 @@
 #include <sysexits.h>
 
 #include "gateway/door.h"
+#include "gateway/fastcgi.h"
 #include "gateway/gateway.h"
 #include "gateway/passage.h"
 #include "gateway/session.h"
+#include "gateway/tcp_session.h"
 #include "store/base/alloc.h"
 #include "store/base/clock.h"
 
@@ -18,6 +20,12 @@
 #define KEEPALIVE_S 60
 #define OTHER_FILES \
 	128 /* listeners, idle connections to workers and the like */
+
+/* A connection that holds more of all room gets none of its last half. */
+#define MODEST_SHARE 16 /* the 16th part */
+
+/* Tickets are ids of transactions, too, which JavaScript must hold exactly. */
+#define FIRST_TICKET_BITS 52
 
 #define STOP_MS      3000 /* for calls under way when the gateway stops */
 #define LAST_WORD_MS 1000 /* for clients to be told that they were ended */
@@ -56,6 +64,28 @@ gateway_server(const uv_tcp_t *tcp)
 	return endpoint_of(&s);
 }
 
+void
+gateway_add_parameters(struct buf *b, const uv_tcp_t *tcp)
+{
+	struct endpoint client = gateway_client(tcp);
+	char address[ADDRESS_TEXT_SIZE], port[BUF_INT_SIZE];
+	const struct {
+		const char *name;
+		struct slice value;
+	} pairs[] = {
+	    {"REMOTE_PORT", slice(port, buf_print_int(port, client.port))},
+	    {"SERVER_PROTOCOL", slice_str("HTTP/2.0")},
+	    {"SERVER_SOFTWARE", slice_str("rill-gateway")},
+	    {"GATEWAY_INTERFACE", slice_str("CGI/1.1")},
+	};
+	size_t i;
+
+	address_print(address, &client.address);
+	fastcgi_add_pair(b, slice_str("REMOTE_ADDR"), slice_str(address));
+	for (i = 0; i < sizeof(pairs) / sizeof(pairs[0]); i++)
+		fastcgi_add_pair(b, slice_str(pairs[i].name), pairs[i].value);
+}
+
 static void
 free_handle(uv_handle_t *h)
 {
@@ -88,7 +118,10 @@ take_connection(struct gateway *g, uv_tcp_t *listener)
 	}
 	uv_tcp_nodelay(tcp, 1);
 	uv_tcp_keepalive(tcp, 1, KEEPALIVE_S);
-	door_open(g, tcp);
+	if (g->options->ports[listener - g->listeners].is_tcp)
+		tcp_session_begin(g, tcp);
+	else
+		door_open(g, tcp);
 }
 
 static void
@@ -97,7 +130,7 @@ go_on_if_there_is_room(uv_prepare_t *full)
 	struct gateway *g = full->loop->data;
 	size_t i;
 
-	for (i = 0; i < g->options->nendpoints && has_room(g); i++)
+	for (i = 0; i < g->options->nports && has_room(g); i++)
 		take_connection(g, &g->listeners[i]);
 	if (has_room(g))
 		uv_prepare_stop(full);
@@ -122,26 +155,33 @@ on_connection(uv_stream_t *listener, int status)
 	}
 }
 
+/* False: it cannot, and the gateway cannot do without. */
 static bool
-listen_at(struct gateway *g, uv_tcp_t *listener, const struct endpoint *e)
+listen_at(struct gateway *g, uv_tcp_t *listener, const struct port *port)
 {
-	struct sockaddr_storage s = endpoint_socket_address(e);
+	struct sockaddr_storage s = endpoint_socket_address(&port->at);
+	const char *topic = port->is_tcp ? "tcp" : "listen";
 	char where[ENDPOINT_TEXT_SIZE];
 	int error;
 
-	endpoint_print(where, e);
+	endpoint_print(where, &port->at);
 	uv_tcp_init(&g->loop, listener);
 	listener->data = g;
 	error = uv_tcp_bind(listener, (struct sockaddr *)&s, 0);
 	if (error == 0)
 		error =
 		    uv_listen((uv_stream_t *)listener, BACKLOG, on_connection);
-	if (error != 0)
-		log_error("listen", "address=%s error=\"%s\"", where,
-		    uv_strerror(error));
+	if (error == 0)
+		log_info(topic, "address=%s", where);
+	else if (port->is_optional)
+		log_warn(topic,
+		    "address=%s error=\"%s\"; clients of the TCP protocol are "
+		    "not served, unless --tcp names another address",
+		    where, uv_strerror(error));
 	else
-		log_info("listen", "address=%s", where);
-	return error == 0;
+		log_error(topic, "address=%s error=\"%s\"", where,
+		    uv_strerror(error));
+	return error == 0 || port->is_optional;
 }
 
 /*
@@ -154,8 +194,11 @@ on_stop_timer(uv_timer_t *stop)
 	struct gateway *g = stop->loop->data;
 	int64_t now = (int64_t)uv_now(stop->loop);
 	struct passage *p;
+	struct tcp_session *t;
 	struct session *s;
 
+	while ((t = LIST_FIRST(&g->tcp_sessions)) != NULL)
+		tcp_session_close(t);
 	for (p = LIST_FIRST(&g->passages); p != NULL; p = LIST_NEXT(p, link))
 		if (now - g->stopping_ms >= STOP_PASSAGES_MS)
 			passage_close(p);
@@ -172,6 +215,7 @@ static void
 on_signal(uv_signal_t *signal, int number)
 {
 	struct gateway *g = signal->loop->data;
+	struct tcp_session *t;
 	struct session *s;
 	struct door *d;
 	size_t i;
@@ -181,24 +225,32 @@ on_signal(uv_signal_t *signal, int number)
 		return;
 	log_info("stop", "calls=%" PRIu64, g->counts.calls);
 	uv_prepare_stop(&g->full);
-	for (i = 0; i < g->options->nendpoints; i++)
+	for (i = 0; i < g->options->nports; i++)
 		uv_close((uv_handle_t *)&g->listeners[i], NULL);
 	for (d = TAILQ_FIRST(&g->doors); d != NULL; d = TAILQ_NEXT(d, link))
 		door_close(d);
 	for (s = LIST_FIRST(&g->sessions); s != NULL; s = LIST_NEXT(s, link))
 		session_take_leave(s);
+	for (t = LIST_FIRST(&g->tcp_sessions); t != NULL;
+	     t = LIST_NEXT(t, link))
+		tcp_session_take_leave(t);
 	g->stopping_ms = (int64_t)uv_now(signal->loop);
 	uv_timer_start(&g->stop, on_stop_timer, STOP_MS, LAST_WORD_MS);
 }
 
 static void
-check_passages(uv_timer_t *each_moment)
+on_moment(uv_timer_t *each_moment)
 {
 	struct gateway *g = each_moment->loop->data;
+	int64_t now = (int64_t)uv_now(&g->loop);
+	struct tcp_session *t;
 	struct passage *p;
 
 	for (p = LIST_FIRST(&g->passages); p != NULL; p = LIST_NEXT(p, link))
-		passage_check(p, (int64_t)uv_now(&g->loop));
+		passage_check(p, now);
+	for (t = LIST_FIRST(&g->tcp_sessions); t != NULL;
+	     t = LIST_NEXT(t, link))
+		tcp_session_check(t, now);
 }
 
 static void
@@ -226,6 +278,18 @@ gateway_note_limit(struct gateway *g, enum limit limit)
 	g->counts.refused[limit]++;
 	if (log_burst_admit(&g->limits, clock_mono_ms()))
 		log_warn("limit", "reached: %s", counts_limit_name(limit));
+}
+
+bool
+gateway_has_room(struct gateway *g, size_t held, size_t more)
+{
+	bool is_modest = held <= g->max_unread / MODEST_SHARE;
+	size_t most = is_modest ? g->max_unread : g->max_unread / 2;
+
+	if (g->counts.unread_bytes + more <= most)
+		return true;
+	gateway_note_limit(g, LIMIT_BYTES);
+	return false;
 }
 
 /*
@@ -256,8 +320,8 @@ start_in_background(struct gateway *g)
 	uv_timer_init(&g->loop, &g->each_second);
 	uv_timer_start(&g->each_second, on_second, 1000, 1000);
 	uv_timer_init(&g->loop, &g->each_moment);
-	uv_timer_start(&g->each_moment, check_passages, PASSAGE_CHECK_MS,
-	    PASSAGE_CHECK_MS);
+	uv_timer_start(
+	    &g->each_moment, on_moment, PASSAGE_CHECK_MS, PASSAGE_CHECK_MS);
 	uv_signal_init(&g->loop, &g->signals[0]);
 	uv_signal_start(&g->signals[0], on_signal, SIGTERM);
 	uv_signal_init(&g->loop, &g->signals[1]);
@@ -289,7 +353,9 @@ make_gateway(const struct options *o)
 	    .most = 5};
 	TAILQ_INIT(&g->doors);
 	getrandom(&g->first_id, sizeof(g->first_id), 0);
-	g->listeners = xcalloc(o->nendpoints, sizeof(*g->listeners));
+	getrandom(&g->last_ticket, sizeof(g->last_ticket), 0);
+	g->last_ticket >>= 64 - FIRST_TICKET_BITS;
+	g->listeners = xcalloc(o->nports, sizeof(*g->listeners));
 	uv_loop_init(&g->loop);
 	g->loop.data = g;
 	outlets_init(&g->outlets, &g->loop);
@@ -320,6 +386,7 @@ free_gateway(struct gateway *g)
 	uv_run(&g->loop, UV_RUN_DEFAULT);
 	uv_loop_close(&g->loop);
 	workers_fini(&g->workers);
+	buf_fini(&g->message);
 	free(g->listeners);
 	free(g);
 }
@@ -333,15 +400,15 @@ gateway_run(const struct options *o)
 
 	signal(SIGPIPE, SIG_IGN);
 	set_process_limits(g);
-	for (i = 0; i < o->nendpoints && listens; i++)
-		listens = listen_at(g, &g->listeners[i], &o->endpoints[i]);
+	for (i = 0; i < o->nports && listens; i++)
+		listens = listen_at(g, &g->listeners[i], &o->ports[i]);
 	if (listens) {
 		log_info("start", "version=" PACKAGE_VERSION " workers=%zu",
 		    o->nworkers);
 		if (o->is_insecure)
 			log_warn("start",
 			    "--insecure: everybody on this machine may do "
-			    "everything by gRPC");
+			    "everything by gRPC and TCP");
 		uv_run(&g->loop, UV_RUN_DEFAULT);
 	}
 	free_gateway(g);

@@ -20,11 +20,12 @@
 struct door;
 struct passage;
 struct session;
+struct tcp_session;
 
 struct gateway {
 	uv_loop_t loop;
 	const struct options *options;
-	uv_tcp_t *listeners; /* options->nendpoints */
+	uv_tcp_t *listeners; /* one for each of options->ports */
 	uv_signal_t signals[2];
 	uv_timer_t each_second, each_moment;
 	uv_prepare_t full;   /* active: connections wait to be taken */
@@ -39,9 +40,12 @@ struct gateway {
 	TAILQ_HEAD(door_list, door) doors; /* the oldest first */
 	LIST_HEAD(passage_list, passage) passages;
 	LIST_HEAD(session_list, session) sessions;
+	LIST_HEAD(tcp_session_list, tcp_session) tcp_sessions;
 	struct log_burst failures;  /* that clients were told of */
 	struct log_burst limits;    /* that were reached */
 	uint32_t first_id, last_id; /* of requests that came without one */
+	uint64_t last_ticket;       /* see protocol/relay.h */
+	struct buf message;         /* room to put one together */
 	char room[GATEWAY_ROOM];    /* what is read is dealt with at once */
 };
 
@@ -53,6 +57,15 @@ void gateway_give_room(uv_handle_t *, size_t, uv_buf_t *);
 
 /* Count and log that it was reached. */
 void gateway_note_limit(struct gateway *, enum limit);
+
+/*
+ * Whether a connection that holds so many unread bytes may have more.  If not,
+ * that is counted and logged.
+ */
+bool gateway_has_room(struct gateway *, size_t held, size_t more);
+
+/* Add the parameters of CGI that all calls of a connection have. */
+void gateway_add_parameters(struct buf *, const uv_tcp_t *);
 
 /* Both ends of a connection that was accepted. */
 struct endpoint gateway_client(const uv_tcp_t *);

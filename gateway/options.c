@@ -12,16 +12,19 @@
 const char options_usage[] =
     "usage: rill-gateway [OPTION]... --workers SOCKET...\n"
     "\n"
-    "Accept HTTP/2 without TLS, as gRPC clients speak it, and pass each call\n"
-    "to a worker.  Stays in the foreground; SIGTERM stops it.\n"
+    "Accept HTTP/2, as gRPC clients speak it, and Event Store's TCP protocol,\n"
+    "both without TLS, and pass each request to a worker.  Stays in the\n"
+    "foreground; SIGTERM stops it.\n"
     "\n"
     "  --workers SOCKET...        the Unix sockets of the workers\n"
     "  --listen ADDRESS:PORT      accept connections there; may be repeated;\n"
     "                             default 127.0.0.1:2113\n"
+    "  --tcp ADDRESS:PORT         the same for the TCP protocol; default\n"
+    "                             127.0.0.1:1113 if it is free; off: nowhere\n"
     "  --http SOCKET              hand HTTP/1.1 on to a web server\n"
     "  --http URL                 tell who speaks HTTP/1.1 to go there\n"
-    "  --insecure                 let everybody do everything by gRPC; only\n"
-    "                             with loopback addresses\n"
+    "  --insecure                 let everybody do everything by gRPC and\n"
+    "                             TCP; only with loopback addresses\n"
     "  --max-connections N        default 16384\n"
     "  --max-calls N              at a time on a connection; default 1000\n"
     "  --max-unread MIB           of requests and answers in all; default 256\n"
@@ -34,6 +37,7 @@ const char options_usage[] =
 enum option_code {
 	OPTION_WORKERS = 'w',
 	OPTION_LISTEN = 'l',
+	OPTION_TCP = 'p',
 	OPTION_HTTP = 't',
 	OPTION_INSECURE = 'i',
 	OPTION_CONNECTIONS = 'c',
@@ -49,6 +53,7 @@ enum option_code {
 static const struct option known_options[] = {
     {"workers", required_argument, NULL, OPTION_WORKERS},
     {"listen", required_argument, NULL, OPTION_LISTEN},
+    {"tcp", required_argument, NULL, OPTION_TCP},
     {"http", required_argument, NULL, OPTION_HTTP},
     {"insecure", no_argument, NULL, OPTION_INSECURE},
     {"max-connections", required_argument, NULL, OPTION_CONNECTIONS},
@@ -82,12 +87,13 @@ read_number(const char *text, uint32_t most, uint32_t *number)
 }
 
 static bool
-add_endpoint(struct options *o, const char *text)
+add_port(struct options *o, const char *text, struct port port)
 {
-	o->endpoints =
-	    xrealloc(o->endpoints, (o->nendpoints + 1) * sizeof(*o->endpoints));
-	return endpoint_read(&o->endpoints[o->nendpoints++], text) ||
-	       complain("this is no ADDRESS:PORT", text);
+	if (!endpoint_read(&port.at, text))
+		return complain("this is no ADDRESS:PORT", text);
+	o->ports = xrealloc(o->ports, (o->nports + 1) * sizeof(*o->ports));
+	o->ports[o->nports++] = port;
+	return true;
 }
 
 static bool
@@ -127,7 +133,12 @@ take_option(struct options *o, int code, char *value)
 	case OPTION_WORKERS:
 		return add_worker(o, value);
 	case OPTION_LISTEN:
-		return add_endpoint(o, value);
+		o->names_http = true;
+		return add_port(o, value, (struct port){0});
+	case OPTION_TCP:
+		o->names_tcp = true;
+		return strcmp(value, "off") == 0 ||
+		       add_port(o, value, (struct port){.is_tcp = true});
 	case OPTION_HTTP:
 		return take_http(o, value);
 	case OPTION_INSECURE:
@@ -159,13 +170,17 @@ check_options(struct options *o)
 
 	if (o->nworkers == 0)
 		return complain("which? see --help", "--workers");
-	if (o->nendpoints == 0 && !add_endpoint(o, "127.0.0.1:2113"))
-		return false;
-	for (i = 0; i < o->nendpoints && o->is_insecure; i++)
-		if (!endpoint_is_loopback(&o->endpoints[i]))
+	if (!o->names_http)
+		add_port(o, "127.0.0.1:2113", (struct port){0});
+	if (!o->names_tcp)
+		add_port(o, "127.0.0.1:1113",
+		    (struct port){.is_tcp = true, .is_optional = true});
+	for (i = 0; i < o->nports && o->is_insecure; i++)
+		if (!endpoint_is_loopback(&o->ports[i].at))
 			return complain(
 			    "everybody could do everything from other "
-			    "machines; --listen must be on a loopback address, "
+			    "machines; --listen and --tcp must be on a "
+			    "loopback address, "
 			    "such as 127.0.0.1",
 			    "--insecure");
 	return true;
@@ -201,6 +216,6 @@ options_read(struct options *o, int argc, char **argv)
 void
 options_fini(struct options *o)
 {
-	free(o->endpoints);
+	free(o->ports);
 	free(o->workers);
 }

@@ -10,10 +10,18 @@
 
 #include "gateway/endpoint.h"
 
+/* Where to listen. */
+struct port {
+	struct endpoint at;
+	bool is_tcp;      /* for Event Store's TCP protocol; else for HTTP */
+	bool is_optional; /* nobody has asked for it, and it may be taken */
+};
+
 struct options {
-	struct endpoint *endpoints; /* where to listen */
-	size_t nendpoints;
-	char **workers; /* paths of their sockets, borrowed */
+	struct port *ports;
+	size_t nports;
+	bool names_http, names_tcp; /* else they have their usual ports */
+	char **workers;             /* paths of their sockets, borrowed */
 	size_t nworkers;
 	const char *http_socket; /* NULL: none; borrowed */
 	const char *http_url;    /* likewise */

@@ -3,7 +3,6 @@
 #include <stdlib.h>
 
 #include "gateway/call.h"
-#include "gateway/fastcgi.h"
 #include "gateway/gateway.h"
 #include "gateway/session.h"
 #include "store/base/alloc.h"
@@ -289,31 +288,6 @@ on_broken(struct outlet *o)
 static const struct outlet_events outlet_events = {
     .fill = fill_outlet, .written = on_written, .broken = on_broken};
 
-/* What is the same in all calls of a connection. */
-static void
-add_parameters(struct session *s)
-{
-	struct endpoint client = gateway_client(s->tcp);
-	char address[ADDRESS_TEXT_SIZE], port[BUF_INT_SIZE];
-	const struct {
-		const char *name;
-		struct slice value;
-	} pairs[] = {
-	    {"REMOTE_PORT", slice(port, buf_print_int(port, client.port))},
-	    {"SERVER_PROTOCOL", slice_str("HTTP/2.0")},
-	    {"SERVER_SOFTWARE", slice_str("rill-gateway")},
-	    {"GATEWAY_INTERFACE", slice_str("CGI/1.1")},
-	};
-	size_t i;
-
-	address_print(address, &client.address);
-	fastcgi_add_pair(
-	    &s->parameters, slice_str("REMOTE_ADDR"), slice_str(address));
-	for (i = 0; i < sizeof(pairs) / sizeof(pairs[0]); i++)
-		fastcgi_add_pair(
-		    &s->parameters, slice_str(pairs[i].name), pairs[i].value);
-}
-
 void
 session_begin(struct gateway *g, uv_tcp_t *tcp, struct slice first)
 {
@@ -329,7 +303,7 @@ session_begin(struct gateway *g, uv_tcp_t *tcp, struct slice first)
 	g->counts.connections++;
 	outlet_init(
 	    &s->outlet, &g->outlets, (uv_stream_t *)tcp, &outlet_events);
-	add_parameters(s);
+	gateway_add_parameters(&s->parameters, tcp);
 	s->h2 = make_h2(s);
 	send_settings(s);
 	uv_read_start((uv_stream_t *)tcp, gateway_give_room, on_read);

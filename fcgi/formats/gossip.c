@@ -17,10 +17,13 @@ enum value {
 	SEEN,
 	STATE,
 	TCP_HOST,
+	CLIENT_HOST,
 	HTTP_HOST,
 	NO_EPOCH,
 	IS_ALIVE,
 	TCP_PORT,
+	CLIENT_PORT,
+	SECURE_PORT,
 	HTTP_PORT,
 	POSITION,
 	ZERO,
@@ -39,9 +42,9 @@ static const struct field {
     {"internalTcpIp", TCP_HOST},
     {"internalTcpPort", TCP_PORT},
     {"internalSecureTcpPort", ZERO},
-    {"externalTcpIp", TCP_HOST},
-    {"externalTcpPort", ZERO},
-    {"externalSecureTcpPort", ZERO},
+    {"externalTcpIp", CLIENT_HOST},
+    {"externalTcpPort", CLIENT_PORT},
+    {"externalSecureTcpPort", SECURE_PORT},
     {"internalHttpIp", HTTP_HOST},
     {"internalHttpPort", HTTP_PORT},
     {"externalHttpIp", HTTP_HOST},
@@ -61,7 +64,7 @@ static const struct field {
 struct values {
 	struct slice text[VALUES];
 	char id[GUID_TEXT_LEN + 1], seen[CLOCK_TEXT_SIZE];
-	char numbers[3][BUF_INT_SIZE];
+	char numbers[5][BUF_INT_SIZE];
 };
 
 static struct gossip_endpoint
@@ -118,6 +121,9 @@ find_values(struct values *v, const struct gossip_member *m)
 	v->text[TCP_PORT] = print_number(v->numbers[0], tcp.port);
 	v->text[HTTP_PORT] = print_number(v->numbers[1], http.port);
 	v->text[POSITION] = print_number(v->numbers[2], m->position);
+	v->text[CLIENT_HOST] = m->tcp.host;
+	v->text[CLIENT_PORT] = print_number(v->numbers[3], m->tcp.port);
+	v->text[SECURE_PORT] = print_number(v->numbers[4], m->tcp.secure_port);
 	v->text[ZERO] = slice_str("0");
 }
 

@@ -2,8 +2,8 @@
  * gossip - the document of /gossip: who is in the cluster.
  *
  * The fields are the reference's; those for things that Rill does not have say
- * 0.  In the fields for its TCP protocol stands "listen", the address at which
- * agents talk to each other; clients have no use for it.
+ * 0.  As the internal TCP address stands "listen", at which agents talk to each
+ * other; clients have no use for it.
  */
 #ifndef FCGI_FORMATS_GOSSIP_H
 #define FCGI_FORMATS_GOSSIP_H
@@ -17,10 +17,17 @@
 
 struct buf;
 
+/* Where clients of the TCP protocol reach a node; a port of 0: they do not. */
+struct gossip_tcp {
+	struct slice host;
+	int64_t port, secure_port;
+};
+
 struct gossip_member {
 	struct slice listen; /* HOST:PORT; empty: the node is alone */
 	struct slice url;    /* what clients call it */
-	const char *state;   /* "Master", "Slave", "Unknown" */
+	struct gossip_tcp tcp;
+	const char *state; /* "Master", "Slave", "Unknown" */
 	bool is_alive;
 	int64_t seen;     /* when that was known, in ticks */
 	int64_t position; /* of its last event, -1: none, or not known */

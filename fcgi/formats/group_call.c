@@ -54,7 +54,9 @@ read_all(const Pb__GroupAllFrom *f, int64_t *start)
 	switch (f->from_case) {
 	case PB__GROUP_ALL_FROM__FROM_POSITION:
 		*start = place_of(f->position->commit);
-		*start -= *start > 0;
+		if (*start > 0)
+			*start = message_place(
+			    f->position->commit, f->position->prepare);
 		return true;
 	case PB__GROUP_ALL_FROM__FROM_START:
 		*start = 0;

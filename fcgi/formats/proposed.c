@@ -52,22 +52,29 @@ proposed_has_type(const Pb__ProposedEvent *p)
 }
 
 enum err
+proposed_add_bytes(struct body *b, struct body_event *ev, bool is_json)
+{
+	struct json_value v;
+
+	ev->is_bytes = true;
+	if (is_json && json_parse(&v, ev->data, NULL))
+		ev->flags |= EVENT_DATA_IS_JSON;
+	if (json_is_container(ev->metadata))
+		ev->flags |= EVENT_METADATA_IS_JSON;
+	return body_add_event(b, ev);
+}
+
+enum err
 proposed_add(struct body *b, const Pb__ProposedEvent *p)
 {
 	char id[GUID_TEXT_LEN + 1];
 	struct body_event ev = {.id = message_guid_text(p->id, id),
 	    .type = find_value(p, "type"),
 	    .data = message_text(p->data),
-	    .metadata = message_text(p->metadata),
-	    .is_bytes = true};
-	struct json_value v;
+	    .metadata = message_text(p->metadata)};
 
-	if (slice_is(find_value(p, "content-type"), "application/json") &&
-	    json_parse(&v, ev.data, NULL))
-		ev.flags |= EVENT_DATA_IS_JSON;
-	if (json_is_container(ev.metadata))
-		ev.flags |= EVENT_METADATA_IS_JSON;
-	return body_add_event(b, &ev);
+	return proposed_add_bytes(b, &ev,
+	    slice_is(find_value(p, "content-type"), "application/json"));
 }
 
 static Pb__Position

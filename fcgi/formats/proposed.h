@@ -13,6 +13,7 @@
 
 struct append;
 struct body;
+struct body_event;
 struct buf;
 
 /* The expected version, as in append.h.  False: the options have none. */
@@ -26,6 +27,9 @@ bool proposed_has_type(const Pb__ProposedEvent *);
  * not counts as bytes.  Fails as body_add_event().
  */
 enum err proposed_add(struct body *, const Pb__ProposedEvent *);
+
+/* The same of one of any protocol; its flags are found here. */
+enum err proposed_add_bytes(struct body *, struct body_event *, bool is_json);
 
 /* What an append wrote, with the parts of its message. */
 struct proposed_done {

@@ -88,7 +88,8 @@ read_answer_event(
 }
 
 void
-read_answer_message(struct buf *b, bool id_as_bits, const struct entry *e)
+read_answer_message(
+    struct buf *b, unsigned int id_as_bits, const struct entry *e)
 {
 	Pb__ConsumerResponse m = PB__CONSUMER_RESPONSE__INIT;
 	Pb__GroupEvent told = PB__GROUP_EVENT__INIT;

@@ -18,7 +18,8 @@ void read_answer_event(
     struct buf *, const struct read_call *, const struct entry *);
 
 /* One of a group, and that its consumer is one from now on. */
-void read_answer_message(struct buf *, bool id_as_bits, const struct entry *);
+void read_answer_message(
+    struct buf *, unsigned int id_as_bits, const struct entry *);
 void read_answer_consumer(struct buf *, const char *id);
 
 /* That a subscription has begun; the id is any text. */

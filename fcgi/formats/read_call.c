@@ -60,21 +60,24 @@ read_stream(
 /*
  * A client's position P is that of our event P - 1.  A subscription goes on
  * behind it, a read begins with it, and one that goes back begins below it.
+ * But (P, P - 1), where a read by TCP goes on, is no event's: it lies before
+ * it.
  */
 static bool
 read_all(struct read_call *c, const Pb__AllFrom *f, char why[READ_CALL_WHY])
 {
+	const Pb__Position *p = f->position;
 	int64_t position;
 
 	c->is_all = true;
 	c->stream = slice_str("$all");
 	switch (f->from_case) {
 	case PB__ALL_FROM__FROM_POSITION:
-		position = place_of(f->position->commit);
+		position = place_of(p->commit);
 		c->at_end = c->is_back && position == INT64_MAX;
-		c->from = position - (c->subscribes ? 0 : 1 + c->is_back);
-		if (c->from < 0 && !c->is_back)
-			c->from = 0;
+		c->from = message_place(p->commit, p->prepare) - c->is_back;
+		if (c->subscribes && p->prepare + 1 != p->commit)
+			c->from = position;
 		return true;
 	case PB__ALL_FROM__FROM_START:
 		c->from = c->is_back ? -1 : 0;

@@ -34,6 +34,8 @@ struct read_call {
 	bool guid_as_bits;
 	bool tells_last;  /* the client takes a stream's newest number */
 	bool tells_flags; /* and those of each event: it is rillctl migrate */
+	unsigned int
+	    relay_flags; /* if it is a subscription of the TCP protocol */
 
 	/* How far the answer is, for who makes it. */
 	bool has_begun, has_caught_up;

@@ -3,9 +3,10 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "fcgi/formats/read_answer.h"
 #include "fcgi/resources/consumer.h"
 #include "fcgi/resources/group_refused.h"
+#include "fcgi/resources/redirect.h"
+#include "fcgi/resources/relayed.h"
 #include "fcgi/server/callers.h"
 #include "fcgi/server/request.h"
 #include "fcgi/server/server.h"
@@ -15,7 +16,6 @@
 #include "store/base/conf.h"
 #include "store/base/identity.h"
 #include "store/base/index_name.h"
-#include "store/base/message.h"
 #include "store/node/clients_list.h"
 #include "store/node/consume.h"
 #include "store/node/role.h"
@@ -62,7 +62,9 @@ struct consumer {
 	struct identity *who;
 	struct buf names; /* stream and group */
 	struct slice stream, group;
-	bool id_as_bits, is_index;
+	const struct consumer_voice *voice;
+	unsigned int form;
+	bool is_index, needs_master, is_confirmed;
 	bool is_counted; /* among the group's consumers */
 	bool has_begun;
 	uint16_t mark; /* see struct task */
@@ -80,11 +82,12 @@ struct consumer {
 };
 
 struct consumer *
-consumer_new(struct server *server)
+consumer_new(struct server *server, const struct consumer_voice *voice)
 {
 	struct consumer *c = xcalloc(1, sizeof(*c));
 
 	c->server = server;
+	c->voice = voice;
 	return c;
 }
 
@@ -110,35 +113,35 @@ consumer_is_full(const struct consumer *c)
 	return count_answers(c) >= MOST_ANSWERS;
 }
 
-static const char *
-read_options(struct consumer *c, const Pb__ConsumerOptions *o)
+const char *
+consumer_join(struct consumer *c, const struct consumer_wish *w)
 {
 	struct index_name unused;
 
 	if (c->stream.n > 0)
 		return "The call has named its group already.";
-	if (o->uuid_form == NULL ||
-	    o->uuid_form->form_case == PB__UUID_FORM__FORM__NOT_SET)
-		return "The call does not say how it wants UUIDs.";
-	if (o->feed_case == PB__CONSUMER_OPTIONS__FEED__NOT_SET)
-		return "The call names neither a stream nor $all.";
-	if (o->buffer <= 0)
+	if (w->buffer <= 0)
 		return "A consumer needs room for a message: its buffer size "
 		       "must be 1 or more.";
-	c->stream = o->feed_case == PB__CONSUMER_OPTIONS__FEED_ALL
-			? slice_str("$all")
-			: message_text(o->stream->name);
-	buf_add_slice(&c->names, c->stream);
-	buf_add_slice(&c->names, message_text(o->group));
-	if (buf_failed(&c->names) || c->stream.n == 0)
+	buf_add_slice(&c->names, w->stream);
+	buf_add_slice(&c->names, w->group);
+	if (buf_failed(&c->names) || w->stream.n == 0)
 		return "The stream has no name.";
-	c->stream = slice(c->names.p, c->stream.n);
+	c->stream = slice(c->names.p, w->stream.n);
 	c->group = slice_from(buf_slice(&c->names), c->stream.n);
 	c->is_index = index_name_parse(c->stream, &unused);
-	c->id_as_bits = o->uuid_form->form_case == PB__UUID_FORM__FORM_BITS;
-	c->most = o->buffer > MOST_HELD ? MOST_HELD : (size_t)o->buffer;
+	c->form = w->form;
+	c->needs_master = w->needs_master;
+	c->is_confirmed = w->is_confirmed;
+	c->most = w->buffer > MOST_HELD ? MOST_HELD : (size_t)w->buffer;
 	c->held = xcalloc(c->most, sizeof(*c->held));
 	return NULL;
+}
+
+bool
+consumer_is_confirmed(const struct consumer *c)
+{
+	return c->is_confirmed;
 }
 
 /* The id that answers for a message; that is not the consumer's any more. */
@@ -156,64 +159,37 @@ let_go(struct consumer *c, struct guid id)
 	return id;
 }
 
-static const char *
-note_answers(struct consumer *c, const Pb__Answers *a, enum task_answer answer)
+const char *
+consumer_answer(struct consumer *c, enum task_answer answer, struct guid id)
 {
 	struct buf *ids = &c->answers[answer];
-	char text[GUID_TEXT_LEN + 1];
-	struct guid id;
-	size_t i;
 
-	if (ids->n / sizeof(id) + a->n_ids > TASK_MOST_IDS)
+	if (ids->n / sizeof(id) >= TASK_MOST_IDS)
 		return "A message answers for too many events at once.";
-	for (i = 0; i < a->n_ids; i++) {
-		if (!guid_parse(&id, message_guid_text(a->ids[i], text)))
-			return "Messages are answered for by their ids, which "
-			       "are UUIDs.";
-		id = let_go(c, id);
-		buf_add(ids, id.b, sizeof(id.b));
-	}
+	id = let_go(c, id);
+	buf_add(ids, id.b, sizeof(id.b));
 	return buf_failed(ids) ? "The server is out of memory." : NULL;
 }
 
-static enum task_answer
-meaning_of(const Pb__Answers *nack)
+enum task_answer
+consumer_meaning(int action)
 {
-	switch (nack->action) {
-	case PB__REFUSAL__PARK:
+	if (action == PB__REFUSAL__PARK)
 		return TASK_PARK;
-	case PB__REFUSAL__SKIP:
-		return TASK_DONE;
-	case PB__REFUSAL__UNKNOWN:
-	case PB__REFUSAL__RETRY:
-	case PB__REFUSAL__STOP:
-	case _PB__REFUSAL_IS_INT_SIZE:
-		break;
-	}
-	return TASK_RETRY;
+	return action == PB__REFUSAL__SKIP ? TASK_DONE : TASK_RETRY;
 }
 
 const char *
 consumer_hear(struct consumer *c, struct slice message, struct page *pg)
 {
-	const char *why = "A message of the call is malformed.";
-	Pb__ConsumerRequest *m;
+	const char *why;
 
 	page_reset(pg);
-	m = message_read(&pb__consumer_request__descriptor, message, pg);
-	if (m != NULL &&
-	    m->content_case == PB__CONSUMER_REQUEST__CONTENT_OPTIONS)
-		why = read_options(c, m->options);
-	else if (c->stream.n == 0)
-		why = "The call begins with options, then has answers.";
-	else if (m != NULL &&
-		 m->content_case == PB__CONSUMER_REQUEST__CONTENT_ACK)
-		why = note_answers(c, m->ack, TASK_DONE);
-	else if (m != NULL &&
-		 m->content_case == PB__CONSUMER_REQUEST__CONTENT_NACK)
-		why = note_answers(c, m->nack, meaning_of(m->nack));
+	why = c->voice->hear(c, message, pg);
 	page_reset(pg);
-	return why;
+	return why == NULL && c->stream.n == 0
+		   ? "The call begins with options, then has answers."
+		   : why;
 }
 
 static struct task
@@ -426,9 +402,9 @@ confirm(struct consumer *c, struct request *r)
 	buf_add_slice(&id, c->group);
 	buf_add_char(&id, '\0');
 	if (!buf_failed(&id))
-		read_answer_consumer(&r->reply.body, id.p);
+		c->voice->confirm(r, id.p);
 	buf_fini_part(&id, &r->reply.body);
-	c->has_begun = true;
+	c->is_confirmed = true;
 }
 
 static void
@@ -445,7 +421,7 @@ tell_messages(struct consumer *c, struct request *r, const struct task *t)
 			let_go(c, e->event.id); /* it may have had it before */
 		c->held[c->nheld++] =
 		    (struct held){e->event.id, e->answer, t->due};
-		read_answer_message(&r->reply.body, c->id_as_bits, e);
+		c->voice->print(&r->reply.body, c->form, e);
 	}
 	c->sent = n;
 	/* An older master only tells by as many as were asked for. */
@@ -525,8 +501,9 @@ take_messages(struct consumer *c, struct request *r)
 	}
 	if (!is_same_group(c, r, &t))
 		return false;
-	if (!c->has_begun)
+	if (!c->is_confirmed)
 		confirm(c, r);
+	c->has_begun = true;
 	c->next_ms = t.n > 0 ? t.next_ms : INT64_MAX;
 	tell_messages(c, r, &t);
 	return true;
@@ -585,6 +562,10 @@ consumer_serve(struct consumer *c, struct request *r)
 	r->args[1] = c->group;
 	if (c->stream.n == 0)
 		return true;
+	if (!c->is_counted && c->needs_master && relayed_is_replica(r)) {
+		redirect_to_master(r);
+		return false;
+	}
 	if (!c->is_counted && !find_group(c, r))
 		return false;
 	c->is_counted = true;

@@ -1,5 +1,5 @@
 /*
- * consumer - a gRPC client that is handed messages of a group and answers for
+ * consumer - a client that is handed messages of a group and answers for
  * them, in one long call.
  *
  * What it has answered and what it is handed next are one commit.  It has no
@@ -13,8 +13,11 @@
 #include <stdint.h>
 
 #include "store/base/slice.h"
+#include "store/subscriptions/task.h"
 
+struct buf;
 struct consumer;
+struct entry;
 struct page;
 struct request;
 struct server;
@@ -22,7 +25,18 @@ struct server;
 /* Bytes of a message that it sends. */
 #define CONSUMER_MOST ((size_t)256 << 10)
 
-struct consumer *consumer_new(struct server *);
+/* How the messages of a protocol are read and printed. */
+struct consumer_voice {
+	/* As consumer_hear(), by consumer_join() and consumer_answer(). */
+	const char *(*hear)(
+	    struct consumer *, struct slice message, struct page *);
+	/* Add to the body of the reply that it is a consumer of STREAM::GROUP.
+	 */
+	void (*confirm)(struct request *, const char *id);
+	void (*print)(struct buf *, unsigned int form, const struct entry *);
+};
+
+struct consumer *consumer_new(struct server *, const struct consumer_voice *);
 
 /*
  * Have carried out what it has answered, and give back the rest.  Its call is
@@ -36,6 +50,24 @@ void consumer_free(struct consumer **);
  */
 const char *consumer_hear(
     struct consumer *, struct slice message, struct page *);
+
+struct consumer_wish {
+	struct slice stream, group; /* they are copied */
+	int32_t buffer;             /* messages that it wants at a time */
+	unsigned int form;          /* in which: the voice's own */
+	bool needs_master;          /* a replica sends it there */
+	bool is_confirmed;          /* by another worker, before */
+};
+
+/* For a voice; both return what is wrong, or NULL. */
+const char *consumer_join(struct consumer *, const struct consumer_wish *);
+const char *consumer_answer(
+    struct consumer *, enum task_answer, struct guid id);
+
+/* Of the action of a nak, which both protocols number alike. */
+enum task_answer consumer_meaning(int action);
+
+bool consumer_is_confirmed(const struct consumer *);
 
 /* Whether it has answered so much that the store should hear of it first. */
 bool consumer_is_full(const struct consumer *);

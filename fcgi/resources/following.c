@@ -75,12 +75,13 @@ watch_rights(struct request *r)
 
 /* A stream that is not there has no events.  False: the reply says why not. */
 static bool
-read_events(struct request *r, const struct following *f, struct reading *rd)
+read_events(struct request *r, struct following *f, struct reading *rd)
 {
 	struct consistent_read read = {.options = f->options, .arg = rd};
 
 	if (!consistent_read_fitting(r, &read, f->most_bytes))
 		return false;
+	f->is_missing = read.outcome == ERR_NO_STREAM;
 	if (read.outcome == ERR_OK)
 		return true;
 	if (read.outcome != ERR_NO_STREAM)

@@ -31,6 +31,7 @@ struct following {
 	int64_t after;     /* the reader's place; it moves past what was read */
 	bool by_position;  /* the reader's places are positions */
 	bool is_all;       /* no more events are there now */
+	bool is_missing;   /* the stream is not there, or soft-deleted */
 	bool is_held;      /* but some that may still be taken back */
 	bool starts_over;  /* the place was lost: it begins with the first */
 	bool may_be_lost;  /* which is not known yet: see below */

@@ -1,140 +1,151 @@
 /*
- * h_grpc_batch - Streams.BatchAppend: many appends in one call, each answered
- * when it is on the disk.
- *
- * While there is something to do, a thread reads what comes, gives it to the
- * writer, and sends the answers, whichever is ready.
+ * h_grpc_batch - Streams.BatchAppend: many appends in one call.
  */
 #include "config.h"
 
-#include <poll.h>
-
-#include "fcgi/resources/batching.h"
+#include "fcgi/formats/batched.h"
+#include "fcgi/formats/proposed.h"
+#include "fcgi/resources/batch_call.h"
 #include "fcgi/resources/resource.h"
-#include "fcgi/server/callers.h"
-#include "fcgi/server/grpc.h"
 #include "fcgi/server/request.h"
 #include "fcgi/server/server.h"
+#include "protocol/batches.pb-c.h"
 #include "store/base/clock.h"
 #include "store/base/conf.h"
+#include "store/base/message.h"
 
-/* Before other calls have their turn. */
-#define TURN_MS 50
+#define MS_PER_S  1000
+#define NS_PER_MS 1000000
 
-/* Of a message beside its events. */
-#define FRAME_BYTES ((size_t)64 << 10)
-
-static void
-end_batch(struct request *r)
-{
-	struct batching *b = r->dialogue.state;
-
-	batching_free(&b);
-}
-
-/* Take what the client has said, as long as there is room for it. */
-static enum dialogue_heard
-hear_appends(struct request *r, struct batching *b)
-{
-	size_t most = r->server->conf->max_body_bytes + FRAME_BYTES;
-	enum dialogue_heard heard = DIALOGUE_SILENCE;
-	struct slice message;
-	bool is_taken = true;
-
-	while (is_taken && batching_has_room(b) &&
-	       (heard = dialogue_hear(r, most, &message)) == DIALOGUE_MESSAGE)
-		is_taken = batching_take(b, r, message);
-	batching_submit(b);
-	return is_taken ? heard : DIALOGUE_REFUSED;
-}
-
-/* Wait until there are answers, or the client says more and may. */
-static void
-await_news(struct request *r, struct batching *b, bool hears)
-{
-	struct pollfd p[] = {
-	    {batching_fd(b), POLLIN, 0}, {r->fcgx.ipcFd, POLLIN, 0}};
-
-	poll(p, hears && batching_has_room(b) ? 2 : 1, -1);
-}
-
-/* Send the answers that there are.  False: there is no room for more. */
 static bool
-send_answers(struct request *r, struct batching *b)
+read_id(const Pb__Uuid *uuid, struct guid *id)
 {
-	size_t n = batching_count(b);
+	char text[GUID_TEXT_LEN + 1];
 
-	batching_answer(b, r);
-	callers_move(r, n - batching_count(b), 0);
-	return r->reply.body.n == 0 || pieces_send(r);
+	return guid_parse(id, message_guid_text(uuid, text));
 }
 
-/* The call ends; what is under way is answered before. */
-static void
-answer_last(struct request *r, struct batching *b)
+/* Until when the client waits. */
+static int64_t
+read_deadline(const Pb__WriteOptions *o)
 {
-	while (batching_count(b) > 0) {
-		batching_submit(b);
-		await_news(r, b, false);
-		send_answers(r, b);
+	int64_t now = clock_mono_ms(), ms;
+
+	switch (o->deadline_case) {
+	case PB__WRITE_OPTIONS__DEADLINE_WITHIN:
+		if (o->within->seconds > INT32_MAX)
+			return INT64_MAX;
+		if (o->within->seconds < 0)
+			return 0;
+		return now + o->within->seconds * MS_PER_S +
+		       o->within->nanos / NS_PER_MS;
+	case PB__WRITE_OPTIONS__DEADLINE_UNTIL:
+		/* By the client's clock; a time that is over is a wrong one. */
+		if (o->until->seconds < 0 ||
+		    o->until->seconds > INT32_MAX * INT64_C(2))
+			return INT64_MAX;
+		ms = o->until->seconds * MS_PER_S +
+		     o->until->nanos / NS_PER_MS -
+		     clock_now_ticks() / (CLOCK_TICKS_PER_S / MS_PER_S);
+		return ms > 0 ? now + ms : INT64_MAX;
+	case PB__WRITE_OPTIONS__DEADLINE__NOT_SET:
+	case _PB__WRITE_OPTIONS__DEADLINE__CASE_IS_INT_SIZE:
+		break;
 	}
+	return INT64_MAX;
+}
+
+static struct batch_append *
+begin_append(struct batching *b, struct request *r, const Pb__BatchRequest *m,
+    const struct guid *id)
+{
+	const Pb__WriteOptions *o = m->options;
+	struct batch_append *a = batching_begin(b, r->who, id,
+	    o->stream != NULL ? message_text(o->stream->name) : slice("", 0));
+
+	a->id_as_bits = m->correlation->value_case == PB__UUID__VALUE_BITS;
+	a->until_ms = read_deadline(o);
+	if (!proposed_expected(o, &a->append.expected))
+		batching_refuse(
+		    a, "The append does not say which revision it expects.");
+	return a;
 }
 
 static void
-say_good_bye(struct request *r)
+take_event(struct batch_append *a, const Pb__ProposedEvent *p)
 {
-	reply_refuse_why(&r->reply, 503, "Server Is Not Ready",
-	    "The node is being restarted. It is safe to repeat what was not "
-	    "answered.");
-}
+	struct guid id;
+	enum err e;
 
-static void
-serve_batch(struct request *r)
-{
-	struct batching *b = r->dialogue.state;
-	int64_t end = clock_mono_ms() + TURN_MS;
-	enum dialogue_heard heard;
-	bool has_room = true;
-
-	do {
-		heard = hear_appends(r, b);
-		if (heard == DIALOGUE_OVER || heard == DIALOGUE_REFUSED) {
-			answer_last(r, b);
-			return;
-		}
-		if (batching_count(b) > 0) {
-			await_news(r, b, true);
-			has_room = send_answers(r, b);
-		}
-	} while (has_room && batching_count(b) > 0 && clock_mono_ms() < end);
-	r->wait.gives_way = has_room && batching_count(b) > 0;
-	if (dialogue_wait(r, INT64_MAX))
-		return;
-	answer_last(r, b);
-	say_good_bye(r);
-}
-
-static void
-batch_append(struct request *r)
-{
-	struct batching *b;
-
-	if (r->dialogue.is_open) {
-		serve_batch(r);
-		return;
-	}
-	b = batching_new(r->server);
-	if (!dialogue_begin(r, b, end_batch)) {
-		batching_free(&b);
+	if (!proposed_has_type(p)) {
+		batching_refuse(a,
+		    "The metadata of an event must have type and "
+		    "content-type.");
 		return;
 	}
-	callers_begin(r, &(struct clients_about){.kind = CLIENTS_APPENDS});
-	if (!dialogue_wait(r, INT64_MAX))
-		say_good_bye(r);
+	if ((e = proposed_add(&a->body, p)) == ERR_OK)
+		return;
+	a->result = e;
+	if (e != ERR_TOO_LARGE || a->body.n >= BODY_MAX_EVENTS)
+		return;
+	a->event_size = p->data.len + p->metadata.len;
+	if (read_id(p->id, &id))
+		guid_print(a->event, &id);
+}
+
+/* A batch_voice's take. */
+static bool
+take_message(struct batching *b, struct request *r, struct slice message)
+{
+	const Pb__BatchRequest *m =
+	    message_read(&pb__batch_request__descriptor, message, r->page);
+	struct batch_append *a;
+	struct guid id;
+	size_t i;
+
+	if (m == NULL || !read_id(m->correlation, &id))
+		return reply_refuse_why(&r->reply, 400, "Bad Request",
+		    "A message of the call is malformed.");
+	if ((a = batching_find(b, &id)) == NULL && m->options == NULL)
+		return reply_refuse_why(&r->reply, 400, "Bad Request",
+		    "An append begins with options.");
+	if (a == NULL)
+		a = begin_append(b, r, m, &id);
+	batching_count_bytes(b, a, message.n);
+	for (i = 0; i < m->n_events && a->result == ERR_OK; i++)
+		take_event(a, m->events[i]);
+	if (m->is_last)
+		batching_complete(b, a);
+	return true;
+}
+
+/* A batch_voice's answer. */
+static void
+print_answer(struct request *r, const struct batch_append *a, enum err e)
+{
+	const struct conf *c = r->server->conf;
+	struct batched o = {.id = a->id,
+	    .id_as_bits = a->id_as_bits,
+	    .append = &a->append,
+	    .outcome = e,
+	    .why = a->body.why,
+	    .most = a->event_size > 0 ? c->max_event_bytes : c->max_body_bytes,
+	    .event_size = a->event_size};
+
+	memcpy(o.event, a->event, sizeof(o.event));
+	batched_answer(&r->reply.body, &o);
+}
+
+static void
+append_many(struct request *r)
+{
+	static const struct batch_voice voice = {take_message, print_answer};
+
+	batch_call_serve(r, &voice);
 }
 
 const struct resource h_grpc_batch_resources[] = {
     {"/event_store.client.streams.Streams/BatchAppend",
-	CALL(RESOURCE_WAITS, batch_append)},
+	CALL(RESOURCE_WAITS, append_many)},
     {.path = NULL},
 };

@@ -4,95 +4,77 @@
  */
 #include "config.h"
 
-#include "fcgi/resources/consumer.h"
+#include "fcgi/formats/read_answer.h"
+#include "fcgi/resources/consumer_call.h"
 #include "fcgi/resources/resource.h"
-#include "fcgi/server/callers.h"
-#include "fcgi/server/grpc.h"
 #include "fcgi/server/request.h"
-#include "fcgi/server/server.h"
-#include "store/base/clock.h"
+#include "protocol/groups.pb-c.h"
+#include "store/base/message.h"
 
-/* Before other calls have their turn. */
-#define TURN_MS 50
-
-/* It may have said something before it went. */
-static void
-end_consumer(struct request *r)
+/* The form of a wish is whether it wants UUIDs as bits. */
+static const char *
+read_options(struct consumer *c, const Pb__ConsumerOptions *o)
 {
-	struct consumer *c = r->dialogue.state;
-	struct page *pg = page_new();
-	struct slice message;
-
-	while (dialogue_hear(r, CONSUMER_MOST, &message) == DIALOGUE_MESSAGE &&
-	       consumer_hear(c, message, pg) == NULL)
-		continue;
-	page_free(&pg);
-	callers_end(r);
-	consumer_free(&c);
+	if (o->uuid_form == NULL ||
+	    o->uuid_form->form_case == PB__UUID_FORM__FORM__NOT_SET)
+		return "The call does not say how it wants UUIDs.";
+	if (o->feed_case == PB__CONSUMER_OPTIONS__FEED__NOT_SET)
+		return "The call names neither a stream nor $all.";
+	return consumer_join(c,
+	    &(struct consumer_wish){
+		.stream = o->feed_case == PB__CONSUMER_OPTIONS__FEED_ALL
+			      ? slice_str("$all")
+			      : message_text(o->stream->name),
+		.group = message_text(o->group),
+		.buffer = o->buffer,
+		.form = o->uuid_form->form_case == PB__UUID_FORM__FORM_BITS});
 }
 
-static enum dialogue_heard
-hear_all(struct request *r, struct consumer *c)
+static const char *
+note_answers(struct consumer *c, const Pb__Answers *a, enum task_answer answer)
 {
-	enum dialogue_heard heard = DIALOGUE_SILENCE;
-	struct slice message;
 	const char *why = NULL;
+	struct guid id;
+	size_t i;
 
-	while (why == NULL && !consumer_is_full(c) &&
-	       (heard = dialogue_hear(r, CONSUMER_MOST, &message)) ==
-		   DIALOGUE_MESSAGE)
-		why = consumer_hear(c, message, r->page);
-	if (why == NULL)
-		return heard;
-	reply_refuse_why(&r->reply, 400, "Bad Request", why);
-	return DIALOGUE_REFUSED;
+	for (i = 0; i < a->n_ids && why == NULL; i++)
+		why = message_guid_read(&id, a->ids[i])
+			  ? consumer_answer(c, answer, id)
+			  : "Messages are answered for by their ids, which are "
+			    "UUIDs.";
+	return why;
+}
+
+static const char *
+hear_request(struct consumer *c, struct slice message, struct page *pg)
+{
+	const Pb__ConsumerRequest *m =
+	    message_read(&pb__consumer_request__descriptor, message, pg);
+
+	if (m != NULL &&
+	    m->content_case == PB__CONSUMER_REQUEST__CONTENT_OPTIONS)
+		return read_options(c, m->options);
+	if (m != NULL && m->content_case == PB__CONSUMER_REQUEST__CONTENT_ACK)
+		return note_answers(c, m->ack, TASK_DONE);
+	if (m != NULL && m->content_case == PB__CONSUMER_REQUEST__CONTENT_NACK)
+		return note_answers(
+		    c, m->nack, consumer_meaning((int)m->nack->action));
+	return "A message of the call is malformed.";
 }
 
 static void
-say_good_bye(struct request *r)
+print_confirmation(struct request *r, const char *id)
 {
-	reply_refuse_why(&r->reply, 503, "Server Is Not Ready",
-	    "The node is being restarted: subscribe again.");
-}
-
-static void
-serve_consumer(struct request *r)
-{
-	struct consumer *c = r->dialogue.state;
-	int64_t end = clock_mono_ms() + TURN_MS;
-	enum dialogue_heard heard;
-	bool has_room;
-
-	if (!parking_may_wait(r)) {
-		say_good_bye(r);
-		return;
-	}
-	do {
-		heard = hear_all(r, c);
-		if (heard == DIALOGUE_REFUSED || heard == DIALOGUE_OVER ||
-		    !consumer_serve(c, r))
-			return;
-		has_room = r->reply.body.n == 0 || pieces_send(r);
-	} while (has_room && clock_mono_ms() < end &&
-		 (heard == DIALOGUE_MESSAGE || consumer_deadline(c) == 0));
-	r->wait.gives_way = has_room && consumer_deadline(c) == 0;
-	if (!dialogue_wait(r, consumer_deadline(c)))
-		say_good_bye(r);
+	read_answer_consumer(&r->reply.body, id);
 }
 
 static void
 consume(struct request *r)
 {
-	struct consumer *c;
+	static const struct consumer_voice voice = {
+	    hear_request, print_confirmation, read_answer_message};
 
-	if (!r->dialogue.is_open) {
-		c = consumer_new(r->server);
-		if (!dialogue_begin(r, c, end_consumer)) {
-			consumer_free(&c);
-			return;
-		}
-	}
-	serve_consumer(r);
+	consumer_call_serve(r, &voice);
 }
 
 const struct resource h_grpc_consume_resources[] = {

@@ -101,11 +101,40 @@ enum err
 members_find(const struct request *r,
     struct gossip_member members[CONF_MAX_NODES], size_t *n)
 {
+	enum err e = ERR_OK;
+	size_t i;
+
 	*n = 1;
 	if (r->server->conf->cluster == NULL)
-		return see_alone(members, r->server);
-	*n = see_cluster(members, r);
-	return ERR_OK;
+		e = see_alone(members, r->server);
+	else
+		*n = see_cluster(members, r);
+	for (i = 0; i < *n; i++)
+		members[i].tcp = members_tcp(r, members[i].url);
+	return e;
+}
+
+struct gossip_tcp
+members_tcp(const struct request *r, struct slice url)
+{
+	const struct conf *conf = r->server->conf;
+	struct gossip_tcp tcp = {members_endpoint(r, url).host, conf->tcp_port,
+	    conf->secure_tcp_port};
+	const struct conf_node *node;
+	size_t i;
+
+	for (i = 0; conf->cluster != NULL && i < conf->cluster->nnodes; i++) {
+		node = &conf->cluster->nodes[i];
+		if (!slice_is(url, node->url))
+			continue;
+		if (node->tcp_host != NULL)
+			tcp.host = slice_str(node->tcp_host);
+		if (node->tcp_port != CONF_AS_HERE)
+			tcp.port = node->tcp_port;
+		if (node->secure_tcp_port != CONF_AS_HERE)
+			tcp.secure_port = node->secure_tcp_port;
+	}
+	return tcp;
 }
 
 struct gossip_endpoint

@@ -29,6 +29,9 @@ enum err members_find(const struct request *,
 struct gossip_endpoint members_endpoint(
     const struct request *, struct slice url);
 
+/* The same for a client of the TCP protocol, as rill.json says. */
+struct gossip_tcp members_tcp(const struct request *, struct slice url);
+
 /*
  * Ask the agent, see control_ask(), and free the request.  The call has its
  * patience.

@@ -68,6 +68,14 @@ grpc_refuse_as(struct reply *r, enum grpc_status status, const char *exception)
 }
 
 void
+grpc_take_back(struct reply *r)
+{
+	reply_status(r, 200, "OK");
+	grpc_refuse_as(r, GRPC_OK, NULL);
+	buf_reset(&r->body);
+}
+
+void
 grpc_note_error(struct reply *r, enum err e)
 {
 	const size_t n = sizeof(errors) / sizeof(errors[0]);

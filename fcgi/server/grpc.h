@@ -46,6 +46,9 @@ void grpc_refuse_as(struct reply *, enum grpc_status, const char *exception);
  */
 void grpc_trailer(struct reply *, const char *name, struct slice value);
 
+/* Make a refusal an answer again, without messages so far. */
+void grpc_take_back(struct reply *);
+
 /* What a refusal tells the client: its sentence, without a phrase of HTTP. */
 struct slice grpc_message(const struct reply *);
 

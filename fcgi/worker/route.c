@@ -27,6 +27,10 @@ extern const struct resource h_access_resources[];
 extern const struct resource h_all_resources[];
 extern const struct resource h_stream_resources[];
 extern const struct resource h_subscriptions_resources[];
+extern const struct resource h_tcp_ask_resources[];
+extern const struct resource h_tcp_consume_resources[];
+extern const struct resource h_tcp_follow_resources[];
+extern const struct resource h_tcp_write_resources[];
 extern const struct resource h_users_resources[];
 
 /* Tables with literal paths come first: /streams/$all before /streams/<any>. */
@@ -43,6 +47,10 @@ static const struct resource *const tables[] = {
     h_stream_resources,
     h_subscriptions_resources,
     h_users_resources,
+    h_tcp_ask_resources,
+    h_tcp_consume_resources,
+    h_tcp_follow_resources,
+    h_tcp_write_resources,
 };
 
 /* What a path goes on with behind a segment; NULL: it has another there. */

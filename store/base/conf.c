@@ -16,7 +16,7 @@
 #define FOLDER \
 	"the path of a folder, of 1 to 1023 bytes without control characters"
 #define ADDRESSES "an array of at most 100 IP addresses, as in [\"127.0.0.1\"]"
-#define MEMBERS   19
+#define MEMBERS   21
 
 /* A file while it is read. */
 struct file {
@@ -140,6 +140,8 @@ static const struct conf_member members[MEMBERS] = {
 	.read = read_stats,
 	.must = "\"all\" or \"ops\"",
 	.words = {"all", "ops"}},
+    NUMBER(tcp_port, 0, 65535),
+    NUMBER(secure_tcp_port, 0, 65535),
     {.name = "cluster", .read = read_cluster},
 };
 
@@ -300,7 +302,8 @@ conf_read(struct conf **conf, const char *path, char why[CONF_WHY_SIZE])
 {
 	struct file f = {.path = path,
 	    .why = why,
-	    .conf = {.threads = 32,
+	    .conf = {.tcp_port = 1113,
+		.threads = 32,
 		.max_waiting = 1000,
 		.max_feeds = 1000,
 		.max_queued = 1000,

@@ -26,9 +26,13 @@ enum conf_durability {
 struct conf_cluster;
 
 struct conf {
-	char *data;   /* folder of the store; absolute; required */
-	char *url;    /* what clients see: scheme, host, port, path; no slash
-			 at the end; "http://127.0.0.1:2113" */
+	char *data; /* folder of the store; absolute; required */
+	char *url;  /* what clients see: scheme, host, port, path; no slash
+		       at the end; "http://127.0.0.1:2113" */
+	/* Where clients of the TCP protocol reach the host of url; 0: nowhere.
+	 */
+	unsigned tcp_port;        /* to 65535; 1113 */
+	unsigned secure_tcp_port; /* with TLS; to 65535; 0 */
 	char **hosts; /* names besides that of url to answer to; none: any */
 	size_t nhosts;
 	unsigned threads;                /* 1 to 1024; 32 */

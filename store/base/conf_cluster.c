@@ -3,6 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "store/base/address.h"
 #include "store/base/alloc.h"
 #include "store/base/conf_cluster.h"
 #include "store/base/conf_text.h"
@@ -57,6 +58,15 @@ static const struct conf_member members[] = {
 };
 #define MEMBERS (sizeof(members) / sizeof(members[0]))
 
+static bool
+is_tcp_host(const char *text)
+{
+	struct address address;
+
+	return text[0] != '[' && text[0] != '*' &&
+	       (address_parse(&address, slice_str(text)) || conf_is_host(text));
+}
+
 static const struct conf_member node_members[] = {
     {.name = "listen",
 	.field = offsetof(struct conf_node, listen),
@@ -68,6 +78,19 @@ static const struct conf_member node_members[] = {
 	.read = conf_read_text,
 	.fits = conf_is_url,
 	.must = CONF_MUST_URL "\"http://a.example:2113\""},
+    {.name = "tcp_host",
+	.field = offsetof(struct conf_node, tcp_host),
+	.read = conf_read_text,
+	.fits = is_tcp_host,
+	.must = "an IP address or a host name, without a port"},
+    {.name = "tcp_port",
+	.field = offsetof(struct conf_node, tcp_port),
+	.read = conf_read_unsigned,
+	.max = 65535},
+    {.name = "secure_tcp_port",
+	.field = offsetof(struct conf_node, secure_tcp_port),
+	.read = conf_read_unsigned,
+	.max = 65535},
 };
 #define NODE_MEMBERS (sizeof(node_members) / sizeof(node_members[0]))
 
@@ -109,6 +132,7 @@ read_node(struct section *s, struct json_value v)
 		    "each with \"listen\" and \"url\"",
 		    CONF_MAX_NODES);
 	s->c.nnodes++;
+	node->tcp_port = node->secure_tcp_port = CONF_AS_HERE;
 	if ((e = conf_read_members(&o, v, s->fault)) != ERR_OK ||
 	    (e = check_node(s, node, v.text.p)) != ERR_OK)
 		return e;
@@ -189,6 +213,7 @@ conf_cluster_free(struct conf_cluster **cp)
 		free(c->nodes[i].listen);
 		free(c->nodes[i].host);
 		free(c->nodes[i].url);
+		free(c->nodes[i].tcp_host);
 	}
 	free(c);
 	*cp = NULL;

@@ -16,6 +16,7 @@ struct conf_fault; /* see conf_text.h */
 struct json_value;
 
 #define CONF_MAX_NODES 9
+#define CONF_AS_HERE   65536
 
 /* How many nodes must have an append before it is acknowledged. */
 enum conf_acks {
@@ -34,6 +35,11 @@ struct conf_node {
 	char *host;   /* of it, without brackets */
 	uint16_t port;
 	char *url; /* where clients find it; as conf.url */
+
+	/* Where those of the TCP protocol do.  NULL: the host of url.  A port
+	 * of CONF_AS_HERE is that of struct conf. */
+	char *tcp_host;
+	unsigned tcp_port, secure_tcp_port;
 };
 
 struct conf_cluster {

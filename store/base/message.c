@@ -148,3 +148,11 @@ message_guid_text(const Pb__Uuid *uuid, char text[GUID_TEXT_LEN + 1])
 	guid_print(text, &id);
 	return slice(text, GUID_TEXT_LEN);
 }
+
+int64_t
+message_place(uint64_t commit, uint64_t prepare)
+{
+	if (commit > INT64_MAX)
+		commit = INT64_MAX;
+	return (int64_t)commit - (commit > 0 && prepare <= commit);
+}

@@ -61,4 +61,10 @@ bool message_guid_read(struct guid *, const Pb__Uuid *);
  */
 #define MESSAGE_POSITION(ours) ((uint64_t)(ours) + 1)
 
+/*
+ * Our position of the first event that is not before a client's pair, which may
+ * lie between two events: see fcgi/formats/tcp_read.h.
+ */
+int64_t message_place(uint64_t commit, uint64_t prepare);
+
 #endif

@@ -36,8 +36,8 @@ prepare(const struct change *c)
 		return false;
 	for (a = c->appends; a != NULL; a = a->next) {
 		a->was_allowed = a->was_there = false;
-		if (a->kind == APPEND_SOFT_DELETE ||
-		    a->kind == APPEND_HARD_DELETE)
+		if (!a->has_deletion && (a->kind == APPEND_SOFT_DELETE ||
+					    a->kind == APPEND_HARD_DELETE))
 			guid_random(&a->deletion);
 	}
 	return true;

@@ -45,6 +45,7 @@ struct append {
 	const struct identity *who; /* asks for it; NULL: not signed in */
 	struct guid deletion; /* the id of the event that a deletion writes;
 				 known already: it was carried out before */
+	bool has_deletion;    /* who asks has chosen that id */
 	bool was_allowed;     /* who had the right when this was tried before */
 	struct append *next;  /* of the same request; NULL: none */
 

@@ -185,6 +185,23 @@ stream_event(
 	return ERR_OK;
 }
 
+enum err
+stream_tombstone(struct txn *tx, struct slice name, struct page *pg)
+{
+	struct event ev = {.number = EVENT_NUMBER_TOMB};
+	struct stream_record r;
+	struct entry *entry;
+	enum err e = tbl_streams_get(tx, name, &r);
+
+	if (e == ERR_OK)
+		e = tbl_events_get(tx, pg, r.id, &ev);
+	if (e == ERR_OK && (e = page_add(pg, &entry)) == ERR_OK) {
+		entry->event = ev;
+		entry->stream = name;
+	}
+	return e == ERR_NO_STREAM ? ERR_NO_EVENT : e;
+}
+
 /* Look whether the page, from its nth entry on, lacks events of the range. */
 static enum err
 check_whole(

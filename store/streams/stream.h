@@ -49,6 +49,12 @@ enum err stream_event(
     struct txn *, const struct stream *, int64_t number, struct page *);
 
 /*
+ * Add the event to the page by which the stream of this name was deleted for
+ * good.  ERR_NO_EVENT: there is none.
+ */
+enum err stream_tombstone(struct txn *, struct slice name, struct page *);
+
+/*
  * Add the visible events with numbers from..to to the page, ascending.
  * ERR_TOO_LARGE: more than a page may have.
  */

@@ -10,7 +10,7 @@ ALLOWED = {
     "store": {"protocol", "store"},
     "cluster-agent": {"cluster-agent", "store"},
     "fcgi": {"fcgi", "protocol", "store"},
-    "gateway": {"gateway", "store"},
+    "gateway": {"gateway", "protocol", "store"},
 }
 
 
