@@ -17,7 +17,7 @@ RUN apt-get update && apt-get install -y --no-install-recommends /root/rill_*.de
 # Data in a folder of the host belong to this user: chown it.
 USER rill
 VOLUME /var/lib/rill
-EXPOSE 2113
+EXPOSE 2113 1113
 HEALTHCHECK CMD curl -fsS -o /dev/null http://127.0.0.1:2113/ping
-ENTRYPOINT ["rill", "--listen", "0.0.0.0"]
+ENTRYPOINT ["rill", "--listen", "0.0.0.0", "--tcp", "1113"]
 CMD ["/var/lib/rill"]

@@ -83,6 +83,21 @@ package_take(struct package *p, struct slice *rest)
 }
 
 void
+package_keep_rest(struct buf *kept, struct slice rest)
+{
+	if (buf_failed(kept) || rest.n == kept->n)
+		return;
+	if (rest.n == 0) {
+		buf_fini(kept);
+	} else if (kept->n == 0) {
+		buf_add_slice(kept, rest);
+	} else {
+		memmove(kept->p, rest.p, rest.n);
+		kept->n = rest.n;
+	}
+}
+
+void
 package_add(struct buf *b, unsigned int command, const struct correlation *id,
     struct slice payload)
 {

@@ -41,6 +41,12 @@ enum package_found {
  */
 enum package_found package_take(struct package *, struct slice *rest);
 
+/*
+ * Keep what is left of bytes that came, until more come.  If kept is not empty,
+ * they were added to it, and rest is its end.
+ */
+void package_keep_rest(struct buf *kept, struct slice rest);
+
 /* Add one without credentials. */
 void package_add(struct buf *, unsigned int command, const struct correlation *,
     struct slice);

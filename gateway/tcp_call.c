@@ -308,7 +308,6 @@ static bool
 take_piece(struct tcp_call *c, struct slice rest)
 {
 	size_t before = c->heard.n;
-	struct buf part = {0};
 	bool is_sound;
 
 	if (before > 0) {
@@ -316,11 +315,7 @@ take_piece(struct tcp_call *c, struct slice rest)
 		rest = buf_slice(&c->heard);
 	}
 	is_sound = take_messages(c, &rest);
-	if (rest.n != c->heard.n) {
-		buf_add_slice(&part, rest);
-		buf_fini_part(&c->heard, &part);
-		c->heard = part;
-	}
+	package_keep_rest(&c->heard, rest);
 	c->session->kept += c->heard.n - before; /* or less */
 	return is_sound && !buf_failed(&c->heard) &&
 	       (c->heard.n <= GATEWAY_ROOM || tcp_session_has_room(c->session));

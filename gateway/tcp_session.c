@@ -247,7 +247,6 @@ take_packages(struct tcp_session *s, struct slice rest)
 static void
 take_bytes(struct tcp_session *s, struct slice bytes)
 {
-	struct buf part = {0};
 	struct slice rest;
 
 	if (s->in.n > 0) {
@@ -255,12 +254,9 @@ take_bytes(struct tcp_session *s, struct slice bytes)
 		bytes = buf_slice(&s->in);
 	}
 	rest = take_packages(s, bytes);
-	if (s->in.n > 0 && rest.n == s->in.n)
-		return;
-	s->part_ms = now_ms(s);
-	buf_add_slice(&part, rest);
-	buf_fini_part(&s->in, &part);
-	s->in = part;
+	if (rest.n != s->in.n)
+		s->part_ms = now_ms(s);
+	package_keep_rest(&s->in, rest);
 }
 
 /* The client says nothing more, but may still read. */

@@ -57,13 +57,14 @@ class Kept:
         return self.process.returncode
 
 
-def gateway_before(config, address):
+def gateway_before(config, address, tcp="off"):
     """The command of a gateway in front of the lighttpd that has this file."""
     text = config.read_text()
     web, = re.findall(r'^server\.bind = "(/.*)"', text, re.M)
     socket, = re.findall(r'"socket" => "(.*)"', text)
     workers, = re.findall(r'"max-procs" => (\d+)', text)
     return [BUILD / "gateway/rill-gateway", "--listen", address, "--http", web,
+            "--tcp", tcp,
             "--workers", *(f"{socket}-{n}" for n in range(int(workers)))]
 
 

@@ -105,16 +105,18 @@ class Node:
     """An agent and a lighttpd with its workers, started by www/run.sh.
 
     Settings go to rill.json, so Node(path, threads=4) has four threads.  With
-    projector=True it runs projections that people write.
+    projector=True it runs projections that people write, and with tcp=True it has
+    a tcp_port for Event Store's TCP protocol.
     """
 
     host = "127.0.0.1"
 
     def __init__(self, data, port=None, workers=1, log=None, build=BUILD,
-                 projector=False, **settings):
+                 projector=False, tcp=False, **settings):
         self.data, self.build = pathlib.Path(data), pathlib.Path(build)
         self.log = pathlib.Path(log or f"{data}.log")
         self.port = port or free_port()
+        self.tcp_port = free_port() if tcp else None
         self.workers = workers
         self.projector = projector
         self.settings = settings
@@ -132,6 +134,8 @@ class Node:
     def command(self):
         command = [str(self.build / "www/run.sh"), "--port", str(self.port)]
         command += ["--workers", str(self.workers)]
+        if self.build == BUILD:
+            command += ["--tcp", str(self.tcp_port or "off")]
         if self.build == BUILD and not self.projector:
             command += ["--no-projector"]
         for key, value in self.settings.items():

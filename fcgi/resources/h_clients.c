@@ -1,5 +1,5 @@
 /*
- * h_clients - /clients: who calls this node by gRPC, and what they have open.
+ * h_clients - /clients: who calls by gRPC or TCP, and what they have open.
  */
 #include "config.h"
 

@@ -125,6 +125,8 @@ static const struct option {
     OPTION(max_feeds, NUMBER, "http", "Live feeds."),
     OPTION(max_event_bytes, BYTES, "http", "An event."),
     OPTION(max_body_bytes, BYTES, "http", "A body."),
+    OPTION(tcp_port, NUMBER, "tcp", "What clients are told; 0: none."),
+    OPTION(secure_tcp_port, NUMBER, "tcp", "The same with TLS."),
     OPTION(password_cost, NUMBER, "access", "Of hashing, crypt(5)."),
     OPTION(
 	trusted_auth, ADDRESSES, "access", "Whose ES-TrustedAuth is believed."),

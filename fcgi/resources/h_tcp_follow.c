@@ -234,7 +234,7 @@ follow_feed(struct request *r)
 	struct run run = {
 	    .sending = {.request = r, .read = read_news, .print = print_news}};
 
-	if (r->reading == NULL && !begin_call(r))
+	if (r->reading == NULL && !(begin_call(r) && relayed_knows_kept(r)))
 		return;
 	run.call = r->reading;
 	if (sending_read(&run.sending) && sending_has_place(r, PARKING_LIVE)) {

@@ -84,7 +84,8 @@ ctl_clients(const struct ctl_args *args)
 			print_client(client);
 	}
 	if (!args->json && json_array_size(all) == 0)
-		puts("nobody has called this node by gRPC for 10 minutes");
+		puts("nobody has called this node by gRPC or TCP for 10 "
+		     "minutes");
 	json_decref(all);
 	return EX_OK;
 }

@@ -1,5 +1,5 @@
 /*
- * clients - who calls this node by gRPC, and what they have open.
+ * clients - who calls this node by gRPC or TCP, and what they have open.
  *
  * A mapped file in the data folder, `clients.1`, has a part for each worker
  * process, which alone writes there: to note a call takes no system call and no

@@ -21,6 +21,7 @@ TITLES = {
     "appends": "Durable appends of 300 bytes, events a second",
     "calls": "gRPC calls, beside HTTP",
     "dialogues": "Batches and consumers by gRPC",
+    "tcp": "The TCP protocol, appends of 300 bytes to 100 streams",
     "indexes": "A stream, and a category with its index",
     "live": "Live feeds, from the answer of an append to the event at its reader",
     "polls": "Long polls, from the sending of an append to the answer of who "

@@ -35,11 +35,12 @@ from events import await_accounts  # noqa: E402
 from load import Missing, fill  # noqa: E402
 from node import SOURCE, Node  # noqa: E402
 from parts import appends, calls, cluster, dialogues, fronts, groups, growth, \
-    indexes, live, moving, polls, projections, reads, sizes  # noqa: E402
+    indexes, live, moving, packages, polls, projections, reads, sizes  # noqa: E402
 
 MEASURES = {
     "reads": reads.measure, "appends": appends.measure,
     "calls": calls.measure, "dialogues": dialogues.measure,
+    "tcp": packages.measure,
     "indexes": indexes.measure, "live": live.measure, "polls": polls.measure,
     "groups": groups.measure, "projections": projections.measure,
     "moving": moving.measure, "moving-grpc": moving.measure_grpc,

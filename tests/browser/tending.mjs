@@ -70,7 +70,7 @@ export const tending = {
     await change(v, /\/clients$/, inJson((d) => d.forEach((client) => client.open.push(...open))));
     await v.enter();
     await v.go("#/node");
-    const row = v.page.getByRole("region", { name: "gRPC clients" }).getByRole("row").filter({ hasText: MARKUP });
+    const row = v.page.getByRole("region", { name: "gRPC and TCP clients" }).getByRole("row").filter({ hasText: MARKUP });
     await row.getByText("consumer of billing of order-1 1,200 sent, 3 unanswered").waitFor();
     await row.getByText("appends 7 sent").waitFor();
     const calls = Number(await row.locator(".number").last().textContent());

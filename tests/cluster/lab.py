@@ -20,7 +20,7 @@ from node import (BUILD, SOURCE, START_SECONDS, STOP_SECONDS, children,
 from patient import PatientNode
 from wallclock import WallClock
 
-HTTP_PORT, AGENT_PORT = 2113, 7001
+HTTP_PORT, TCP_PORT, AGENT_PORT = 2113, 1113, 7001
 LAST_BYTES, LAST_LINES = 100_000, 40
 ROLES = {"master": "master", "slave": "replica"}
 # For tests of something else than who is master, who then stays it, even if the
@@ -144,8 +144,8 @@ class ClusterNode(PatientNode):
         if not self.front:
             self.front = self.keep(LIGHTTPD, "-D", "-f", self.front_config)
         if not self.gateway:
-            self.gateway = self.keep(
-                *gateway_before(self.front_config, f"0.0.0.0:{self.port}"))
+            self.gateway = self.keep(*gateway_before(
+                self.front_config, f"0.0.0.0:{self.port}", f"0.0.0.0:{TCP_PORT}"))
 
     def start(self):
         self.launch()

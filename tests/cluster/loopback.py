@@ -16,10 +16,10 @@ GREETING = re.compile(
 
 
 def base_port():
-    """With six above it that are free: three for clients, three for agents."""
+    """With nine about it that are free: three each for HTTP, agents and TCP."""
     return next(port for port in iter(free_port, None)
                 if all(reserve(port + above + n)
-                       for above in (0, 1000) for n in (1, 2, 3)))
+                       for above in (0, 1000, -1000) for n in (1, 2, 3)))
 
 
 class Loopback:

@@ -155,7 +155,7 @@ class Backend:
                             RILL_CONFIG=str(self.config))
         self.gateway = start(
             [self.folder / "bin/rill-gateway", "--listen", self.gateway_address,
-             "--workers", self.socket_path], self.log)
+             "--tcp", "off", "--workers", self.socket_path], self.log)
 
     def worker(self):
         """The worker's pid, once there is one."""

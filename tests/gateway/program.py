@@ -13,9 +13,10 @@ PROGRAM = BUILD / "gateway/rill-gateway"
 
 class Gateway:
     def __init__(self, folder, workers, *options):
-        self.port = free_port()
+        self.port, self.tcp_port = free_port(), free_port()
         self.log = folder / f"gateway-{self.port}.log"
         self.command = [PROGRAM, "--listen", f"127.0.0.1:{self.port}", *options,
+                        "--tcp", f"127.0.0.1:{self.tcp_port}",
                         "--workers", *(worker.path for worker in workers)]
         self.process = None
 

@@ -4,7 +4,8 @@ import shutil
 
 import pytest
 
-from events import await_accounts, started
+import tcp
+from events import await_accounts, new_name, started
 from node import wait_until
 from patient import PatientNode
 
@@ -13,6 +14,18 @@ from patient import PatientNode
 def node(node):
     await_accounts(node)
     return node
+
+
+@pytest.fixture
+def connection(node):
+    """Of the TCP protocol; nobody is signed in."""
+    with tcp.Connection(node.tcp_port) as made:
+        yield made
+
+
+@pytest.fixture
+def name():
+    return new_name()
 
 
 @pytest.fixture(scope="module")

@@ -132,6 +132,15 @@ def test_an_event_that_is_too_large_is_named(batch):
     assert batch.append(new_name("batch"), event()).appended.number == 0
 
 
+def test_what_is_under_way_is_answered_before_the_call_is_refused(batch):
+    name = new_name("batch")
+    for _ in range(500):
+        batch.send(part(name, event()))
+    batch.send(part(None, event()))
+    assert [batch.answer().appended.number for _ in range(500)] == list(range(500))
+    assert batch.refusal().details() == "An append begins with options."
+
+
 def test_an_append_that_is_too_large_is_refused_alone(batch):
     name, append_id = new_name("batch"), uuid.uuid4()
     large = event(bytes(3 << 20), json=False)

@@ -40,9 +40,9 @@ APART = {
         "crew": "the threads, not the process",
     },
     "gateway": {
-        "answer": "reads what a worker says, and knows no connection",
         "door": "connections that nobody knows yet",
         "endpoint": "addresses as people, the system and proxies write them",
+        "tcp_transactions": "what no worker has heard of yet, with limits of its own",
     },
     "store/ctl": {
         "ctl_compare": "counts and prints, and asks nobody",

@@ -96,6 +96,8 @@ a_file_with_data_alone_gets_the_defaults(void **state)
 	assert_int_equal(c->threads, 32);
 	assert_int_equal(c->max_waiting, 1000);
 	assert_int_equal(c->max_feeds, 1000);
+	assert_int_equal(c->tcp_port, 1113);
+	assert_int_equal(c->secure_tcp_port, 0);
 	assert_int_equal(c->max_queued, 1000);
 	assert_int_equal(c->cache_mb, 64);
 	assert_int_equal(c->max_event_bytes, 4194304);
@@ -278,10 +280,11 @@ an_unknown_key_is_refused_with_the_known_ones(void **state)
 	    "threads, max_waiting, max_feeds, max_queued, cache_mb, "
 	    "max_event_bytes, max_body_bytes, durability, scavenge_hours, "
 	    "backup_log_mb, backup_folder, password_cost, "
-	    "trusted_auth, trusted_proxies, stats, cluster";
+	    "trusted_auth, trusted_proxies, stats, tcp_port, secure_tcp_port, "
+	    "cluster";
 	static const char *const names[] = {
 	    "clusters", "Threads", "thread", "threads ", ""};
-	char text[64], why[320];
+	char text[64], why[400];
 	size_t i;
 
 	for (i = 0; i < COUNT(names); i++) {
@@ -466,7 +469,7 @@ what_editors_add_is_read_over(void **state)
 	    "hosts, threads, max_waiting, max_feeds, max_queued, cache_mb, "
 	    "max_event_bytes, max_body_bytes, durability, scavenge_hours, "
 	    "backup_log_mb, backup_folder, password_cost, trusted_auth, "
-	    "trusted_proxies, stats, cluster");
+	    "trusted_proxies, stats, tcp_port, secure_tcp_port, cluster");
 }
 
 static void

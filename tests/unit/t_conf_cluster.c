@@ -61,6 +61,24 @@ three_nodes_and_which_of_them_this_is(void **state)
 }
 
 static void
+a_node_may_have_its_own_address_for_tcp_clients(void **state)
+{
+	struct conf_cluster *c =
+	    accepted("{\"listen\": \"10.0.0.1:7001\", \"nodes\": [" A
+		     ", {\"listen\": \"b:7001\", \"url\": \"http://b\", "
+		     "\"tcp_host\": \"fd00::2\", \"tcp_port\": 0, "
+		     "\"secure_tcp_port\": 1115}]}");
+
+	(void)state;
+	assert_null(c->nodes[0].tcp_host);
+	assert_int_equal(c->nodes[0].tcp_port, CONF_AS_HERE);
+	assert_string_equal(c->nodes[1].tcp_host, "fd00::2");
+	assert_int_equal(c->nodes[1].tcp_port, 0);
+	assert_int_equal(c->nodes[1].secure_tcp_port, 1115);
+	conf_cluster_free(&c);
+}
+
+static void
 what_is_left_out_has_defaults(void **state)
 {
 	struct conf_cluster *c =
@@ -169,6 +187,7 @@ main(void)
 {
 	const struct CMUnitTest tests[] = {
 	    cmocka_unit_test(three_nodes_and_which_of_them_this_is),
+	    cmocka_unit_test(a_node_may_have_its_own_address_for_tcp_clients),
 	    cmocka_unit_test(what_is_left_out_has_defaults),
 	    cmocka_unit_test(all_can_be_said),
 	    cmocka_unit_test(what_is_wrong_is_refused_with_its_place),

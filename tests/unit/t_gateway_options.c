@@ -39,8 +39,7 @@ workers_are_all_words_up_to_the_next_option(void **state)
 	assert_int_equal(o.nworkers, COUNT(expected));
 	for (i = 0; i < COUNT(expected); i++)
 		assert_string_equal(o.workers[i], expected[i]);
-	assert_int_equal(o.nendpoints, 1);
-	assert_int_equal(o.endpoints[0].port, 1);
+	assert_int_equal(o.ports[0].at.port, 1);
 	options_fini(&o);
 }
 
@@ -52,9 +51,31 @@ it_listens_on_the_port_of_clients_by_itself(void **state)
 
 	(void)state;
 	assert_int_equal(read_line(&o, line), OPTIONS_RUN);
-	assert_int_equal(o.nendpoints, 1);
-	endpoint_print(where, &o.endpoints[0]);
+	assert_int_equal(o.nports, 2);
+	endpoint_print(where, &o.ports[0].at);
 	assert_string_equal(where, "127.0.0.1:2113");
+	endpoint_print(where, &o.ports[1].at);
+	assert_string_equal(where, "127.0.0.1:1113");
+	assert_true(o.ports[1].is_tcp && o.ports[1].is_optional);
+	options_fini(&o);
+}
+
+static void
+the_tcp_protocol_is_where_it_is_asked_for_or_nowhere(void **state)
+{
+	char line[] = "--workers a --tcp 0.0.0.0:7",
+	     off[] = "--workers a --tcp off";
+	struct options o;
+
+	(void)state;
+	assert_int_equal(read_line(&o, line), OPTIONS_RUN);
+	assert_int_equal(o.nports, 2);
+	assert_int_equal(o.ports[0].at.port, 7);
+	assert_true(o.ports[0].is_tcp && !o.ports[0].is_optional);
+	options_fini(&o);
+	assert_int_equal(read_line(&o, off), OPTIONS_RUN);
+	assert_int_equal(o.nports, 1);
+	assert_false(o.ports[0].is_tcp);
 	options_fini(&o);
 }
 
@@ -101,6 +122,7 @@ others_are_wrong(void **state)
 	    "--workers a --insecure b", "--workers a --max-calls 4294967296",
 	    "--workers a --max-calls 1x", "--workers a --max-calls -1",
 	    "--workers a --request-timeout 999999999", "--workers a --other",
+	    "--workers a --tcp 1113", "--workers a --insecure --tcp 0.0.0.0:1",
 	    "--workers a --insecure --listen 192.0.2.1:1"};
 	struct options o;
 	size_t i;
@@ -118,6 +140,8 @@ main(void)
 	const struct CMUnitTest tests[] = {
 	    cmocka_unit_test(workers_are_all_words_up_to_the_next_option),
 	    cmocka_unit_test(it_listens_on_the_port_of_clients_by_itself),
+	    cmocka_unit_test(
+		the_tcp_protocol_is_where_it_is_asked_for_or_nowhere),
 	    cmocka_unit_test(a_web_server_is_a_socket_or_a_url),
 	    cmocka_unit_test(limits_are_read_in_their_units),
 	    cmocka_unit_test(others_are_wrong),

@@ -15,10 +15,10 @@
 #define SEEN INT64_C(17953169160198220)
 
 static const struct gossip_member members[] = {
-    {{"10.0.0.1:7001", 13}, {"http://a.example:2113", 21}, "Master", true, SEEN,
-	2074},
-    {{"[fd00::2]:7001", 14}, {"https://[fd00::2]/es", 20}, "Slave", false, SEEN,
-	-1},
+    {{"10.0.0.1:7001", 13}, {"http://a.example:2113", 21},
+	{{"192.0.2.1", 9}, 1113, 1115}, "Master", true, SEEN, 2074},
+    {{"[fd00::2]:7001", 14}, {"https://[fd00::2]/es", 20},
+	{{"fd00::2", 7}, 0, 0}, "Slave", false, SEEN, -1},
 };
 
 static const struct gossip cluster = {members, 2, {"https://[fd00::2]/es", 20}};
@@ -57,9 +57,9 @@ json_is_the_references(void **state)
 	    "      \"internalTcpIp\": \"10.0.0.1\",\n"
 	    "      \"internalTcpPort\": 7001,\n"
 	    "      \"internalSecureTcpPort\": 0,\n"
-	    "      \"externalTcpIp\": \"10.0.0.1\",\n"
-	    "      \"externalTcpPort\": 0,\n"
-	    "      \"externalSecureTcpPort\": 0,\n"
+	    "      \"externalTcpIp\": \"192.0.2.1\",\n"
+	    "      \"externalTcpPort\": 1113,\n"
+	    "      \"externalSecureTcpPort\": 1115,\n"
 	    "      \"internalHttpIp\": \"a.example\",\n"
 	    "      \"internalHttpPort\": 2113,\n"
 	    "      \"externalHttpIp\": \"a.example\",\n"
@@ -136,8 +136,9 @@ text_is_the_references(void **state)
 static void
 a_lone_node_is_one_member(void **state)
 {
-	static const struct gossip_member alone = {
-	    {"", 0}, {"http://127.0.0.1:2113", 21}, "Master", true, SEEN, 7};
+	static const struct gossip_member alone = {{"", 0},
+	    {"http://127.0.0.1:2113", 21}, {{"127.0.0.1", 9}, 1113, 0},
+	    "Master", true, SEEN, 7};
 	static const struct gossip g = {&alone, 1, {"http://127.0.0.1", 16}};
 	const char *text = print(&g, MEDIA_JSON);
 

@@ -1,4 +1,4 @@
-// Who calls the node by gRPC, and what they have open.
+// Who calls the node by gRPC or TCP, and what they have open.
 
 import { address } from "./address.js";
 import { json } from "./api.js";
@@ -57,10 +57,10 @@ const COLUMNS = [
 
 /** The panel; look() brings it up to date. */
 export function clientList() {
-  const shown = table("gRPC clients", COLUMNS, 0);
-  const none = h("div", null, h("p", { class: "dim" }, "No application has called this node by gRPC in the last 10 minutes: connect one with this connection string."),
+  const shown = table("gRPC and TCP clients", COLUMNS, 0);
+  const none = h("div", null, h("p", { class: "dim" }, "No application has called this node by gRPC or TCP in the last 10 minutes: connect one with this connection string."),
     snippet(`kurrentdb://${location.host}?tls=${location.protocol === "https:"}&connectionName=my-app`));
-  const element = h("section", { class: "card clients" }, h("h2", null, "gRPC clients"), shown.element, none);
+  const element = h("section", { class: "card clients" }, h("h2", null, "gRPC and TCP clients"), shown.element, none);
   let before = "";
 
   return {
