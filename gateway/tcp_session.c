@@ -104,13 +104,12 @@ void
 tcp_session_refuse(
     struct tcp_session *s, const struct correlation *id, struct slice why)
 {
-	struct endpoint client = gateway_client(s->tcp);
 	char where[ENDPOINT_TEXT_SIZE];
 
 	tcp_session_send(s, TCP_BAD_REQUEST, id, why);
 	if (!log_burst_admit(&s->gateway->failures, clock_mono_ms()))
 		return;
-	endpoint_print(where, &client);
+	endpoint_print(where, &s->client);
 	log_warn("tcp", "client=%s told=\"%.*s\"", where, (int)why.n, why.p);
 }
 
@@ -382,6 +381,7 @@ tcp_session_begin(struct gateway *g, uv_tcp_t *tcp)
 
 	s->gateway = g;
 	s->tcp = tcp;
+	s->client = gateway_client(tcp);
 	s->is_narrow = true;
 	s->alive_ms = s->sent_ms = now_ms(s);
 	tcp->data = s;

@@ -12,6 +12,7 @@
 #include <sys/queue.h>
 #include <uv.h>
 
+#include "gateway/endpoint.h"
 #include "gateway/outlet.h"
 #include "gateway/package.h"
 #include "gateway/tcp_requests.h"
@@ -28,6 +29,7 @@ enum tcp_session_state {
 struct tcp_session {
 	struct gateway *gateway;
 	uv_tcp_t *tcp;
+	struct endpoint client; /* for the log, also when it has gone */
 	enum tcp_session_state state;
 	struct buf in; /* a package that has not come whole */
 	struct outlet outlet;

@@ -145,8 +145,11 @@ static void
 end_request(struct channel *c)
 {
 	bool is_done = c->asker->has_said_all && outlet_left(&c->outlet) == 0;
-	struct asker *a = part_from_asker(c);
+	struct asker *a;
 
+	asker_go_on(
+	    c->asker); /* it may have paused, and another may ask at once */
+	a = part_from_asker(c);
 	if (is_done)
 		keep_idle(c);
 	else
@@ -196,9 +199,6 @@ on_read(uv_stream_t *pipe, ssize_t n, const uv_buf_t *b)
 	} else if (n > 0) {
 		c->has_answered = true;
 		read_records(c, slice(b->base, (size_t)n));
-		/* Its asker may have wanted to read no more for a while. */
-		if (c->asker == NULL && !uv_is_closing((uv_handle_t *)pipe))
-			uv_read_start(pipe, gateway_give_room, on_read);
 	}
 }
 

@@ -195,6 +195,18 @@ def test_a_subscription_goes_on_behind_the_last_whole_answer(worker, connection)
         b"%d" % n for n in range(10)]
 
 
+def test_a_subscription_goes_on_whose_worker_ends_it_while_the_client_has_no_room(
+        worker, connection):
+    def serve(request):
+        said = relayed(tcp.PONG, note_of(*request.messages()) + 1, bytes(70_000), MORE)
+        request.begin_grpc()
+        request.answer(b"%x\r\n%s\r\n0\r\ngrpc-status: 14\r\n\r\n" % (len(said), said))
+
+    worker.handlers[FOLLOW] = serve
+    subscription = connection.send(tcp.SUBSCRIBE)
+    assert [connection.hear(subscription).command for _ in range(10)] == [tcp.PONG] * 10
+
+
 def test_a_subscription_without_any_worker_ends_its_connection(worker, make_gateway):
     def serve(request):
         request.body()
