@@ -84,6 +84,24 @@ back_up(struct request *r)
 		    202);
 }
 
+/*
+ * For clients of the TCP protocol, which ask with format=json.  That of Node.js
+ * has known no state "Master" since version 20, and takes the first member.
+ */
+static void
+put_master_first(struct gossip_member *members, size_t n)
+{
+	struct gossip_member first = members[0];
+	size_t i = 0;
+
+	while (i < n && strcmp(members[i].state, "Master") != 0)
+		i++;
+	if (i == n)
+		return;
+	members[0] = members[i];
+	members[i] = first;
+}
+
 static void
 gossip(struct request *r)
 {
@@ -96,6 +114,8 @@ gossip(struct request *r)
 		reply_error(&r->reply, e);
 		return;
 	}
+	if (slice_is(request_query(r, "format"), "json"))
+		put_master_first(members, g.n);
 	caching_never(r);
 	gossip_print(&r->reply.body, &g, r->wanted.type);
 }

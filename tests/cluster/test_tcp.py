@@ -34,7 +34,8 @@ def test_a_replica_names_the_master_to_who_requires_it_and_serves_the_others(lab
 
 
 def test_a_client_at_a_replica_outlives_the_master(lab):
-    with connected(lab.followers[0]) as connection:
+    replica = lab.followers[0]
+    with connected(replica) as connection:
         subscription, _ = connection.subscribe("followed")
         connection.append("followed", event(b"0"))
         lab.master.crash()
@@ -42,3 +43,5 @@ def test_a_client_at_a_replica_outlives_the_master(lab):
         wait_until(lambda: connection.append("followed", second, version=0).result == tcp.DONE,
                    START_SECONDS, "another master takes it")
         assert data_of(connection.events(subscription, 2)) == [b"0", b"1"]
+    wait_until(lambda: replica.request("GET", "/gossip?format=json").json()["members"][0]["state"]
+               == "Master", START_SECONDS, "clients are told of the new master first")
