@@ -20,6 +20,9 @@
  */
 #define QUIET_MS 500
 
+/* Bytes that a connection may hold though others have taken all room. */
+#define ALWAYS_ROOM 16384
+
 #define ENDING_MS 2000 /* for a client to read the last words, and close */
 
 #define PROXY_LINE_MOST 107 /* bytes, as the PROXY protocol says */
@@ -54,7 +57,8 @@ bool
 tcp_session_has_room(struct tcp_session *s)
 {
 	count_unread(s, held_bytes(s));
-	return gateway_has_room(s->gateway, s->counted, 0);
+	return s->counted <= ALWAYS_ROOM ||
+	       gateway_has_room(s->gateway, s->counted, 0);
 }
 
 bool

@@ -348,8 +348,8 @@ past(struct request *r)
 }
 
 /*
- * The reference's connections over its TCP protocol, which Rill does not
- * speak, and those that replicate over it.  /gossip knows the replicas.
+ * The reference's connections over its TCP protocol, and those that replicate
+ * over it.  Here /clients knows the former, and /gossip the replicas.
  */
 static void
 no_connections(struct request *r)
