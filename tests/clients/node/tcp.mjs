@@ -128,16 +128,26 @@ const scenarios = {
     await writesAndReads(await connect({ useSslConnection: true, validateServer: false }));
   },
 
+  // As docs/tcp-clients.md advises: the client's own way to go on may pass over events.
   async "across a restart"() {
     const connection = await connect({ maxReconnections: -1, maxRetries: -1 });
-    const { logPosition } = await connection.appendToStream(stream, noStream, numbered(0));
-    const followers = [followStream(connection, 0), followAll(connection, logPosition)];
+    let { logPosition: position } = await connection.appendToStream(stream, noStream, numbered(0));
+    const seen = [];
+    const note = (_, each) => {
+      if (each.originalStreamId === stream) seen.push(numberOf(each));
+      position = each.originalPosition;
+    };
+    const follow = (onLive) => connection.subscribeToAllFrom(position, false, note, onLive, anew, admin);
+    const anew = (old) => {
+      old.stop();
+      follow();
+    };
+    await new Promise(follow);
     await connection.appendToStream(stream, 0, numbered(1));
-    await until(() => connection.listenerCount("connected") === followers.length); // both are live
     console.log("restart");
     await once(connection, "disconnected");
     for (const n of range(5, 2)) await connection.appendToStream(stream, n - 1, numbered(n));
-    for (const seen of followers) await hasExactly(seen, range(6, 1));
+    await hasExactly(seen, range(6, 1));
   },
 };
 
