@@ -41,7 +41,6 @@ APART = {
     },
     "gateway": {
         "door": "connections that nobody knows yet",
-        "endpoint": "addresses as people, the system and proxies write them",
         "tcp_transactions": "what no worker has heard of yet, with limits of its own",
     },
     "store/ctl": {
