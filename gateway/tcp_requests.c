@@ -58,14 +58,6 @@ copy_part(char **to, struct slice part)
 }
 
 static void
-add_who(struct buf *b, const struct package *p)
-{
-	buf_add_slice(b, p->login);
-	buf_add_char(b, ':');
-	buf_add_slice(b, p->password);
-}
-
-static void
 wipe_who(struct buf *b)
 {
 	if (b->n > 0)
@@ -73,30 +65,42 @@ wipe_who(struct buf *b)
 	buf_fini(b);
 }
 
+/* The package's own credentials, or else those of the connection. */
+static struct slice
+copy_who(char **to, const struct tcp_requests *all, const struct package *p)
+{
+	const char *first = *to;
+
+	if (!p->has_credentials)
+		return copy_part(to, buf_slice(&all->who));
+	copy_part(to, p->login);
+	copy_part(to, slice_str(":"));
+	copy_part(to, p->password);
+	return slice(first, (size_t)(*to - first));
+}
+
 /* NULL: memory has run out, and the connection ends. */
 static struct tcp_request *
 make_request(
     struct tcp_requests *all, const struct package *p, struct slice parts)
 {
-	struct buf own = {0}, *who = p->has_credentials ? &own : &all->who;
-	size_t cost = sizeof(struct tcp_request) + p->payload.n + parts.n;
-	struct tcp_request *q;
+	size_t who =
+	    p->has_credentials ? p->login.n + 1 + p->password.n : all->who.n;
+	size_t cost = sizeof(struct tcp_request) + who + p->payload.n + parts.n;
+	struct tcp_request *q = buf_failed(&all->who) ? NULL : malloc(cost);
 	char *to;
 
-	if (p->has_credentials)
-		add_who(&own, p);
-	q = buf_failed(who) ? NULL : malloc(cost += who->n);
-	all->is_broken = all->is_broken || q == NULL;
-	if (q != NULL) {
-		*q = (struct tcp_request){
-		    .command = p->command, .id = p->id, .cost = cost};
-		to = q->bytes;
-		q->who = copy_part(&to, buf_slice(who));
-		q->payload = copy_part(&to, p->payload);
-		q->parts = copy_part(&to, parts);
-		all->session->kept += cost;
+	if (q == NULL) {
+		all->is_broken = true;
+		return NULL;
 	}
-	wipe_who(&own);
+	*q = (struct tcp_request){
+	    .command = p->command, .id = p->id, .cost = cost};
+	to = q->bytes;
+	q->who = copy_who(&to, all, p);
+	q->payload = copy_part(&to, p->payload);
+	q->parts = copy_part(&to, parts);
+	all->session->kept += cost;
 	return q;
 }
 
@@ -258,7 +262,9 @@ take_sign_in(struct tcp_requests *all, const struct package *p)
 		return;
 	}
 	wipe_who(&all->who);
-	add_who(&all->who, p);
+	buf_add_slice(&all->who, p->login);
+	buf_add_char(&all->who, ':');
+	buf_add_slice(&all->who, p->password);
 	take_question(all, p);
 }
 
