@@ -254,6 +254,17 @@ def test_packages_beyond_the_room_of_the_gateway_end_their_connection(make_gatew
     assert gateway.metrics()['limited_total{limit="bytes"}'] == 1
 
 
+def test_who_holds_little_is_served_though_others_have_taken_all_room(make_gateway):
+    gateway = make_gateway("--max-unread", "1")
+    with contextlib.ExitStack() as open_ones:
+        for _ in range(17):
+            other = open_ones.enter_context(Connection(gateway.tcp_port, name=None))
+            other.socket.sendall(package(tcp.PING, bytes(70_000))[:61_000])
+        wait_until(lambda: gateway.metrics()["unread_bytes"] >= 17 * 61_000, 60, "all is read")
+        with Connection(gateway.tcp_port) as connection:
+            assert connection.ask(tcp.PING, bytes(15_000)).command == tcp.PONG
+
+
 def test_nothing_is_left_of_a_connection_that_ends(worker, gateway):
     worker.handlers.update({path: lambda request: threading.Event().wait(60)
                             for path in (ASK, WRITE, FOLLOW)})

@@ -122,7 +122,8 @@ def test_a_deletion_that_the_gateway_repeats_leaves_what_was_appended_behind_it(
                 struct.pack(">BI", 0, len(each)) + each for each in writes))
                 + fastcgi.record(fastcgi.STDIN))
             assert b"grpc-status: 0" in worker.socket.makefile("rb").read()
-        assert data_of(connection.read(name).events) == [b"1"]
+        assert [(each.event.number, each.event.data)
+                for each in connection.read(name).events] == [(1, b"1")]
 
 
 def test_a_tombstone_is_for_good(connection, name):
