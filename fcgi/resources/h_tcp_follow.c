@@ -196,15 +196,18 @@ static void
 print_last(struct request *r)
 {
 	struct relay end = {.command = TCP_NOTHING};
+	enum err e;
 
 	if (!r->reading->has_begun)
 		confirm_at(r, (struct relay){.command = TCP_SUBSCRIBED},
 		    EVENT_NUMBER_TOMB);
-	else if (run_read(r->server->store, find_tombstone, r) == ERR_OK)
+	else if ((e = run_read(r->server->store, find_tombstone, r)) == ERR_OK)
 		print_event(r, (struct relay){.command = TCP_EVENT},
 		    page_entry(r->page, 0));
-	else
+	else if (e == ERR_NO_EVENT) /* as of the metadata of such a stream */
 		relay_add(&r->reply.body, &end);
+	else
+		reply_error(&r->reply, e);
 }
 
 /* For some refusals the protocol has a message. */
@@ -224,7 +227,7 @@ end_subscription(struct request *r)
 	else
 		tcp_answer_dropped(
 		    &r->reply.body, PB__TCP_DROPPED__REASON__DENIED);
-	if (r->pieces.has_begun)
+	if (r->pieces.has_begun && r->reply.status == 200)
 		pieces_send(r);
 }
 
