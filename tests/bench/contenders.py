@@ -1,28 +1,37 @@
 """What Rill is compared with.  Each starts and stops what it needs.
 
-A contender that is not installed raises Missing, which says why.
+A contender that is not installed raises Missing, which says why.  Its
+appending(clients) keeps a load running, and gives a function that says the time and
+how many appends there have been by then.
 """
 
+import concurrent.futures
+import contextlib
 import glob
 import os
 import pathlib
 import pwd
 import shutil
+import signal
 import socket
 import subprocess
 import tempfile
+import threading
 import time
 
-from load import Missing, answer_bytes, figure, need, run, wrk
-from node import BUILD, SOURCE, free_port, wait_until
+from events import await_accounts
+from load import ENDLESS_SECONDS, EVENT_BYTES, Missing, answer_bytes, \
+    append_arguments, background, figure, need, run, wrk_load
+from node import BUILD, SOURCE, Node, free_port, wait_until
 
 START_SECONDS = 60
+STREAMS = 1000
 RECORD_BYTES = 1024  # of the disk's log: about what an append costs Rill
 
 
-def end(process):
+def end(process, how=signal.SIGTERM):
     if process is not None and process.poll() is None:
-        process.terminate()
+        process.send_signal(how)
         process.wait(START_SECONDS)
 
 
@@ -38,6 +47,24 @@ def serve(*command, **more):
         ["setpriv", "--pdeathsig", "TERM", *map(str, command)],
         stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL,
         stderr=subprocess.DEVNULL, **more)
+
+
+class Rill:
+    """A node with the default settings."""
+
+    def __init__(self, folder):
+        self.node = Node(pathlib.Path(folder) / "node")
+
+    def start(self):
+        self.node.start()
+        await_accounts(self.node)
+
+    def appending(self, clients, *request):
+        """request: wrk's script and its arguments, if not those for one event."""
+        return wrk_load(self.node.base, clients, *(request or append_arguments(STREAMS)))
+
+    def stop(self):
+        self.node.stop()
 
 
 class Empty:
@@ -80,9 +107,8 @@ class Empty:
         wait_until(lambda: accepts(("127.0.0.1", self.port)), START_SECONDS,
                    "lighttpd answers")
 
-    def appender(self, _, rate_of):
-        """It takes what Rill takes."""
-        return rate_of(self)
+    def appending(self, clients):
+        return wrk_load(self.base, clients, *append_arguments(STREAMS))
 
     def stop(self):
         end(self.server)
@@ -95,20 +121,45 @@ class Disk:
     def __init__(self, folder):
         self.path = pathlib.Path(folder) / "disk"
 
-    def flushes(self, seconds):
-        record, count = b"x" * RECORD_BYTES, 0
-        fd = os.open(self.path, os.O_CREAT | os.O_WRONLY | os.O_TRUNC, 0o600)
-        try:
-            begin = time.monotonic()
-            while time.monotonic() - begin < seconds:
-                os.write(fd, record)
-                os.fdatasync(fd)
-                count += 1
-            return count / (time.monotonic() - begin)
-        finally:
-            os.close(fd)
+    def start(self):
+        pass
+
+    @contextlib.contextmanager
+    def appending(self, _):
+        """One writer, however many clients there are."""
+        record, count, ended = b"x" * RECORD_BYTES, 0, threading.Event()
+
+        def write():
+            nonlocal count
+            with self.path.open("wb", buffering=0) as file:
+                while not ended.is_set():
+                    file.write(record)
+                    os.fdatasync(file)
+                    count += 1
             self.path.unlink()
 
+        with concurrent.futures.ThreadPoolExecutor(1) as other:
+            writing = other.submit(write)
+            try:
+                yield lambda: (time.monotonic(), count)
+            finally:
+                ended.set()
+        writing.result()
+
+    def flushes(self, seconds):
+        with self.appending(1) as progress:
+            begin, before = progress()
+            time.sleep(seconds)
+            now, count = progress()
+        return (count - before) / (now - begin)
+
+    def stop(self):
+        pass
+
+
+# One file of its log lasts a turn.  A new cluster stalls to fill each further file
+# with zeros, where one that has run for a while reuses old files.
+POSTGRES_LOG_MB = 128
 
 POSTGRES_TABLE = """
 CREATE TABLE events (
@@ -124,26 +175,22 @@ CREATE TABLE events (
 POSTGRES_APPEND = """
 \\set number :number + 1
 INSERT INTO events (stream, number, id, type, data)
-    VALUES ('load-' || :run || '-' || :client_id, :number, gen_random_uuid(),
+    VALUES ('load-' || :client_id, :number, gen_random_uuid(),
             'benched', :data);
 """
 
-
-class Other:
-    """A store that is spoken to in its own way."""
-
-    def appender(self, clients, _):
-        return lambda seconds: self.appends(clients, seconds)
+# By its own clock, since with many clients the answer may be long on its way.
+POSTGRES_PROGRESS = b"""
+SELECT extract(epoch FROM clock_timestamp()), last_value - 1 FROM events_position_seq;
+"""
 
 
-class Postgres(Other):
-    """A cluster of its own, with Debian's settings but for the sockets."""
+class Postgres:
+    """A cluster of its own, with Debian's settings but for the sockets and the log."""
 
-    def __init__(self, folder, event_bytes):
+    def __init__(self, folder):
         self.folder = pathlib.Path(folder)
-        self.event_bytes = event_bytes
         self.server = None
-        self.runs = 0
 
     def program(self, name):
         places = sorted(glob.glob(f"/usr/lib/postgresql/*/bin/{name}"))
@@ -162,11 +209,11 @@ class Postgres(Other):
 
     def start(self):
         initdb = self.program("initdb")
-        self.folder.mkdir(parents=True)
         self.user = self.as_user()
         try:
             run(*self.user, initdb, "-D", self.folder / "data", "-U", "bench",
-                "-A", "trust", "-E", "UTF8", "--locale=C", cwd="/")
+                "-A", "trust", "-E", "UTF8", "--locale=C", "--no-sync",
+                f"--wal-segsize={POSTGRES_LOG_MB}", cwd="/")
         except RuntimeError as e:
             raise Missing(f"initdb does not work here: {e}") from e
         self.sockets = tempfile.mkdtemp(prefix="rill-bench.")
@@ -180,75 +227,77 @@ class Postgres(Other):
         wait_until(self.is_ready, START_SECONDS, "PostgreSQL is ready")
         (self.folder / "append.sql").write_text(POSTGRES_APPEND)
 
+    def psql(self):
+        return [self.program("psql"), "-qAtX", "-h", self.sockets, "-U", "bench",
+                "-d", "postgres", "-v", "ON_ERROR_STOP=1"]
+
     def is_ready(self):
         try:
-            run(self.program("psql"), "-qh", self.sockets, "-U", "bench",
-                "-d", "postgres", "-c", POSTGRES_TABLE)
+            run(*self.psql(), "-c", POSTGRES_TABLE)
         except RuntimeError:
             return False
         return True
 
-    def appends(self, clients, seconds):
-        """Its time includes that of connecting, its figure does not."""
-        said = self.run(clients, max(seconds, clients // 64))
-        if "tps = " not in said:  # all of it went into connecting
-            said = self.run(clients, 10 * seconds)
-        return figure(r"tps = ([\d.]+)", said)
+    def pgbench(self, clients, seconds):
+        return [self.program("pgbench"), "-nM", "prepared", "-h", self.sockets,
+                "-U", "bench", f"-c{clients}", f"-j{min(2, clients)}", f"-T{seconds}",
+                "-D", "number=0", "-D", "data=" + "x" * EVENT_BYTES,
+                "-f", self.folder / "append.sql", "postgres"]
 
-    def run(self, clients, seconds):
-        self.runs += 1
-        return run(self.program("pgbench"), "-nM", "prepared", "-h",
-                   self.sockets, "-U", "bench", f"-c{clients}",
-                   f"-j{min(2, clients)}", f"-T{seconds}",
-                   "-D", f"run={self.runs}", "-D", "number=0",
-                   "-D", "data=" + "x" * self.event_bytes,
-                   "-f", self.folder / "append.sql", "postgres")
+    @contextlib.contextmanager
+    def appending(self, clients):
+        def progress():
+            psql.stdin.write(POSTGRES_PROGRESS)
+            when, count = psql.stdout.readline().split(b"|")
+            return float(when), int(count)
+
+        with background(*self.psql()) as psql, \
+                background(*self.pgbench(clients, ENDLESS_SECONDS)):
+            yield progress
 
     def stop(self):
         if self.server is not None:
-            end(self.server)
+            end(self.server, signal.SIGQUIT)  # without a checkpoint
             shutil.rmtree(self.sockets, ignore_errors=True)
 
 
-class Redis(Other):
+class Redis:
     """Streams, appendfsync always: an answer is on disk, as Rill's is."""
 
-    def __init__(self, folder, event_bytes, streams):
+    def __init__(self, folder):
         self.folder = pathlib.Path(folder)
-        self.event_bytes = event_bytes
-        self.streams = streams
         self.server = None
 
     def start(self):
         need("redis-benchmark")
         server = need("redis-server")
-        self.folder.mkdir(parents=True)
         self.port = free_port()
         self.server = serve(
             server, "--bind", "127.0.0.1", "--port", self.port, "--dir",
             self.folder, "--appendonly", "yes", "--appendfsync", "always",
-            "--save", "")
+            "--save", "", "--auto-aof-rewrite-percentage", 0)
         wait_until(lambda: accepts(("127.0.0.1", self.port)), START_SECONDS,
                    "Redis answers")
 
-    def run(self, clients, count):
-        said = run(need("redis-benchmark"), "-p", self.port, "-c", clients,
-                   "-n", count, "-r", self.streams, "--csv", "XADD",
-                   "load-__rand_int__", "*", "id",
-                   "xxxxxxxxxxxxxxxx", "type", "benched", "data",
-                   "x" * self.event_bytes)
-        return figure(r'"XADD[^"]*","([\d.]+)"', said)
+    @contextlib.contextmanager
+    def appending(self, clients):
+        with background(
+                need("redis-benchmark"), "-p", self.port, "-c", clients, "-n", 10 ** 9,
+                "--threads", min(2, clients), "-r", STREAMS, "--csv", "XADD",
+                "load-__rand_int__", "*", "id", "x" * 16, "type", "benched",
+                "data", "x" * EVENT_BYTES):
+            yield self.progress
 
-    def appends(self, clients, seconds):
-        """It counts requests, not seconds: ask it first how many it does."""
-        rate = self.run(clients, clients * 20)
-        return self.run(clients, max(clients * 20, int(rate * seconds)))
+    def progress(self):
+        said = run(need("redis-cli"), "-p", self.port, "INFO")
+        return (figure(r"server_time_usec:(\d+)", said) / 1e6,
+                figure(r"total_commands_processed:(\d+)", said))
 
     def stop(self):
         end(self.server)
 
 
-class Etcd(Other):
+class Etcd:
     """Keys over HTTP, each written in a transaction that finds it absent:
     what an expected version is to Rill.  An answer is on disk."""
 
@@ -268,10 +317,11 @@ class Etcd(Other):
             "--initial-advertise-peer-urls", peers, "--initial-cluster",
             f"default={peers}", "--quota-backend-bytes", 8 << 30)
         wait_until(lambda: accepts(("127.0.0.1", self.port)), START_SECONDS,
-                   "etcd answers")
+                   "etcd listens")
+        answer_bytes(self.port, "/version")  # comes once it has elected itself
 
-    def appends(self, clients, seconds):
-        return wrk(self.base, "etcd.lua", clients, seconds)
+    def appending(self, clients):
+        return wrk_load(self.base, clients, "etcd.lua")
 
     def stop(self):
         end(self.server)

@@ -1,5 +1,6 @@
 """Load for a server: wrk, and clients that fill a store fast."""
 
+import contextlib
 import functools
 import http.client
 import json
@@ -7,10 +8,12 @@ import os
 import pathlib
 import re
 import shutil
+import signal
 import socket
 import subprocess
 import sys
 import threading
+import time
 
 HERE = pathlib.Path(__file__).resolve().parent
 sys.path[:0] = [str(HERE.parent)]
@@ -20,6 +23,8 @@ from events import EVENTS, event, path  # noqa: E402
 EVENT_BYTES = 300
 PAD = "x" * (EVENT_BYTES - len('{"p":""}'))
 FILLERS = 4
+ENDLESS_SECONDS = 600  # of a load that is ended by whoever started it
+REQUESTS_A_NUL = 8  # of counted.lua
 
 # What a worker is asked with it is read from the store, not remembered.
 ANEW = {"ES-ResolveLinkTos": "True"}
@@ -76,6 +81,41 @@ def rate(said):
 
 def wrk(base, script, clients, seconds, *arguments):
     return rate(run(*wrk_command(base, script, clients, seconds, *arguments)))
+
+
+@contextlib.contextmanager
+def background(*command):
+    """A program that runs until the block ends, and must not fail before."""
+    with subprocess.Popen(
+            ["setpriv", "--pdeathsig", "KILL", *map(str, command)], bufsize=0,
+            stdin=subprocess.PIPE, stdout=subprocess.PIPE,
+            stderr=subprocess.STDOUT) as process:
+        try:
+            yield process
+            if process.poll():
+                raise RuntimeError(f"{command[0]} failed:\n{process.stdout.read()}")
+        finally:
+            process.kill()
+
+
+@contextlib.contextmanager
+def wrk_load(base, clients, script, *arguments):
+    """Gives a function that says the time, and how many requests were sent by then.
+    None may be refused."""
+    said = bytearray()
+
+    def progress():
+        said.extend(process.stdout.read() or b"")
+        return time.monotonic(), REQUESTS_A_NUL * said.count(0)
+
+    with background(*wrk_command(base, "counted.lua", clients, ENDLESS_SECONDS,
+                                 REQUESTS_A_NUL, HERE / script, *arguments)) as process:
+        os.set_blocking(process.stdout.fileno(), False)
+        yield progress
+        process.send_signal(signal.SIGINT)
+        process.wait()
+        progress()
+    rate(said.replace(b"\0", b"").decode())
 
 
 def read_arguments(where, streams, events=1, headers=None):

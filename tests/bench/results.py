@@ -44,6 +44,8 @@ VERSIONS = [
     ("Apache", ["apache2", "-v"]), ("PostgreSQL", ["psql", "--version"]),
     ("Redis", ["redis-server", "--version"]), ("etcd", ["etcd", "--version"])]
 
+WARM_SECONDS = 1  # the least that wrk takes
+
 Verdict = collections.namedtuple("Verdict", "target figure met")
 
 
@@ -53,9 +55,17 @@ class Row:
     def __init__(self, label, unit="", note=""):
         self.label, self.unit, self.note = label, unit, note
         self.samples = {}
+        self.unsteady = []  # a name for each sample that never held still
 
-    def add(self, name, value):
+    def add(self, name, value, is_steady=True):
         self.samples.setdefault(name, []).append(value)
+        if not is_steady:
+            self.unsteady.append(name)
+
+    def remark(self):
+        said = [f"{name} never held still in {count} of {len(self.samples[name])} rounds"
+                for name, count in collections.Counter(self.unsteady).items()]
+        return "; ".join(filter(None, [self.note, *said]))
 
     def median(self, name):
         return statistics.median(self.samples[name])
@@ -79,9 +89,14 @@ class Row:
         return said
 
 
-def in_turn(row, contenders, options):
+def in_turn(row, contenders, options, warm_up=True):
     """Each measures for some seconds, then each again.  contenders: name and a
-    function of seconds."""
+    function of seconds.  If there are several, each first has a run that does not
+    count: else the first would warm the caches for the others."""
+    if warm_up and len(contenders) > 1:
+        os.sync()
+        for _, measure in contenders:
+            measure(WARM_SECONDS)
     for _ in range(options.rounds):
         for name, measure in contenders:
             row.add(name, measure(options.seconds))
@@ -102,7 +117,7 @@ class Part:
         self.rows.append(row)
         print(f"  {row.label}: " + ", ".join(
             f"{name} {row.cell(name)}" for name in row.samples) +
-            (f" ({row.note})" if row.note else ""), flush=True)
+            (f" ({row.remark()})" if row.remark() else ""), flush=True)
         return row
 
     def add_figure(self, label, unit, *values):
@@ -141,6 +156,7 @@ class Part:
         for each in kept["rows"]:
             row = Row(each["label"], each["unit"], each["note"])
             row.samples = each["samples"]
+            row.unsteady = each.get("unsteady", [])
             part.rows.append(row)
         return part
 
@@ -214,11 +230,11 @@ def print_rows(rows):
 
 def print_group(rows):
     names = list(dict.fromkeys(n for row in rows for n in row.samples))
-    noted = any(row.note for row in rows)
+    noted = any(row.remark() for row in rows)
     yield "| Case | " + " | ".join(names) + (" | Note |" if noted else " |")
     yield "|---|" + "---:|" * len(names) + ("---|" if noted else "")
     for row in rows:
-        cells = [row.label, *map(row.cell, names)] + [row.note] * noted
+        cells = [row.label, *map(row.cell, names)] + [row.remark()] * noted
         yield "| " + " | ".join(cells) + " |"
 
 

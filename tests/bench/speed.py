@@ -75,6 +75,7 @@ class Bench:
     def stop(self):
         if self.started is not None:
             self.started.stop()
+            self.started = None
 
     def new_folder(self):
         self.folders += 1
@@ -100,8 +101,8 @@ class Bench:
         finally:
             contender.stop()
 
-    def compare(self, row, contenders):
-        return results.in_turn(row, contenders, self.options)
+    def compare(self, row, contenders, warm_up=True):
+        return results.in_turn(row, contenders, self.options, warm_up)
 
 
 def measure(bench, name):
@@ -157,7 +158,7 @@ def read_options():
     parser = argparse.ArgumentParser(description=__doc__.splitlines()[0])
     parser.add_argument("parts", nargs="*", metavar="PART",
                         help="of " + ", ".join(MEASURES) + "; else all")
-    parser.add_argument("--seconds", type=int, default=2, help="of one run")
+    parser.add_argument("--seconds", type=int, default=2, help="that count, of one run")
     parser.add_argument("--rounds", type=int, default=3)
     parser.add_argument("--growth", type=int, default=6, metavar="N",
                         help="grow to 10^N events; 7 takes 15 GB")

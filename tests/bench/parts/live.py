@@ -10,7 +10,7 @@ from events import await_accounts, fill, path
 from load import append_rate, read_rate
 from node import Node
 from processes import processor_seconds, resident_kib
-from results import Row
+from results import WARM_SECONDS, Row
 
 # feeds, whether all are of one stream, events in a round
 CROWDS = [(1, True, 50), (100, True, 50), (1000, True, 5), (1000, False, 50)]
@@ -113,6 +113,7 @@ def add_others(part, node, options):
     time_taken = []
     for n in range(1, STREAMS + 1):
         fill(node, f"load-{n}", 1)
+    add_rates({what: Row(what) for what in rates}, "warm-up", node, WARM_SECONDS)
     for _ in range(options.rounds):
         add_rates(rates, "without feeds", node, options.seconds)
         with Feeds(node, [f"quiet-{n}" for n in range(AT_REST)]):

@@ -26,7 +26,8 @@ def measure_grpc(bench, part):
         fill(old, range(1, STREAMS + 1), 3 * EVENTS, EVENTS)
         row = bench.compare(Row("events of 300 bytes", "/s"), [
             ("gRPC", lambda _: move(bench, f"esdb://{old.host}:{old.port}?tls=false")),
-            ("HTTP", lambda _: move(bench, old.base))])
+            ("HTTP", lambda _: move(bench, old.base))],
+            warm_up=False)  # each run is a new process that fills a new store
     part.add(row)
     part.judge("`rillctl migrate` over gRPC from a Rill on this machine: at least "
                f"{LEAST_BY_GRPC:,} events/s",
