@@ -7,7 +7,7 @@ from load import EVENT_BYTES, fill, name_of, run, wrk, wrk_command
 from results import Row
 
 WORK, BUSY, QUIET = 0, 1001, 1002  # streams that other parts leave alone
-MESSAGES_A_SECOND = 100_000  # more than are taken
+MESSAGES_A_SECOND = 200_000  # more than are taken
 CONSUMERS, AT_ONCE = (1, 8, 64), (1, 20)
 LEAST = {1: 10_000, 8: 25_000}  # 20 at a time
 GROUPS = 1000
