@@ -54,7 +54,9 @@ export class Emitted {
       stream: partition === "" ? all : each?.replaceAll("{0}", () => partition), type: "Result", metadata }));
     const streams = [...new Set([...batch.writes, ...results].map(({ stream }) => stream))];
     await this.#open(streams.filter((stream) => isName(stream) && !String(stream).startsWith("$")).map(String));
-    return { ...batch, writes: await this.#left(batch.writes, batch.writes), results: await this.#left(batch.results, results) };
+    const rest = { writes: await this.#left(batch.writes, batch.writes), results: await this.#left(batch.results, results) };
+    this.#dropUnused(null);
+    return { ...batch, ...rest };
   }
 
   /** Those that do not stand there. @template T @param {T[]} items @param {Output[]} outputs what each would write */
@@ -130,16 +132,20 @@ export class Emitted {
     this.#count -= count;
   }
 
-  /** Forget what nothing has come to again, and streams that have not been written to for long.
-   * @param {string} stream @param {Target} target */
+  /** Forget what nothing has come to again. @param {string} stream @param {Target} target */
   #makeRoom(stream, target) {
     if (target.count > MOST_AHEAD / 2)
       for (const [key, numbers] of target.found) {
         if (numbers[numbers.length - 1] >= target.last - SLACK) break;
         this.#forget(target, key, numbers.length);
       }
+    this.#dropUnused(stream);
+  }
+
+  /** Forget streams that have not been written to for long. @param {string | null} needed */
+  #dropUnused(needed) {
     for (const [name, other] of this.#targets) {
-      if (name === stream || (this.#count <= MOST && this.#targets.size <= MOST_TARGETS)) break;
+      if (name === needed || (this.#count <= MOST && this.#targets.size <= MOST_TARGETS)) break;
       this.#count -= other.count;
       this.#targets.delete(name);
     }
