@@ -4,7 +4,8 @@ import http from "node:http";
 
 import { pause } from "./node.mjs";
 
-const MOST_WAITING = 4 << 20; // characters, beyond which it is read no further
+const MOST_TAKEN = 128 << 10; // characters at a time, but for the event that reaches it
+const MOST_WAITING = 2 * MOST_TAKEN; // beyond which it is read no further
 const SILENCE_MS = 45000; // the node says something every 15 s
 const PAUSE_MS = 500;
 
@@ -156,11 +157,20 @@ export class Feed {
     this.#wake = () => {};
     this.#hasMoved = false;
     if (this.#error && this.#lines.length === 0) throw this.#error;
-    const lines = this.#lines.splice(0, most);
-    const ids = this.#ids.splice(0, most);
+    const count = this.#countNext(most);
+    const lines = this.#lines.splice(0, count);
+    const ids = this.#ids.splice(0, count);
     for (const line of lines) this.#waiting -= line.length;
     if (this.#waiting <= this.#most) this.#hasRoom?.();
     return { lines, ids, last: this.last };
+  }
+
+  /** @param {number} most */
+  #countNext(most) {
+    const end = Math.min(most, this.#lines.length);
+    let count = 0;
+    for (let characters = 0; count < end && characters < MOST_TAKEN; count++) characters += this.#lines[count].length;
+    return count;
   }
 
   /** Whether nothing more has come. */

@@ -2,7 +2,7 @@
 
 import { Part } from "./part.mjs";
 
-const MOST_WAITING = 32 << 20; // characters in all feeds
+const MOST_WAITING = 1 << 20; // characters in all feeds
 const PAUSE_MS = 100;
 
 /**

@@ -17,6 +17,13 @@ export const pause = (ms) => new Promise((resolve) => setTimeout(resolve, ms));
 
 export const address = (/** @type {string} */ stream) => `/streams/${encodeURIComponent(stream)}`;
 
+/** Headers that ask for a page as lines. */
+export const LINES = { Accept: "application/x-ndjson", "ES-ResolveLinkTos": "False" };
+
+/** @param {Answer} answer @returns {any[]} the events of a page */
+export const linesOf = ({ status, body }) =>
+  status === 200 ? body.toString().split("\n").filter((line) => line !== "").map((line) => JSON.parse(line)) : [];
+
 export class Node {
   #url;
   #authorization;
@@ -38,16 +45,17 @@ export class Node {
   /**
    * Send a request, and hand back the answer as it begins.
    * @param {string} method @param {string} path
-   * @param {{ headers?: Record<string, string>, body?: string | Buffer, as?: string | null, agent?: http.Agent,
-   *   signal?: AbortSignal }} [how]
+   * @param {{ headers?: Record<string, string>, body?: string | Buffer[], as?: string | null, agent?: http.Agent,
+   *   signal?: AbortSignal, drops?: number }} [how]
    *   as: for whom, as a definition or a question says it; null: for anybody; none: for this program itself.  agent:
-   *   any, to have a connection of its own
+   *   any, to have a connection of its own.  drops: a status with which ask() does not keep the body
    * @returns {Promise<http.IncomingMessage>}
    */
   open(method, path, { headers = {}, body, as, agent, signal } = {}) {
     /** @type {Record<string, string>} */
     const all = { Host: this.#url.host, ...headers, Authorization: this.#authorization };
     if (as !== undefined) all["ES-TrustedAuth"] = as ?? ANYBODY;
+    if (Array.isArray(body)) all["Content-Length"] = String(body.reduce((sum, piece) => sum + piece.length, 0));
     const { hostname, port, pathname } = this.#url;
     const whole = { host: hostname.replace(/[[\]]/g, ""), port: port || undefined, method, headers: all, signal,
       path: pathname.replace(/\/$/, "") + path, agent: agent ? undefined : this.#agent };
@@ -64,7 +72,8 @@ export class Node {
         reject(error);
       });
       request.setTimeout(PATIENCE_MS, () => request.destroy(new Error(`no response to ${method} ${path}`)));
-      request.end(body);
+      if (Array.isArray(body)) for (const piece of body) request.write(piece);
+      request.end(Array.isArray(body) ? undefined : body);
     });
   }
 
@@ -83,7 +92,7 @@ export class Node {
     const answer = await this.open(method, path, how);
     /** @type {Buffer[]} */
     const parts = [];
-    for await (const part of answer) parts.push(part);
+    for await (const part of answer) if (answer.statusCode !== how?.drops) parts.push(part);
     return { status: answer.statusCode ?? 0, headers: answer.headers, body: Buffer.concat(parts) };
   }
 

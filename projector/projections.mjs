@@ -4,7 +4,7 @@
 import { randomUUID } from "node:crypto";
 
 import { Feed } from "./feed.mjs";
-import { address, pause } from "./node.mjs";
+import { LINES, address, linesOf, pause } from "./node.mjs";
 import { Runner } from "./runner.mjs";
 import { say } from "./say.mjs";
 
@@ -17,11 +17,6 @@ import { say } from "./say.mjs";
 const PREFIX = "$projection-";
 const TOGETHER = 16; // requests at a time
 const PAUSE_MS = 1000;
-const LINES = { Accept: "application/x-ndjson", "ES-ResolveLinkTos": "False" };
-
-/** @param {import("./node.mjs").Answer} answer @returns {any[]} the events of a page */
-const linesOf = ({ status, body }) =>
-  status === 200 ? body.toString().split("\n").filter((line) => line !== "").map((line) => JSON.parse(line)) : [];
 
 /** Those that anybody with an account may make wait for each other. */
 class Turns {

@@ -5,6 +5,7 @@
 import { readFileSync } from "node:fs";
 import { dirname, resolve } from "node:path";
 import { parseArgs } from "node:util";
+import { setFlagsFromString } from "node:v8";
 
 import { readKey } from "./key.mjs";
 import { Node, pause } from "./node.mjs";
@@ -13,6 +14,9 @@ import { answerIn } from "./questions.mjs";
 import { say } from "./say.mjs";
 
 const LOOK_MS = 1000;
+// For V8: keep the young generation at its first size, and collect before the heap has multiplied.  These work when set
+// after the start, so it does not matter who starts this program.
+const SMALL = ["--semi-space-growth-factor=1", "--heap-growing-percent=30"];
 const HELP = `usage: rill-projector [--config FILE] [--url URL]
 
 Runs this node's user-defined projections while the node is master.
@@ -69,6 +73,7 @@ if (options.help) {
   process.stdout.write(HELP);
   process.exit();
 }
+SMALL.forEach((flag) => setFlagsFromString(flag));
 process.umask(0o077);
 const config = readConfig(options.config ?? (process.env.RILL_CONFIG || "/etc/rill/rill.json"));
 const node = new Node(options.url ?? config.url, keyIn(config.data));

@@ -6,7 +6,8 @@
 import { randomUUID } from "node:crypto";
 
 import { address } from "./node.mjs";
-import { Refusals, baseOf, faultOf, isName } from "./targets.mjs";
+import { KEPT, StateReader, printStates } from "./states.mjs";
+import { Refusals, baseOf, faultOf } from "./targets.mjs";
 
 /**
  * @typedef {import("./engine/engine.mjs").Outcome} Outcome
@@ -24,8 +25,6 @@ const MOST_KNOWN = 100000;
 const MOST_TRIES = 20; // while others write to the same streams
 /** Who may read results: as the reference has it, everybody. */
 const RESULTS_ACL = { $acl: { $r: "$all", $mr: "$all" } };
-/** Of what the node shows by itself; whatever $settings say of the system's streams. */
-const KEPT = { $maxCount: 1, $acl: { $r: "$admins", $w: "$admins", $d: "$admins", $mr: "$admins", $mw: "$admins" } };
 
 /** The definition has changed, or another process runs the projection. */
 export class Superseded extends Error {}
@@ -98,11 +97,8 @@ export class Writer {
    * @param {string[]} partitions @returns {Promise<import("./engine/engine.mjs").StoredState[]>}
    */
   readStates(partitions) {
-    return Promise.all(partitions.map(async (partition) => {
-      const stream = this.stateStream(partition);
-      const found = isName(stream) ? await this.#node.newest(stream, this.#signal) : null;
-      return [partition, found ? found.data[0] : null, found?.metadata?.deleted === true, found?.data[1]];
-    }));
+    const reader = new StateReader(this.#node, this.stateStream(""), this.#signal);
+    return reader.read(partitions, async (streams) => (await this.#askVersions(streams)).versions);
   }
 
   /**
@@ -114,12 +110,15 @@ export class Writer {
     const outcome = this.#about.isTransient ? { ...batch, writes: [], results: [] } : batch;
     const step = { outcome, copies: await this.#readCopies(outcome.writes), progress, left: new Left() };
     for (let tries = 0; ; tries++) {
-      const { appends, refused } = await this.#print(step);
+      const { appends, states, refused } = await this.#print(step);
       const isForeign = appends.some(({ stream }) => !stream.startsWith("$"));
-      const answer = await this.#send(appends, isForeign ? this.#as : undefined);
+      // The answer lists each stream, megabytes of them; only the versions of those that are known here matter.
+      const isListWanted = appends.some(({ stream }) => this.#known.has(stream));
+      const answer = await this.#send(appends, { as: isForeign ? this.#as : undefined, drops: isListWanted ? undefined : 201 }, states);
       if (answer.status === 201) {
         this.#refusals.add(refused);
-        return this.#note(JSON.parse(answer.body.toString()).streams);
+        this.#version++;
+        return this.#note(isListWanted ? JSON.parse(answer.body.toString()).streams : []);
       }
       if (answer.status === 409) this.#learn(JSON.parse(answer.body.toString()).failed, step.left, tries === MOST_TRIES);
       else if (answer.status === 400 || answer.status === 413) await this.#sift(step, answer);
@@ -127,17 +126,17 @@ export class Writer {
     }
   }
 
-  /** @param {Append[]} appends @param {string | null} [as] */
-  #send(appends, as) {
-    return this.#node.insist("POST", "/streams", {
-      headers: { "Content-Type": "application/json" }, body: JSON.stringify({ append: appends }), as, signal: this.#signal });
+  /** @param {Append[]} appends @param {{ as?: string | null, drops?: number }} [how]
+   * @param {Buffer[]} [more] appends that are printed already */
+  #send(appends, how = {}, more = []) {
+    const body = [Buffer.from(`{"append":${JSON.stringify(appends).slice(0, -1)}`), ...more, Buffer.from("]}")];
+    return this.#node.insist("POST", "/streams", { ...how, headers: { "Content-Type": "application/json" }, body, signal: this.#signal });
   }
 
   /** @param {{ stream: string, currentVersion: number }[]} streams */
   #note(streams) {
     for (const { stream, currentVersion } of streams)
-      if (stream === this.#progress) this.#version = currentVersion;
-      else if (this.#known.has(stream)) this.#known.set(stream, { last: currentVersion, isNew: false });
+      if (this.#known.has(stream)) this.#known.set(stream, { last: currentVersion, isNew: false });
     if (this.#known.size > MOST_KNOWN) this.#known.clear();
   }
 
@@ -194,18 +193,24 @@ export class Writer {
     return found;
   }
 
-  /** Learn the versions of streams, and whether they have metadata, with one request that can write nothing.
-   * @param {string[]} streams */
+  /** With one request that can write nothing.
+   * @param {string[]} streams @returns {Promise<{ versions?: Map<string, number>, why?: string }>} why: it was refused */
+  async #askVersions(streams) {
+    const conditions = streams.map((stream) => ({ stream, expectedVersion: NO_VERSION }));
+    const never = { stream: this.#progress, expectedVersion: NO_VERSION, events: [event("$Never", "")] };
+    const answer = await this.#send([...conditions, never]);
+    if (answer.status !== 409) return { why: answer.body.toString().trim() };
+    const versions = new Map();
+    for (const { stream, currentVersion } of JSON.parse(answer.body.toString()).failed) versions.set(stream, currentVersion);
+    return { versions };
+  }
+
+  /** Learn the versions of streams, and whether they have metadata. @param {string[]} streams */
   async #look(streams) {
     const unknown = streams.filter((stream) => !this.#known.has(stream));
     if (unknown.length === 0) return;
-    const conditions = unknown.flatMap((stream) => [stream, `$$${stream}`])
-      .map((stream) => ({ stream, expectedVersion: NO_VERSION }));
-    const answer = await this.#send([...conditions, { stream: this.#progress, events: [event("$Never", "")] }]);
-    if (answer.status !== 409) throw new Refused(`the node rejected the projection's output: ${answer.body.toString().trim()}`);
-    /** @type {Map<string, number>} */
-    const found = new Map();
-    for (const { stream, currentVersion } of JSON.parse(answer.body.toString()).failed) found.set(stream, currentVersion);
+    const { versions: found, why } = await this.#askVersions(unknown.flatMap((stream) => [stream, `$$${stream}`]));
+    if (!found) throw new Refused(`the node rejected the projection's output: ${why}`);
     for (const stream of unknown) {
       const last = found.get(stream) ?? -1;
       this.#known.set(stream, { last, isNew: last < 0 && (found.get(`$$${stream}`) ?? -1) < 0 });
@@ -289,24 +294,6 @@ export class Writer {
     return { events, refused };
   }
 
-  /** @param {Batch} batch @param {Map<unknown, { count: number, why: string }>} refused gets what cannot be kept @returns {Append[]} */
-  #printStates({ states, fresh, deleted }, refused) {
-    /** @type {Append[]} */
-    const appends = [];
-    const isDeleted = new Set(deleted);
-    const isFresh = new Set(fresh);
-    for (const [partition, ...values] of new Map(states.map((state) => [state[0], state])).values()) {
-      const stream = this.stateStream(partition);
-      if (!isName(stream)) {
-        refused.set(stream, { count: 1, why: "not a valid name for a partition that has state" });
-        continue;
-      }
-      appends.push({ stream, events: [event("$ProjectionState", values, isDeleted.has(partition) ? { deleted: true } : undefined)] });
-      if (isFresh.has(partition)) appends.push({ stream: `$$${stream}`, events: [event("$metadata", KEPT)] });
-    }
-    return appends;
-  }
-
   /** Events of streams that are there, or that it makes, which have metadata then. @param {Map<string, Event[]>} events @param {Step} step */
   #printTargets(events, { outcome, left }) {
     // Links to results name their numbers, so these must be as expected.
@@ -329,7 +316,8 @@ export class Writer {
     const { name, number, run, tracks } = this.#about;
     const { events, refused } = await this.#printEvents(step);
     const targets = this.#printTargets(events, step);
-    const states = this.#printStates(step.outcome, refused);
+    const { pieces: states, unnamed } = printStates(this.stateStream(""), step.outcome);
+    for (const stream of unnamed) refused.set(stream, { count: 1, why: "not a valid name for a partition that has state" });
     const count = [...refused.values()].reduce((sum, one) => sum + one.count, 0);
     const before = (this.#refusals.count ??= /** @type {{ refused?: number }} */ (step.progress).refused ?? 0);
     const progress = { ...step.progress, refused: before + count || undefined };
@@ -337,13 +325,13 @@ export class Writer {
     const appends = [
       { stream: `$projection-${name}`, expectedVersion: number },
       { stream: this.#progress, expectedVersion: this.#version, events: [event("$ProjectionProgress", progress)] },
-      ...states, ...targets,
+      ...targets,
     ];
     if (this.#version < 0) appends.push({ stream: `$$${this.#progress}`, events: [event("$metadata", KEPT)] });
     const made = tracks ? targets.filter(({ stream }) => !stream.startsWith("$") && this.#known.get(stream)?.isNew) : [];
     if (made.length > 0)
       appends.push({ stream: `$projections-${name}-emittedstreams`,
         events: made.map(({ stream }) => event("$StreamTracked", stream, { $run: run })) });
-    return { appends, refused };
+    return { appends, states, refused };
   }
 }

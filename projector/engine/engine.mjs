@@ -25,6 +25,11 @@ const MOST_WAIT_S = 60;
 const MEMORY_MB = 256; // for objects
 const MOST_DATA = (MEMORY_MB + 256) << 20; // bytes that node itself, and buffers, take as well
 const TICKS = 100; // of /proc/PID/stat, a second
+// For V8: a small young generation, and no threads that would each have memory of their own.
+const SMALL = ["--max-semi-space-size=1", "--single-threaded", "--expose-gc"];
+/** It collects its garbage when it has had no question for so long, after so many bytes of them. */
+const REST_MS = 1000;
+const REST_BYTES = 256 << 10;
 
 /** @type {Outcome} */
 const KEPT = { handled: 0, isKept: true, fault: null, logs: [], states: [], fresh: [], deleted: [], writes: [], results: [] };
@@ -74,10 +79,13 @@ export class Engine {
   #waiting = null;
   /** @type {Error | null} */
   #ended = null;
+  #asked = 0; // bytes since it has rested
+  /** @type {NodeJS.Timeout | undefined} */
+  #resting;
 
   constructor() {
     const node = [...permissions(), "--no-warnings", "--disallow-code-generation-from-strings",
-      `--max-old-space-size=${MEMORY_MB}`, PROGRAM];
+      `--max-old-space-size=${MEMORY_MB}`, ...SMALL, PROGRAM];
     this.#child = spawn("setpriv", ["--no-new-privs", "--pdeathsig", "KILL", process.execPath, ...node],
       { cwd: "/", env: {}, stdio: ["pipe", "pipe", "ignore"] });
     this.#child.stdout?.on("data", (part) => this.#take(part));
@@ -137,6 +145,8 @@ export class Engine {
     const body = Buffer.from([JSON.stringify(question), ...lines].join("\n"));
     const head = Buffer.alloc(4);
     head.writeUInt32LE(body.length);
+    clearTimeout(this.#resting);
+    this.#asked += body.length;
     const done = this.#watch();
     try {
       const text = await new Promise((resolve, reject) => {
@@ -148,7 +158,13 @@ export class Engine {
       return JSON.parse(text);
     } finally {
       done();
+      if (this.#asked > REST_BYTES) this.#resting = setTimeout(() => this.#rest(), REST_MS).unref();
     }
+  }
+
+  #rest() {
+    this.#asked = 0;
+    if (!this.#ended) this.#child.stdin?.write(Buffer.alloc(4));
   }
 
   /**

@@ -12,13 +12,15 @@
   const { Array, Error, Map, Number, Object, Set, String, decodeURIComponent } = globalThis;
   const { parse, stringify } = JSON;
   const { now } = Date;
+  const { defineProperty } = Object;
 
   // One answer ends early rather than grow beyond these.
   const MOST_MS = 200;
   const MOST_EVENTS = 19000; // to be written, of the 20000 that the node takes
   const MOST_CHARACTERS = 3 << 20;
-  // States that are remembered; beyond it all are asked for again.
+  // States that are remembered, in characters; beyond it all are asked for again.
   const MOST_REMEMBERED = 64 << 20;
+  const ENTRY = 40; // what a partition counts beside its name and state
   const MOST_LOGGED = 100;
   const MOST_NAME = 950; // bytes of a partition's
 
@@ -301,6 +303,24 @@
     return sources.categories.includes(category) || sources.streams.includes(`$ce-${category}`);
   }
 
+  const isText = (told) => typeof told.data === "string" && told.isJson !== true;
+  const metadataOf = (told) => (typeof told.metadata === "string" ? null : told.metadata ?? null);
+
+  // All events share these getters.  With getters of its own, each event would be a hash table to V8, and would stay in
+  // memory until a full collection.
+  const ORIGIN = Symbol("origin");
+  const getter = (get) => ({ __proto__: null, get, enumerable: true, configurable: true });
+  const BODY_RAW = getter(function () {
+    const { line, told } = this[ORIGIN];
+    if (isText(told)) return told.data;
+    return told.data === undefined ? toReadable(told.dataBase64) : rawMember(line, "data");
+  });
+  const METADATA_RAW = getter(function () {
+    const { line, told } = this[ORIGIN];
+    if (metadataOf(told) !== null) return rawMember(behindData(line, told), "metadata");
+    return told.metadata ?? toReadable(told.metadataBase64 ?? "");
+  });
+
   /** An event as handlers see it, from a line of a live feed, and that of the index's entry by which it came; null: it
    * came by a link that this projection wrote, which would never end. */
   function makeEvent(line, entry) {
@@ -309,27 +329,24 @@
     if (gone !== null) return makeDeletion(told, gone);
     if (told.link?.metadata?.$projection === ownName && ownName !== "") return null;
     if (told.eventType === "$>" && !told.link) return null; // it leads nowhere
-    const isText = typeof told.data === "string" && told.isJson !== true;
-    const isJson = told.data !== undefined && !isText;
+    const isJson = told.data !== undefined && !isText(told);
     const data = isJson ? told.data : null;
-    const metadata = typeof told.metadata === "string" ? null : told.metadata ?? null;
-    return {
-      isJson, data, body: data,
-      get bodyRaw() {
-        if (isText) return told.data;
-        return isJson ? rawMember(line, "data") : toReadable(told.dataBase64);
-      },
-      eventType: told.eventType, streamId: told.streamId, sequenceNumber: String(told.eventNumber),
-      eventId: told.eventId, created: told.updated,
-      metadata,
-      get metadataRaw() {
-        if (metadata !== null) return rawMember(behindData(line, told), "metadata");
-        return told.metadata ?? toReadable(told.metadataBase64 ?? "");
-      },
-      ...linkOf(line, told, entry), streamMetadata: {},
-      partition: isByStream ? streamOf(told) : "",
-      position: told.link?.position ?? told.position,
-    };
+    const { linkMetadata, linkMetadataRaw } = linkOf(line, told, entry);
+    const event = { [ORIGIN]: { line, told }, isJson, data, body: data };
+    defineProperty(event, "bodyRaw", BODY_RAW);
+    event.eventType = told.eventType;
+    event.streamId = told.streamId;
+    event.sequenceNumber = String(told.eventNumber);
+    event.eventId = told.eventId;
+    event.created = told.updated;
+    event.metadata = metadataOf(told);
+    defineProperty(event, "metadataRaw", METADATA_RAW);
+    event.linkMetadata = linkMetadata;
+    event.linkMetadataRaw = linkMetadataRaw;
+    event.streamMetadata = {};
+    event.partition = isByStream ? streamOf(told) : "";
+    event.position = told.link?.position ?? told.position;
+    return event;
   }
 
   /* States. */
@@ -337,7 +354,8 @@
   /** A state that is null is none. */
   function remember(partition, given, result) {
     const text = given === "null" ? null : given;
-    remembered += (text?.length ?? 0) - (states.get(partition)?.length ?? 0) + partition.length;
+    const before = states.get(partition);
+    remembered += (text?.length ?? 0) - (before?.length ?? 0) + (before === undefined ? partition.length + ENTRY : 0);
     states.set(partition, text);
     if (!hasOutput || ends || transforms.length === 0) return;
     remembered += (result?.length ?? 0) - (results.get(partition)?.length ?? 0);

@@ -1,12 +1,14 @@
 // The process that a projection's source runs in.  It reads questions from its
 // standard input and writes answers to its standard output, each with its length
 // (4 bytes, little-endian) before it, and needs nothing else of the system; who
-// starts it takes the rest away (engine.mjs).
+// starts it takes the rest away (engine.mjs).  An empty question has no answer: it
+// says that this is a good time to collect garbage.
 //
 // Node's vm is no wall by itself.  Only text goes over this border, no text can be
 // made code behind it, and what is built in on this side cannot be changed.
 
 import { readFileSync, readSync, writeSync } from "node:fs";
+import { setFlagsFromString } from "node:v8";
 import vm from "node:vm";
 
 const MOST_BYTES = 256 << 20;
@@ -48,6 +50,8 @@ function compile(source) {
   }
 }
 
+// The source does not get gc().
+setFlagsFromString("--no-expose-gc");
 const realm = vm.createContext(Object.create(null), { codeGeneration: { strings: false, wasm: false } });
 const file = new URL("realm.js", import.meta.url);
 /** @type {(text: string, error?: unknown) => string} */
@@ -65,6 +69,12 @@ function load({ source }) {
   return answer('{"do":"define"}');
 }
 
+/** It waits without an event loop, so V8 never does this by itself.  The second time frees what the first has emptied. */
+function collect() {
+  globalThis.gc?.();
+  globalThis.gc?.();
+}
+
 for (const name of Object.getOwnPropertyNames(globalThis)) {
   const value = Object.getOwnPropertyDescriptor(globalThis, name)?.value;
   if (typeof value !== "function" || !value.prototype) continue;
@@ -73,5 +83,6 @@ for (const name of Object.getOwnPropertyNames(globalThis)) {
 }
 
 for (let text = read(); text !== null; text = read())
-  write(text.startsWith('{"do":"load"') ? load(JSON.parse(text)) : String(answer(text)));
+  if (text === "") collect();
+  else write(text.startsWith('{"do":"load"') ? load(JSON.parse(text)) : String(answer(text)));
 process.exit();

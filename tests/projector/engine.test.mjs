@@ -285,3 +285,32 @@ test("where an event's data say that something goes is passed on as it is", asyn
   assert.equal(fault, null);
   assert.deepEqual(writes.map(({ stream, type }) => [stream, type]), [["$settings", [5]], ["$settings", "$>"], [null, null], [null, "$>"]]);
 });
+
+test("an event's texts are members like the others", async () => {
+  const source = "fromAll().when({$any: (s, e) => [Object.keys(e), {...e}.bodyRaw, Object.create(e).metadataRaw]})";
+  const { states } = await run(source, [line("s", { a: 1 }, { metadata: { b: 2 } })]);
+  const members = ["isJson", "data", "body", "bodyRaw", "eventType", "streamId", "sequenceNumber", "eventId", "created",
+    "metadata", "metadataRaw", "linkMetadata", "linkMetadataRaw", "streamMetadata", "partition", "position"];
+  assert.deepEqual(states, [["", [members, '{"a":1}', '{"b":2}']]]);
+});
+
+test("a state is remembered however many events it has had", async () => {
+  const { engine } = await load(`fromAll().partitionBy(() => "x".repeat(950))${COUNT}`);
+  const lines = Array(1000).fill(line("s", {}));
+  let handled = 0;
+  while (handled * 950 < 65 << 20) handled += (await engine.handle(lines, () => assert.fail("it has forgotten"))).handled;
+  await engine.handle(lines, () => assert.fail("it has forgotten"));
+});
+
+test("an engine that has collected its garbage goes on, and the source cannot make it do so", async (t) => {
+  /** @type {(() => void)[]} */
+  const timers = [];
+  const { engine } = await load("fromAll().when({$any: (s) => ({n: (s.n ?? 0) + 1, gc: typeof gc})})");
+  const mock = t.mock.method(globalThis, "setTimeout", (/** @type {() => void} */ run) => (timers.push(run), { unref() {} }));
+  await engine.handle([line("s", "x".repeat(300000))], noStates);
+  mock.mock.restore();
+  assert.equal(timers.length, 1);
+  timers[0]();
+  const { states } = await engine.handle([line("s", {})], noStates);
+  assert.deepEqual(states, [["", { n: 2, gc: "undefined" }]]);
+});

@@ -5,7 +5,7 @@ import http from "node:http";
 import { after, test } from "node:test";
 
 import { Feed } from "../../projector/feed.mjs";
-import { Node } from "../../projector/node.mjs";
+import { Node, pause } from "../../projector/node.mjs";
 
 /** @type {http.Server[]} */
 const servers = [];
@@ -27,4 +27,16 @@ test("an id without an event tells how far the feed is", async () => {
   while (taken.lines.length === 0) taken = await feed.take(10);
   feed.close();
   assert.deepEqual(taken, { lines: ['{"n":1}'], ids: [9], last: 9 });
+});
+
+test("large events are taken a few at a time, and none is lost", { timeout: 60000 }, async () => {
+  const all = Array.from({ length: 40 }, (_, id) => id);
+  const node = await nodeThatSays(all.map((id) => `id: ${id}\ndata: "${"x".repeat(50000)}"\n\n`).join(""));
+  const feed = new Feed(node, { path: "/streams/a", room: Infinity }, null);
+  while (feed.last !== 39) await pause(5);
+  const batches = [];
+  while (!feed.isEmpty) batches.push((await feed.take(4000)).ids);
+  feed.close();
+  assert.deepEqual(batches.flat(), all);
+  assert.equal(Math.max(...batches.map((ids) => ids.length)), 3);
 });

@@ -1,0 +1,128 @@
+// The states of partitions in the store: a stream for each, of which the newest event counts.
+
+import { randomUUID } from "node:crypto";
+
+import { LINES, address, linesOf } from "./node.mjs";
+import { isName } from "./targets.mjs";
+
+/** @typedef {import("./engine/engine.mjs").StoredState} StoredState */
+
+/** Metadata of what the node shows by itself; whatever $settings say of the system's streams. */
+export const KEPT = { $maxCount: 1, $acl: { $r: "$admins", $w: "$admins", $d: "$admins", $mr: "$admins", $mw: "$admins" } };
+
+const KEPT_TEXT = JSON.stringify(KEPT);
+const PIECE = 32 << 10; // characters
+const TOGETHER = 8; // reads at a time: all projections share the connections
+const FEW = 8; // states, which are read one by one
+const MOST_ASKED = 1000;
+const MOST_PAGE = 1 << 20; // characters, if all states are as large as the first
+const LEAST_SHARE = 0.1; // of the wanted states that a page must bring for another to be tried
+
+/** @param {string} stream @param {string} type @param {string} members from the data on */
+const printAppend = (stream, type, members) =>
+  `,{"stream":${JSON.stringify(stream)},"events":[{"eventId":"${randomUUID()}","eventType":"${type}","data":${members}}]}`;
+
+/**
+ * Items for a request that appends to several streams, each behind a comma.  They become bytes piece by piece: as
+ * objects, thousands of them would take many times the memory.
+ * @param {string} prefix of the streams @param {import("./writer.mjs").Batch} batch
+ * @returns {{ pieces: Buffer[], unnamed: string[] }} unnamed: streams that cannot be, so their states are left out
+ */
+export function printStates(prefix, { states, fresh, deleted }) {
+  const [isFresh, isDeleted] = [new Set(fresh), new Set(deleted)];
+  const pieces = [];
+  const unnamed = [];
+  let text = "";
+  for (const [partition, ...values] of states) {
+    const stream = prefix + partition;
+    if (!isName(stream)) {
+      unnamed.push(stream);
+      continue;
+    }
+    const metadata = isDeleted.has(partition) ? ',"metadata":{"deleted":true}' : "";
+    text += printAppend(stream, "$ProjectionState", JSON.stringify(values) + metadata);
+    if (isFresh.has(partition)) text += printAppend(`$$${stream}`, "$metadata", KEPT_TEXT);
+    if (text.length < PIECE) continue;
+    pieces.push(Buffer.from(text));
+    text = "";
+  }
+  return { pieces: [...pieces, Buffer.from(text)], unnamed };
+}
+
+/** @param {string} partition @param {{ data: any, metadata: any } | null} event @returns {StoredState} */
+const stateOf = (partition, event) => [partition, event ? event.data[0] : null, event?.metadata?.deleted === true, event?.data[1]];
+
+export class StateReader {
+  #node;
+  #prefix;
+  #signal;
+
+  /** @param {import("./node.mjs").Node} node @param {string} prefix of the streams @param {AbortSignal} signal */
+  constructor(node, prefix, signal) {
+    this.#node = node;
+    this.#prefix = prefix;
+    this.#signal = signal;
+  }
+
+  /**
+   * The states of partitions as they are stored, in any order; null: there is none.
+   * @param {string[]} partitions @param {(streams: string[]) => Promise<Map<string, number> | undefined>} askVersions
+   */
+  async read(partitions, askVersions) {
+    /** @type {StoredState[]} */
+    const states = [];
+    for (let at = 0; at < partitions.length; at += MOST_ASKED) {
+      const some = partitions.slice(at, at + MOST_ASKED);
+      const versions = some.length < FEW ? undefined : await askVersions(some.map((name) => this.#prefix + name).filter(isName));
+      states.push(...(await (versions ? this.#readMany(some, versions) : this.#readEach(some))));
+    }
+    return states;
+  }
+
+  /** States that are needed together were often written together, so that one page of $all has many of them.
+   * @param {string[]} partitions @param {Map<string, number>} versions of their streams */
+  async #readMany(partitions, versions) {
+    const isAbsent = (/** @type {string} */ partition) => versions.get(this.#prefix + partition) === -1;
+    const states = partitions.filter(isAbsent).map((partition) => stateOf(partition, null));
+    const unread = new Set(partitions.filter((partition) => !isAbsent(partition)));
+    while (unread.size >= FEW) {
+      const [first] = unread;
+      const before = unread.size;
+      for (const event of await this.#pageFrom(first, before)) {
+        const partition = event.streamId.slice(this.#prefix.length);
+        if (event.eventNumber === versions.get(event.streamId) && unread.delete(partition)) states.push(stateOf(partition, event));
+      }
+      if (before - unread.size < before * LEAST_SHARE) break;
+    }
+    return states.concat(await this.#readEach([...unread]));
+  }
+
+  /** A partition's state, and those that were written next. @param {string} partition @param {number} count */
+  async #pageFrom(partition, count) {
+    const stream = this.#prefix + partition;
+    const [newest] = isName(stream) ? await this.#page(`${address(stream)}/head/backward/1`) : [];
+    if (!newest) return [];
+    const most = Math.min(count, Math.ceil(MOST_PAGE / JSON.stringify(newest).length));
+    return this.#page(`${address("$all")}/${newest.position}/forward/${most}?stream=${encodeURIComponent(`${this.#prefix}*`)}`);
+  }
+
+  /** @param {string} path */
+  async #page(path) {
+    return linesOf(await this.#node.insist("GET", path, { headers: LINES, signal: this.#signal }));
+  }
+
+  /** @param {string[]} partitions */
+  async #readEach(partitions) {
+    /** @type {StoredState[]} */
+    const states = [];
+    const unread = partitions.values();
+    const readOn = async () => {
+      for (const partition of unread) {
+        const stream = this.#prefix + partition;
+        states.push(stateOf(partition, isName(stream) ? await this.#node.newest(stream, this.#signal) : null));
+      }
+    };
+    await Promise.all(Array.from({ length: TOGETHER }, readOn));
+    return states;
+  }
+}
