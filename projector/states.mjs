@@ -12,7 +12,7 @@ export const KEPT = { $maxCount: 1, $acl: { $r: "$admins", $w: "$admins", $d: "$
 
 const KEPT_TEXT = JSON.stringify(KEPT);
 const PIECE = 32 << 10; // characters
-const TOGETHER = 8; // reads at a time: all projections share the connections
+const TOGETHER = 16; // reads at a time: more would queue before those of other projections
 const FEW = 8; // states, which are read one by one
 const MOST_ASKED = 1000;
 const MOST_PAGE = 1 << 20; // characters, if all states are as large as the first
