@@ -157,6 +157,14 @@ flush_or_panic(int fd)
 	return r;
 }
 
+static _Thread_local uint64_t writes;
+
+uint64_t
+env_io_writes(void)
+{
+	return writes;
+}
+
 /*
  * When the log cannot be written, 5.3.28 makes an abort of the commit in its
  * buffer.  It looks for it in the file if it stands first in the buffer
@@ -170,6 +178,7 @@ write_at(int fd, const void *p, size_t n, off_t offset)
 	ssize_t done = pwrite(fd, p, n, offset);
 	int error = done < 0 ? errno : ENOSPC;
 
+	writes++;
 	if (done == (ssize_t)n || env == NULL || !is_log(fd, "writing", error))
 		return done;
 	env_panic(env);

@@ -14,6 +14,7 @@
 #define STORE_BDB_ENV_IO_H
 
 #include <stdbool.h>
+#include <stdint.h>
 
 struct env;
 
@@ -32,6 +33,9 @@ void env_io_end(void);
  * notice such failures.  Returns 0, or the library's error.
  */
 int env_io_insist(bool on);
+
+/* How often the library has written a page, or to the log, in this thread. */
+uint64_t env_io_writes(void);
 
 /* Whether the path is that of one of the library's log files. */
 bool env_io_names_log(const char *path);

@@ -7,10 +7,13 @@
 #include "store/base/log.h"
 #include "store/base/loop.h"
 #include "store/bdb/env.h"
+#include "store/bdb/env_io.h"
 #include "store/bdb/env_log.h"
 #include "store/upkeep/keeper.h"
 
-#define LOOK_EVERY_MS 1000
+/* How often to look whether a checkpoint is due, and whether logs may go. */
+#define LOOK_EVERY_MS 100
+#define REMOVE_LOOKS  10
 
 /*
  * How often to look whether a log file is to be prepared; a busy store fills
@@ -19,12 +22,10 @@
 #define PREPARE_EVERY_MS 100
 #define PREPARE_AGAIN_MS 10000
 
-/*
- * Recovery reads the log from the last checkpoint but one, so this limits how
- * long it takes.  But each checkpoint writes all changed pages, so a busy store
- * should not have too many.
- */
-#define CHECKPOINT_KBYTES 32768
+/* The log from one checkpoint to the next, and the pages that one writes. */
+#define LEAST_KBYTES 4096
+#define MOST_KBYTES  32768
+#define MOST_PAGES   8192
 
 struct keeper {
 	struct env *env;
@@ -35,8 +36,21 @@ struct keeper {
 	unsigned int holds;      /* how many want all log files to stay */
 };
 
-static void
-write_checkpoint(struct keeper *k, uint32_t kbytes)
+uint32_t
+keeper_next_kbytes(uint32_t kbytes, uint64_t pages)
+{
+	uint64_t next =
+	    pages == 0 ? kbytes : (uint64_t)kbytes * MOST_PAGES / pages;
+
+	if (next > 2 * (uint64_t)kbytes)
+		next = 2 * (uint64_t)kbytes;
+	if (next > MOST_KBYTES)
+		return MOST_KBYTES;
+	return next < LEAST_KBYTES ? LEAST_KBYTES : (uint32_t)next;
+}
+
+static enum err
+remove_logs(struct keeper *k)
 {
 	struct env_log_need need = {.from_file = UINT32_MAX};
 	unsigned int removed = 0;
@@ -44,27 +58,47 @@ write_checkpoint(struct keeper *k, uint32_t kbytes)
 
 	if (k->need != NULL)
 		k->need(k->arg, &need);
-	e = env_checkpoint(k->env, kbytes);
 	pthread_mutex_lock(&k->removal);
 	need.is_held = k->holds > 0;
-	if (e == ERR_OK)
-		e = env_remove_logs(k->env, &need, &removed);
+	e = env_remove_logs(k->env, &need, &removed);
 	pthread_mutex_unlock(&k->removal);
+	if (removed > 0)
+		log_debug("keeper", "removed %u log files", removed);
+	return e;
+}
+
+/* kbytes as for env_checkpoint(). */
+static enum err
+look(struct keeper *k, uint32_t kbytes, bool removes)
+{
+	enum err e = env_checkpoint(k->env, kbytes);
+
+	if (e == ERR_OK && removes)
+		e = remove_logs(k);
 	/* Stale: replication replaces the tables just now. */
 	if (e != ERR_OK && e != ERR_RECOVERY && e != ERR_STALE)
 		log_warn("keeper", "checkpoint: %s", err_text(e));
-	if (removed > 0)
-		log_debug("keeper", "removed %u log files", removed);
+	return e;
 }
 
 static void *
 keep_on(void *arg)
 {
 	struct keeper *k = arg;
+	uint32_t kbytes = 2 * LEAST_KBYTES;
+	unsigned int looks = 0;
+	enum err e = ERR_OK;
+	uint64_t writes;
 
-	while (loop_rest(&k->keeping, LOOK_EVERY_MS))
-		write_checkpoint(k, CHECKPOINT_KBYTES);
-	write_checkpoint(k, 0);
+	while (loop_rest(&k->keeping, LOOK_EVERY_MS)) {
+		/* After a failure, each try would log it again. */
+		if (++looks % REMOVE_LOOKS != 0 && e != ERR_OK)
+			continue;
+		writes = env_io_writes();
+		e = look(k, kbytes, looks % REMOVE_LOOKS == 0);
+		kbytes = keeper_next_kbytes(kbytes, env_io_writes() - writes);
+	}
+	look(k, 0, true);
 	return NULL;
 }
 

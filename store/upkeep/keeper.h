@@ -7,6 +7,8 @@
 #ifndef STORE_UPKEEP_KEEPER_H
 #define STORE_UPKEEP_KEEPER_H
 
+#include <stdint.h>
+
 struct env;
 struct env_log_need;
 struct keeper;
@@ -26,5 +28,16 @@ void keeper_release_logs(struct keeper *);
 
 /* Write a last checkpoint and end the threads. */
 void keeper_stop(struct keeper **);
+
+/*
+ * How much log to wait for until the next checkpoint, if the last one waited
+ * for kbytes and wrote so many pages; 0: there was none.
+ *
+ * Recovery goes back to where the last checkpoint began, and reads and writes
+ * each page that has changed since.  Where appends change the same pages again
+ * and again, rare checkpoints save writes.  Where each changes other pages,
+ * they save none, and only make recovery long.
+ */
+uint32_t keeper_next_kbytes(uint32_t kbytes, uint64_t pages);
 
 #endif
