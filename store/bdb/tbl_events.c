@@ -5,13 +5,19 @@
 #include "store/base/buf.h"
 #include "store/base/event.h"
 #include "store/base/varint.h"
+#include "store/bdb/env_tables.h"
 #include "store/bdb/tbl.h"
 #include "store/bdb/tbl_events.h"
 
 #define PAIR_BYTES  48      /* key, offsets and slack of a pair in bulk */
-#define BULK_LEAST  8192    /* must not be below the page size */
 #define BULK_MOST   1048576 /* unless one record alone has more */
 #define FIRST_GUESS 4096
+
+/*
+ * Room for one page and its offsets; it must not be less.  The library copies
+ * whole pages while they fit, and then reads one more, wanted or not.
+ */
+#define BULK_LEAST (ENV_PAGE_BYTES + 1024)
 
 static struct slice
 make_key(unsigned char raw[EVENT_KEY_MOST], uint64_t stream_id, int64_t number)
