@@ -146,7 +146,7 @@ static void
 start_services(struct custodian *c)
 {
 	const struct scavenger_plan plan = {
-	    c->conf->scavenge_hours, SCAVENGE_GRACE_MS};
+	    c->conf->scavenge_hours, SCAVENGE_GRACE_MS, c->tally};
 
 	c->scavenger = scavenger_start(c->env, c->conf->data, plan, c->role);
 	c->archivist = archivist_start(c->conf, c->env,

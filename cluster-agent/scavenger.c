@@ -332,7 +332,8 @@ scavenger_start(struct env *env, const char *dir, struct scavenger_plan plan,
 	sc->every_hours = plan.every_hours;
 	sc->first_ms = clock_mono_ms() + plan.grace_ms;
 	sc->role = role;
-	sc->tidying.tidy = (struct tidy){.go_on = may_tidy, .arg = sc};
+	sc->tidying.tidy =
+	    (struct tidy){.go_on = may_tidy, .arg = sc, .tally = plan.tally};
 	sc->tidying.noted_ms = clock_mono_ms();
 	read_tidied(sc);
 	sc->pass.is_over = true;

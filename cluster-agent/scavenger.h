@@ -22,11 +22,13 @@ struct env;
 struct json_t; /* jansson's */
 struct role;
 struct scavenger;
+struct tally;
 
-/* When passes are made that nobody asks for. */
+/* When work is done that nobody asks for. */
 struct scavenger_plan {
 	unsigned int every_hours; /* from one to the next; 0: never */
 	int64_t grace_ms;         /* from the start, in which none begins */
+	struct tally *tally; /* of the requests that tidying makes way for */
 };
 
 /* Only a master scavenges; without a role it is one.  All must stay. */

@@ -92,6 +92,9 @@ void tally_time(struct tally *, enum tally_timed, uint64_t us);
 /* Since the data folder was made. */
 void tally_sum(struct tally *, struct tally_sums *);
 
+/* How many requests were answered since then. */
+uint64_t tally_requests(struct tally *);
+
 /* Of the processes that live; asks the system about each slot. */
 void tally_look(struct tally *, struct tally_living *);
 

@@ -7,6 +7,7 @@
 #include "store/bdb/tbl_counters.h"
 #include "store/bdb/tbl_events.h"
 #include "store/bdb/txn.h"
+#include "store/node/tally.h"
 #include "store/upkeep/tidy.h"
 
 #define ROWS_AT_ONCE 1000
@@ -18,7 +19,8 @@
 #define BLOCK  32
 #define MARGIN 8
 
-/* While others append: how much longer a pause is than WORK_US before it. */
+/* While clients are served: how much longer a pause is than WORK_US before it.
+ */
 #define WORK_US      2000
 #define REST_FACTOR  19
 #define LONGEST_REST 200 /* ms */
@@ -52,21 +54,33 @@ read_rows(struct txn *tx, void *arg)
 	return tbl_all_read(tx, w->t->position, w->rows, &w->n);
 }
 
-/* Pause if others appended meanwhile.  False: stop. */
-static bool
-rest_if_others_append(struct work *w)
+/* A number that changes with each event appended and each request answered. */
+static uint64_t
+activity(struct work *w)
 {
-	int64_t now = clock_mono_us(), ms;
-	struct tidy *t = w->t;
-	struct counters counters = {.position = t->end};
+	struct counters counters = {.position = 0};
+	const struct tidy *t = w->t;
 
-	t->worked_us += now - w->resumed;
+	txn_run_once(w->env, TXN_READ, tbl_counters_read, &counters);
+	return counters.position +
+	       (t->tally == NULL ? 0 : tally_requests(t->tally));
+}
+
+/* Pause if clients were served meanwhile.  False: stop. */
+static bool
+rest_if_others_work(struct work *w)
+{
+	struct tidy *t = w->t;
+	uint64_t seen = t->activity;
+	int64_t ms;
+
+	t->worked_us += clock_mono_us() - w->resumed;
 	if (t->worked_us >= WORK_US) {
 		ms = t->worked_us * REST_FACTOR / 1000;
-		txn_run_once(w->env, TXN_READ, tbl_counters_read, &counters);
-		if (counters.position != t->end)
+		if ((t->activity = activity(w)) != seen) {
 			clock_sleep_ms(ms < LONGEST_REST ? ms : LONGEST_REST);
-		t->end = counters.position;
+			t->rests++;
+		}
 		t->worked_us = 0;
 	}
 	w->resumed = clock_mono_us();
@@ -113,7 +127,7 @@ tidy_rows(struct work *w)
 	for (i = 0; i < w->n && w->rows[i].position < w->end; i++) {
 		if (!ends_block(&w->rows[i]))
 			continue;
-		if (!rest_if_others_append(w))
+		if (!rest_if_others_work(w))
 			return ERR_UNAVAILABLE;
 		if (!compact_has_room(w->env))
 			return ERR_DISK_FULL;
@@ -139,7 +153,7 @@ tidy_run(struct env *env, struct tidy *t, bool *is_tidy)
 		return ERR_DISK_FULL;
 	if ((e = txn_run_once(env, TXN_READ, read_rows, &w)) == ERR_OK)
 		e = tidy_rows(&w);
-	if (e == ERR_OK && !rest_if_others_append(&w))
+	if (e == ERR_OK && !rest_if_others_work(&w))
 		e = ERR_UNAVAILABLE;
 	*is_tidy = e == ERR_OK && t->position == w.end;
 	return e;

@@ -9,9 +9,10 @@
  * the table of positions.  A stream of a few events is left as it is.
  *
  * The library moves records in many small transactions of its own, beside
- * readers and writers; when appends come meanwhile, most of the time is theirs.
- * Pages that become empty are used for what is written next; when much of the
- * table is empty and nobody appends, tidy_shrink() makes its file smaller.
+ * readers and writers; while clients read or append, most of the time is
+ * theirs.  Pages that become empty are used for what is written next; when much
+ * of the table is empty and nobody appends, tidy_shrink() makes its file
+ * smaller.
  */
 #ifndef STORE_UPKEEP_TIDY_H
 #define STORE_UPKEEP_TIDY_H
@@ -22,6 +23,7 @@
 #include "store/base/err.h"
 
 struct env;
+struct tally;
 
 /* Called now and then.  False: stop. */
 typedef bool tidy_go_on_f(void *arg);
@@ -29,11 +31,13 @@ typedef bool tidy_go_on_f(void *arg);
 struct tidy {
 	tidy_go_on_f *go_on;
 	void *arg;
-	uint64_t position; /* events before it are done */
-	uint64_t pages;    /* became empty since the last tidy_shrink() */
+	struct tally *tally; /* of requests; NULL: only appends are noticed */
+	uint64_t position;   /* events before it are done */
+	uint64_t pages;      /* became empty since the last tidy_shrink() */
+	uint64_t rests;      /* how often it has made way for clients */
 
 	/* For tidy.c alone. */
-	uint64_t end; /* the next event's position, when last looked at */
+	uint64_t activity; /* when it was last looked at */
 	int64_t worked_us;
 };
 

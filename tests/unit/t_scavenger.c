@@ -17,8 +17,8 @@
 static struct scavenger *
 start(struct fixture *f, unsigned every_hours)
 {
-	return scavenger_start(
-	    f->env, f->dir, (struct scavenger_plan){every_hours, 0}, NULL);
+	return scavenger_start(f->env, f->dir,
+	    (struct scavenger_plan){every_hours, 0, NULL}, NULL);
 }
 
 static void
@@ -142,7 +142,7 @@ one_that_is_overdue_is_made_after_the_grace(void **state)
 	hide_events(f, "s", 10);
 	set_age(f, 2 * 3600 + 10);
 	sc = scavenger_start(
-	    f->env, f->dir, (struct scavenger_plan){2, 500}, NULL);
+	    f->env, f->dir, (struct scavenger_plan){2, 500, NULL}, NULL);
 	wait_for_pass(f, 10);
 	scavenger_stop(&sc);
 }

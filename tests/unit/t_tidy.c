@@ -3,9 +3,11 @@
 #include <errno.h>
 #include <stdio.h>
 
+#include "store/base/clock.h"
 #include "store/bdb/compact.h"
 #include "store/bdb/env.h"
 #include "store/bdb/handles.h"
+#include "store/node/tally.h"
 #include "store/upkeep/tidy.h"
 #include "tests/unit/fixture_store.h"
 
@@ -216,6 +218,33 @@ what_fails_is_reported_and_can_be_done_again(void **state)
 	assert_whole(f, EVENTS);
 }
 
+/* Takes long enough for a rest to be due.  With a tally, a read is answered. */
+static bool
+go_on_slowly(void *tally)
+{
+	if (tally != NULL)
+		tally_request(tally, TALLY_GET, 200);
+	clock_sleep_ms(3);
+	return true;
+}
+
+static void
+it_makes_way_for_readers_and_else_for_nobody(void **state)
+{
+	struct fixture *f = *state;
+	struct tidy t = {.go_on = go_on_slowly};
+
+	assert_int_equal(tally_open(&t.tally, f->dir), ERR_OK);
+	fixture_fill(f, "s", 4 * 32, SIZE);
+	assert_int_equal(run(f, &t), ERR_OK);
+	assert_int_equal(t.rests, 1); /* for those appends */
+	t.position = 0;
+	t.arg = t.tally;
+	assert_int_equal(run(f, &t), ERR_OK);
+	assert_true(t.rests >= 1 + 4);
+	tally_close(&t.tally);
+}
+
 int
 main(void)
 {
@@ -227,6 +256,7 @@ main(void)
 	    FIXTURE_TEST(an_empty_store_and_a_tombstone_are_nothing_to_it),
 	    FIXTURE_TEST(the_file_becomes_smaller),
 	    FIXTURE_TEST(what_fails_is_reported_and_can_be_done_again),
+	    FIXTURE_TEST(it_makes_way_for_readers_and_else_for_nobody),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
