@@ -32,6 +32,7 @@
 #define PATIENCE_MS   2000  /* of what other nodes send */
 #define STAND_BACK_MS 1000  /* for an election */
 #define LEAVE_MS      1000  /* at most, for others to ask */
+#define SETTLE_MS     1000  /* at most, for its first role */
 #define ROOM_MS       500   /* between two looks whether the disk is full */
 #define FULL_MS       2000  /* then another node is better as master */
 #define STUCK_MS      10000 /* to get a confirmation, or to follow */
@@ -56,6 +57,7 @@ struct cluster {
 
 	/* Of the looker's thread alone. */
 	struct gathering *gathering;
+	int64_t joined_ms;
 	bool has_admitted;
 	bool is_copying; /* a replica, and did not have all at the last look */
 	int64_t room_due_ms;   /* when to look at the disk again */
@@ -275,6 +277,18 @@ can_work(struct cluster *c)
 	return false;
 }
 
+/*
+ * Replication locks everybody out while a node takes its first role.  A worker
+ * that opens the environment just then spoils it (see env_close()), and the
+ * agent has to begin anew.  But a node that finds no master serves reads.
+ */
+static bool
+has_settled(const struct cluster *c, const struct group_state *s)
+{
+	return s->role == GROUP_IS_MASTER || s->is_synced ||
+	       clock_mono_ms() - c->joined_ms >= SETTLE_MS;
+}
+
 static void
 look_at_group(struct cluster *c)
 {
@@ -295,7 +309,7 @@ look_at_group(struct cluster *c)
 		gathering_note_copy(c->gathering, c->env, clock_mono_ms());
 	is_ready = store_is_open(c->store) || open_tables(c, is_master);
 	/* The workers have nothing to do here before there are tables. */
-	if (is_ready && !c->has_admitted) {
+	if (is_ready && !c->has_admitted && has_settled(c, &s)) {
 		c->has_admitted = true;
 		if (custody_admit(c->custody) != ERR_OK)
 			atomic_store(&c->failed, true);
@@ -375,6 +389,7 @@ look_on(void *arg)
 	}
 	log_info("cluster", "joined the group, listening on %s",
 	    c->cc->nodes[c->cc->self].listen);
+	c->joined_ms = clock_mono_ms();
 	c->gathering = gathering_new(c->cc, c->conf->data);
 	mastership_meet_peers(c->mastership);
 	do

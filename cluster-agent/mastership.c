@@ -3,6 +3,7 @@
 #include <stdatomic.h>
 #include <string.h>
 
+#include "cluster-agent/lifeline.h"
 #include "cluster-agent/master_file.h"
 #include "cluster-agent/mastership.h"
 #include "cluster-agent/tail.h"
@@ -44,6 +45,8 @@ struct mastership {
 	struct mutex mutex; /* of all below */
 	struct group_state state;
 	struct tenure_bond bond;
+	struct lifeline lifeline; /* of the master that it follows, or did */
+	uint32_t lifeline_gen;
 	const char *told_url; /* the master's, "" when nobody is */
 	int64_t file_due_ms;  /* when the master file is written once more */
 	int acks;             /* told the library, or -1 */
@@ -79,6 +82,20 @@ mastership_begin(
 	m->bond.earlier_until = bound < most ? bound : most;
 	m->told_url = "";
 	m->file_due_ms = NEVER;
+	if (role_tie_to_process(role))
+		peers_allow_lifelines(m->peers);
+}
+
+/* Until when another master than that of gen may rely on this node. */
+static int64_t
+bound_until(struct mastership *m, uint32_t gen)
+{
+	assert(mutex_is_held(&m->mutex));
+	if (lifeline_has_ended(&m->lifeline)) {
+		log_info("cluster", "the master's agent has exited");
+		tenure_release(&m->bond, m->lifeline_gen);
+	}
+	return tenure_bound_until(&m->bond, gen);
 }
 
 /*
@@ -131,8 +148,7 @@ begin_tenure(struct mastership *m)
 	atomic_store(&m->is_elected, true);
 	/* Each commit says by itself when it need not wait for the disk. */
 	group_set_sync(m->env, true);
-	peers_elected(
-	    m->peers, m->state.gen, tenure_bound_until(&m->bond, m->state.gen));
+	peers_elected(m->peers, m->state.gen, bound_until(m, m->state.gen));
 }
 
 static void
@@ -145,6 +161,8 @@ rule(struct mastership *m)
 
 	group_list(env, &members);
 	choose_acks(m, &members);
+	if (!m->is_master)
+		peers_free_self(m->peers, bound_until(m, m->state.gen));
 	until_ms = peers_support(m->peers, members.is_connected, &may_begin);
 	if (!m->is_master)
 		m->is_master =
@@ -191,11 +209,11 @@ keep_pace(struct mastership *m)
 		return;
 	if (m->pace_ms <= least_ms && ms > least_ms)
 		log_info("cluster", "the other nodes are responding slowly");
-	if (m->pace_ms > least_ms && ms == least_ms)
+	if (m->pace_ms > least_ms && ms <= least_ms)
 		log_info(
 		    "cluster", "the other nodes are responding quickly again");
 	m->pace_ms = ms;
-	group_set_pace(m->env, ms);
+	group_set_pace(m->env, ms, ms < least_ms);
 }
 
 /* As mastership_decide(), from m->state. */
@@ -296,6 +314,11 @@ bind_to(struct mastership *m, const struct pulse *asks)
 	mutex_lock(&m->mutex);
 	tenure_bind(&m->bond, asks->gen, lease_ms, clock_boot_ms());
 	role_bind(m->role, tenure_bound_until(&m->bond, 0));
+	if (asks->lifeline.port != 0 && asks->gen != 0) {
+		lifeline_watch(&m->lifeline, &asks->lifeline,
+		    m->conf->nodes[m->conf->self].port);
+		m->lifeline_gen = asks->gen;
+	}
 	mutex_unlock(&m->mutex);
 }
 
@@ -325,11 +348,10 @@ follows(struct mastership *m, const struct pulse *asks)
 
 /* For how long another master than that of gen may rely on this node. */
 static uint32_t
-bound_ms(const struct mastership *m, uint32_t gen)
+bound_ms(struct mastership *m, uint32_t gen)
 {
-	int64_t ms = tenure_bound_until(&m->bond, gen) - clock_boot_ms();
+	int64_t ms = bound_until(m, gen) - clock_boot_ms();
 
-	assert(mutex_is_held(&m->mutex));
 	if (ms <= 0)
 		return 0;
 	return ms < PULSE_MSG_MOST_MS ? (uint32_t)ms : PULSE_MSG_MOST_MS;

@@ -29,7 +29,10 @@ struct tail;
  */
 struct mastership *mastership_new(const struct conf *, struct peers *);
 
-/* To be called before replication starts, which brings requests. */
+/*
+ * To be called in the main thread, before replication starts, which brings
+ * requests.
+ */
 void mastership_begin(
     struct mastership *, struct env *, struct role *, struct tail *);
 

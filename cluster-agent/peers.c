@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "cluster-agent/lifeline.h"
 #include "cluster-agent/peers.h"
 #include "cluster-agent/resignation.h"
 #include "cluster-agent/tenure.h"
@@ -16,13 +17,16 @@
 #include "store/bdb/group.h"
 #include "store/bdb/sockets.h"
 
-/* A node that was not elected asks the others so many times less often. */
+/* A node that was elected asks twice a beat; another once in so many beats. */
 #define CALM 5
 
 /* How soon an elected node asks again when the answer was not yes. */
 #define SOON_MS 5
 
-/* A lease lasts for so many beats at least, and at most so long if more. */
+/*
+ * A lease lasts for so many beats at least, and at most so long if more.  Where
+ * all answer promptly it is half a beat shorter.
+ */
 #define LEASE_BEATS   3
 #define MOST_LEASE_MS 3000
 
@@ -47,7 +51,11 @@ struct peer {
 	int64_t heard_ms;     /* 0: never */
 	unsigned int version; /* of pulses that it understands; 0: unknown */
 	int64_t lease_ms;     /* in its last question */
-	int64_t patience_ms;  /* of its thread, with an answer */
+
+	/* Of its thread alone. */
+	int64_t patience_ms; /* with an answer */
+	bool follows;        /* as it said when it was last asked */
+	struct lifeline lifeline;
 };
 
 struct peers {
@@ -60,6 +68,7 @@ struct peers {
 	struct mutex mutex;
 	pthread_cond_t wake;
 	bool takes_part;
+	bool has_lifelines;
 
 	/* Set when this node is elected. */
 	bool is_elected;
@@ -261,35 +270,56 @@ static int64_t
 lease_ms(struct peers *all)
 {
 	const struct conf_cluster *c = all->conf;
-	int64_t ms;
 	size_t i;
 
-	mutex_lock(&all->mutex);
-	ms = all->lease.ms;
+	assert(mutex_is_held(&all->mutex));
 	for (i = 0; i < c->nnodes; i++)
 		if (i != c->self && all->peers[i].version < PULSE_MSG_LATEST)
-			ms = all->lease.least_ms;
+			return all->lease.least_ms;
+	if (tenure_is_prompt(&all->lease, clock_boot_ms()))
+		return all->lease.least_ms - (int64_t)c->heartbeat_ms / 2;
+	return all->lease.ms;
+}
+
+/* The question for a node. */
+static void
+prepare_question(struct peer *p, struct pulse *mine)
+{
+	struct peers *all = p->all;
+	bool may_hold;
+
+	all->describe(all->arg, mine);
+	mutex_lock(&all->mutex);
+	mine->lease_ms = (uint32_t)lease_ms(all);
+	may_hold = all->has_lifelines && p->version == PULSE_MSG_LATEST;
 	mutex_unlock(&all->mutex);
-	return ms;
+	keep_pulse(&all->peers[all->conf->self], mine);
+	/* Not before it is master: the node may still watch the last one's. */
+	if (may_hold && p->follows && mine->role == ROLE_MASTER)
+		lifeline_hold(&p->lifeline, &all->conf->nodes[p->node]);
+	mine->lifeline = p->lifeline.master;
 }
 
 /*
  * Returns when to ask again, in ms.  A node that was just elected asks again at
- * once if the other one has not turned to it yet, or has just died.
+ * once if the other one has not turned to it yet, has just died, or is still
+ * bound to the last master.
  */
 static int64_t
 ask_peer(struct peer *p, bool in_a_hurry)
 {
-	struct peers *all = p->all;
-	int64_t beat_ms = (int64_t)all->conf->heartbeat_ms;
+	int64_t beat_ms = (int64_t)p->all->conf->heartbeat_ms;
 	struct pulse mine;
+	bool is_there;
 
-	all->describe(all->arg, &mine);
-	mine.lease_ms = (uint32_t)lease_ms(all);
-	keep_pulse(&all->peers[all->conf->self], &mine);
-	if (can_be_reached(p) && !agrees(p, &mine) && in_a_hurry)
+	prepare_question(p, &mine);
+	is_there = can_be_reached(p);
+	p->follows = is_there && agrees(p, &mine);
+	if (!in_a_hurry)
+		return beat_ms * CALM;
+	if (is_there && (!p->follows || is_waiting(p->all)))
 		return SOON_MS;
-	return in_a_hurry ? beat_ms : beat_ms * CALM;
+	return beat_ms / 2;
 }
 
 /* Rest for ms, or until it is urgent.  False: it is time to stop. */
@@ -348,7 +378,8 @@ peers_new(const struct conf_cluster *conf)
 	all->conf = conf;
 	all->lease = (struct tenure_lease){.least_ms = least_ms,
 	    .most_ms = peers_most_lease_ms(conf),
-	    .ms = least_ms};
+	    .ms = least_ms,
+	    .late_ms = clock_boot_ms()};
 	mutex_init(&all->mutex);
 	clock_cond_init(&all->wake);
 	for (i = 0; i < conf->nnodes; i++)
@@ -406,6 +437,22 @@ peers_elected(struct peers *all, uint32_t gen, int64_t bound_until)
 	mutex_unlock(&all->mutex);
 }
 
+void
+peers_allow_lifelines(struct peers *all)
+{
+	mutex_lock(&all->mutex);
+	all->has_lifelines = true;
+	mutex_unlock(&all->mutex);
+}
+
+void
+peers_free_self(struct peers *all, int64_t bound_until)
+{
+	mutex_lock(&all->mutex);
+	tenure_free_self(&all->tenure, bound_until);
+	mutex_unlock(&all->mutex);
+}
+
 int64_t
 peers_support(
     struct peers *all, const bool is_connected[CONF_MAX_NODES], bool *may_begin)
@@ -453,7 +500,7 @@ peers_pace_ms(struct peers *all)
 	int64_t ms;
 
 	mutex_lock(&all->mutex);
-	ms = all->lease.ms;
+	ms = lease_ms(all);
 	for (p = all->peers; p < all->peers + all->conf->nnodes; p++)
 		if (p->lease_ms > ms && !is_silent(p))
 			ms = p->lease_ms;

@@ -39,14 +39,20 @@ void peers_stop(struct peers *);
  */
 void peers_elected(struct peers *, uint32_t gen, int64_t bound_until);
 
+/* It was elected, and turns out to be bound only until bound_until. */
+void peers_free_self(struct peers *, int64_t bound_until);
+
+/* The node's role ends with this process: as master it may hold lifelines. */
+void peers_allow_lifelines(struct peers *);
+
 /* How long a master relies on a yes: at least (among older nodes), at most. */
 int64_t peers_least_lease_ms(const struct conf_cluster *);
 int64_t peers_most_lease_ms(const struct conf_cluster *);
 
 /*
- * In what time a majority surely answers: the least lease, or more where the
- * nodes or the network are slow, as this node or any other finds.  All have to
- * agree on it: who gives up an election before the others vote never wins one.
+ * In what time a majority surely answers: the longest lease that this node or
+ * any other finds necessary.  All have to agree on it: who gives up an election
+ * before the others vote never wins one.
  */
 int64_t peers_pace_ms(struct peers *);
 

@@ -20,6 +20,7 @@
 
 #define LOOK_MS  3
 #define SPEAK_MS 50  /* between two commits for replicas to see */
+#define STRAY_MS 30  /* for the writer of a commit to have it confirmed */
 #define FAILURES 200 /* in a row: the tables are opened wrongly */
 
 /* Events that came since the last look; of more, nobody asks whose they are. */
@@ -42,6 +43,8 @@ struct end {
 	uint64_t tenure;
 	bool all_were_woken; /* in this tenure, and since it was shut out */
 	int64_t spoke_ms;
+	uint64_t awaited; /* a position that was not acked at awaited_ms */
+	int64_t awaited_ms;
 };
 
 /* The events from a position on. */
@@ -83,7 +86,8 @@ wake_their_readers(struct tail *t, uint64_t from, uint64_t to)
 /*
  * At first all: what was remembered of streams while this node was the master
  * holds until then (see lasting.h), and a new master may have had other events
- * at the same positions.
+ * at the same positions.  And all while nobody waits: to find out whose the new
+ * events are takes a quarter of the time that it took to apply them.
  */
 static void
 wake_readers(struct tail *t, struct end *last, uint64_t position)
@@ -94,7 +98,8 @@ wake_readers(struct tail *t, struct end *last, uint64_t position)
 	if (now.tenure != last->tenure)
 		last->all_were_woken = false;
 	last->tenure = now.tenure;
-	if (last->all_were_woken && position > last->position &&
+	if (last->all_were_woken && wakeup_is_watched(store_wakeup(t->store)) &&
+	    position > last->position &&
 	    position - last->position <= MOST_READ &&
 	    wake_their_readers(t, last->position, position))
 		return;
@@ -113,6 +118,27 @@ has_to_speak(struct tail *t, struct end *last)
 		return false;
 	last->spoke_ms = now_ms;
 	return true;
+}
+
+/*
+ * Whether there are commits that nobody gets confirmed: those of an earlier
+ * tenure, or of a worker that gave up.  A commit can be seen here while its
+ * writer still waits for the replicas; one more would only be in its way.
+ */
+static bool
+has_stray_commits(struct tail *t, struct end *last)
+{
+	uint64_t acked = role_acked(t->role);
+	int64_t now_ms = clock_mono_ms();
+
+	if (acked >= last->position)
+		return false;
+	if (acked >= last->awaited) {
+		last->awaited = last->position;
+		last->awaited_ms = now_ms;
+	}
+	return role_take_unconfirmed(t->role) || acked == 0 ||
+	       now_ms - last->awaited_ms >= STRAY_MS;
 }
 
 /*
@@ -138,7 +164,7 @@ follow_end(struct tail *t, struct end *last)
 	last->position = position;
 	last->was_masters = is_masters;
 	/* On a replica this does nothing. */
-	if (has_to_speak(t, last) || role_acked(t->role) < position)
+	if (has_to_speak(t, last) || has_stray_commits(t, last))
 		writer_confirm(t->store);
 	return true;
 }

@@ -38,6 +38,13 @@ tenure_confirm(struct tenure *t, const struct tenure_yes *yes, int64_t now_ms)
 }
 
 void
+tenure_free_self(struct tenure *t, int64_t bound_until)
+{
+	if (t->free_at[t->self] > bound_until)
+		t->free_at[t->self] = bound_until;
+}
+
+void
 tenure_lose(struct tenure *t, size_t node)
 {
 	t->until[node] = TENURE_NEVER;
@@ -100,12 +107,23 @@ tenure_bind(
     struct tenure_bond *b, uint32_t gen, int64_t lease_ms, int64_t now_ms)
 {
 	if (gen != b->gen) {
+		b->earlier_gen = b->earlier_until <= now_ms ? b->gen : 0;
 		b->earlier_until = tenure_bound_until(b, gen);
 		b->gen = gen;
 		b->until = 0;
 	}
 	if (b->until < now_ms + lease_ms)
 		b->until = now_ms + lease_ms;
+}
+
+void
+tenure_release(struct tenure_bond *b, uint32_t gen)
+{
+	assert(gen != 0);
+	if (gen == b->gen)
+		b->until = 0;
+	if (gen == b->earlier_gen)
+		b->earlier_until = 0;
 }
 
 int64_t
@@ -127,6 +145,8 @@ tenure_adapt(struct tenure_lease *l, int64_t took_ms, int64_t now_ms)
 {
 	int64_t wanted_ms = l->least_ms;
 
+	if (3 * took_ms > l->least_ms)
+		l->late_ms = now_ms;
 	if (took_ms > l->longest_ms)
 		l->longest_ms = took_ms;
 	if (!suffices(l->least_ms, l->longest_ms))
@@ -141,4 +161,10 @@ tenure_adapt(struct tenure_lease *l, int64_t took_ms, int64_t now_ms)
 		l->ms = wanted_ms;
 	l->longest_ms = 0;
 	l->since_ms = now_ms;
+}
+
+bool
+tenure_is_prompt(const struct tenure_lease *l, int64_t now_ms)
+{
+	return l->ms == l->least_ms && now_ms - l->late_ms >= WINDOW_MS;
 }

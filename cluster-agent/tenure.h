@@ -21,13 +21,13 @@
  *
  * There is nothing to wait for if every other node has said yes (a node that
  * follows another no longer believes in itself), or its own agent says that
- * nobody there believes in it (see resignation.h).  That nobody listens at its
- * address proves nothing: a firewall may say so.
+ * nobody there believes in it (see resignation.h).  Nor is a node bound to a
+ * master whose agent it knows to be dead (see lifeline.h).  That nobody listens
+ * at its address proves nothing: a firewall may say so.
  *
  * Nodes of older versions do not say when they are free.  They are bound for
- * the least lease from their first yes on, and as long as one is a member no
- * lease is longer than that, since an older node that is elected waits no
- * longer.
+ * the least lease from their first yes on, and as long as one is a member every
+ * lease is of that length, since an older node that is elected waits no longer.
  */
 #ifndef CLUSTER_AGENT_TENURE_H
 #define CLUSTER_AGENT_TENURE_H
@@ -59,6 +59,9 @@ struct tenure_yes {
 };
 void tenure_confirm(struct tenure *, const struct tenure_yes *, int64_t now_ms);
 
+/* This node turns out to be bound to another only until bound_until. */
+void tenure_free_self(struct tenure *, int64_t bound_until);
+
 /* The connection to a node has ended: its last yes does not count. */
 void tenure_lose(struct tenure *, size_t node);
 
@@ -76,11 +79,15 @@ int64_t tenure_until(const struct tenure *);
  * earlier_until, which is what an agent before this one has left.
  */
 struct tenure_bond {
-	uint32_t gen; /* of the master that it follows */
+	uint32_t gen;         /* of the master that it follows */
+	uint32_t earlier_gen; /* 0: earlier_until is not of a single one */
 	int64_t until, earlier_until;
 };
 void tenure_bind(
     struct tenure_bond *, uint32_t gen, int64_t lease_ms, int64_t now_ms);
+
+/* The master of that generation is dead: it relies on nothing any more. */
+void tenure_release(struct tenure_bond *, uint32_t gen);
 
 /* Until when it is bound to others than the master of that generation. */
 int64_t tenure_bound_until(const struct tenure_bond *, uint32_t gen);
@@ -89,12 +96,14 @@ int64_t tenure_bound_until(const struct tenure_bond *, uint32_t gen);
  * How long a lease the nodes need.  Where they, or the network, take longer to
  * answer, the least one would end again and again while nobody has turned
  * away.  A long one makes a failover slow, so it is given up when nobody has
- * needed it for a while.
+ * needed it for a while.  Where nothing has been late at all for a while, a
+ * short one is used, below the least: see tenure_is_prompt().
  */
 struct tenure_lease {
 	int64_t least_ms, most_ms;
 	int64_t ms;                   /* the lease now */
 	int64_t longest_ms, since_ms; /* what anything took, since when */
+	int64_t late_ms; /* when something was last a little late */
 };
 
 /*
@@ -102,5 +111,8 @@ struct tenure_lease {
  * renewed a master's belief.
  */
 void tenure_adapt(struct tenure_lease *, int64_t took_ms, int64_t now_ms);
+
+/* Whether, for some seconds, nothing took over a third of the least lease. */
+bool tenure_is_prompt(const struct tenure_lease *, int64_t now_ms);
 
 #endif

@@ -12,6 +12,13 @@ RESTART_SECONDS = 0.1  # RestartSec of rill-agent.service
 
 LIGHTTPD = (os.environ.get("RILL_LIGHTTPD") or
             shutil.which("lighttpd", path=os.environ["PATH"] + ":/usr/sbin"))
+# What stands for 127.0.0.1 in lighttpd's configuration: its socket, where the
+# gateway names the client.
+BIND = '''"%s"
+server.modules += ( "mod_extforward" )
+extforward.forwarder = ( "all" => "trust" )
+extforward.headers = ()
+extforward.hap-PROXY = "enable"'''
 
 
 class Kept:

@@ -36,7 +36,7 @@ mutex_wait_until(struct mutex *m, pthread_cond_t *cond, int64_t mono_ms)
 
 	assert(mutex_is_held(m));
 	atomic_store(&m->holder, NULL);
-	r = pthread_cond_timedwait(cond, &m->lock, &until);
+	r = pthread_cond_clockwait(cond, &m->lock, CLOCK_MONOTONIC, &until);
 	atomic_store(&m->holder, &mutex_thread);
 	return r == 0;
 }

@@ -22,8 +22,7 @@
 #define SPARE_FROM (ENV_LOG_FILE_BYTES / 4)
 #define SPARE_ROOM 4
 
-#define SPARE_UNDONE ENV_SPARE_LOG ".part"
-#define PIECE_BYTES  ((size_t)1 << 20)
+#define PIECE_BYTES ((size_t)1 << 20)
 
 /* Each piece is flushed, so that others who flush files wait little. */
 static int
@@ -45,10 +44,10 @@ fill_with_zeros(struct files_draft *f, size_t bytes)
 
 /* Write the file under another name, and rename it when it is complete. */
 int
-env_make_spare_log(const char *dir, size_t bytes)
+env_make_spare_log(const char *dir, const char *name, size_t bytes)
 {
-	char *undone = xasprintf("%s/" SPARE_UNDONE, dir);
-	char *path = xasprintf("%s/" ENV_SPARE_LOG, dir);
+	char *undone = xasprintf("%s/%s.part", dir, name);
+	char *path = xasprintf("%s/%s", dir, name);
 	struct files_draft f = {.path = undone};
 	int r, end;
 
@@ -75,18 +74,26 @@ env_remove_spare_log(const char *dir)
 	free(path);
 }
 
+/* Make the file of that name, beside path, the one at path. */
+static bool
+take_file(const char *name, const char *path)
+{
+	const char *end = strrchr(path, '/');
+	char *spare = xasprintf("%.*s/%s", (int)(end - path), path, name);
+	bool is_taken = rename(spare, path) == 0;
+
+	free(spare);
+	return is_taken;
+}
+
 bool
 env_take_spare_log(const char *path)
 {
-	const char *end = strrchr(path, '/');
-	char *spare;
-
 	if (!env_io_names_log(path) || access(path, F_OK) == 0)
 		return false;
 	/* If there is no spare, the library makes the file itself. */
-	spare = xasprintf("%.*s/" ENV_SPARE_LOG, (int)(end - path), path);
-	rename(spare, path);
-	free(spare);
+	if (!take_file(ENV_SPARE_LOG, path))
+		take_file(ENV_GROUP_SPARE_LOG, path);
 	return true;
 }
 
@@ -168,14 +175,16 @@ enum err
 env_prepare_log(struct env *env)
 {
 	DB_ENV *h = env->handle;
+	const char *name =
+	    env->group.conf == NULL ? ENV_SPARE_LOG : ENV_GROUP_SPARE_LOG;
 	const char *dir;
 	int r;
 
-	if (env->group.conf != NULL || h->get_home(h, &dir) != 0 ||
-	    files_have(dir, ENV_SPARE_LOG) || !is_time(env) ||
+	if (h->get_home(h, &dir) != 0 || files_have(dir, name) ||
+	    !is_time(env) ||
 	    !env_has_room(env, (uint64_t)SPARE_ROOM * ENV_LOG_FILE_BYTES))
 		return ERR_OK;
-	if ((r = env_make_spare_log(dir, ENV_LOG_FILE_BYTES)) == 0)
+	if ((r = env_make_spare_log(dir, name, ENV_LOG_FILE_BYTES)) == 0)
 		return ERR_OK;
 	log_warn("store", "creating the next log file: %s", strerror(r));
 	return env_err(r);

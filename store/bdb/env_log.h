@@ -36,8 +36,7 @@ enum err env_remove_logs(
 
 /*
  * Make the next log file if it will soon be needed and there is room; this
- * takes a while.  Only for a node that is alone, and only one thread may call
- * it.
+ * takes a while.  Only one thread may call it.
  *
  * ERR_DISK_FULL, ERR_IO: the log says so, and the library will make the file
  * itself.
@@ -47,18 +46,20 @@ enum err env_prepare_log(struct env *);
 /* The number in the name of a log file, log.NNNNNNNNNN. */
 uint32_t env_log_number(const char *path);
 
-#define ENV_SPARE_LOG "spare-log" /* the file's name */
+/*
+ * The spare's name on a node that is alone, and in a cluster.  Replication
+ * looks for tables in all files but the library's own; recovery removes those.
+ */
+#define ENV_SPARE_LOG       "spare-log"
+#define ENV_GROUP_SPARE_LOG "__db.spare-log"
 
 /*
  * Make a spare file in dir, with so many zero bytes that are on the disk.
  * Returns 0, or errno, and then there is no spare.
  */
-int env_make_spare_log(const char *dir, size_t bytes);
+int env_make_spare_log(const char *dir, const char *name, size_t bytes);
 
-/*
- * Remove the spare.  In a cluster there may be none, since replication looks at
- * all files in dir.
- */
+/* Remove the spare that the node had while it was alone. */
 void env_remove_spare_log(const char *dir);
 
 /*

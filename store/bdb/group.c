@@ -21,11 +21,15 @@
  * has more: each append that a replica passes on holds one.  The library wakes
  * all of them for every message (5.3.28: __repmgr_signal() is a broadcast).
  */
-#define AGENT_THREADS  4
+#define AGENT_THREADS  2
 #define MASTER_THREADS 24
 
-/* A replica that hears nothing for so many heartbeats calls an election. */
+/*
+ * A replica that hears nothing for so many heartbeats calls an election; for
+ * fewer where all nodes answer promptly.
+ */
 #define SILENT_HEARTBEATS 5
+#define PROMPT_HEARTBEATS 2
 
 #define ACK_MS            200
 #define CONNECT_AGAIN_MS  200
@@ -84,13 +88,14 @@ larger(unsigned int a, unsigned int b)
  * never counts: the next commit waits for its own.
  */
 static int
-keep_pace(DB_ENV *h, const struct conf_cluster *c, unsigned int ms)
+keep_pace(DB_ENV *h, const struct conf_cluster *c, unsigned int ms, bool prompt)
 {
 	const struct timeout timeouts[] = {
 	    {DB_REP_ACK_TIMEOUT, larger(ACK_MS, ms / 2)},
 	    {DB_REP_ELECTION_TIMEOUT, larger(ELECTION_MS, ms / 2)},
 	    {DB_REP_HEARTBEAT_MONITOR,
-		larger(c->heartbeat_ms * SILENT_HEARTBEATS, ms)},
+		prompt ? c->heartbeat_ms * PROMPT_HEARTBEATS
+		       : larger(c->heartbeat_ms * SILENT_HEARTBEATS, ms)},
 	};
 
 	return set_timeouts(
@@ -105,7 +110,7 @@ configure_site(DB_ENV *h, const struct group_options *o)
 	    {DB_REP_CHECKPOINT_DELAY, 0}, /* for weak machines: 30 s */
 	    {DB_REP_CONNECTION_RETRY, CONNECT_AGAIN_MS},
 	    {DB_REP_ELECTION_RETRY, ELECTION_AGAIN_MS},
-	    {DB_REP_HEARTBEAT_SEND, o->conf->heartbeat_ms},
+	    {DB_REP_HEARTBEAT_SEND, o->conf->heartbeat_ms / 2},
 	};
 	const struct {
 		uint32_t which;
@@ -123,7 +128,7 @@ configure_site(DB_ENV *h, const struct group_options *o)
 	     */
 	    {DB_REPMGR_CONF_2SITE_STRICT, o->conf->nnodes == 2},
 	};
-	int r = keep_pace(h, o->conf, 0);
+	int r = keep_pace(h, o->conf, 0, false);
 	size_t i;
 
 	if (r == 0)
@@ -347,7 +352,7 @@ group_hang_up(const struct group_options *o)
 
 	for (i = 0; i < o->conf->nnodes; i++)
 		if (i != o->conf->self)
-			sockets_hang_up(o->conf->nodes[i].port);
+			sockets_hang_up(o->conf->nodes[i].port, NULL);
 }
 
 /* The index of the node at an address, or GROUP_NOBODY. */
@@ -468,19 +473,18 @@ group_list(struct env *env, struct group_members *m)
 	free(list);
 }
 
-bool
-group_has_line_to(struct env *env, const char *url)
+void
+group_hang_up_on(struct env *env, const char *url)
 {
 	const struct conf_cluster *c = env->group.conf;
+	const struct conf_node *n;
 	struct group_members m;
-	size_t i;
 
 	group_list(env, &m);
-	for (i = 0; i < c->nnodes; i++)
-		if (strcmp(c->nodes[i].url, url) == 0)
-			return m.is_connected[i] &&
-			       !sockets_were_left(c->nodes[i].port);
-	return false;
+	for (n = c->nodes; n < c->nodes + c->nnodes; n++)
+		if (strcmp(n->url, url) == 0 && m.is_connected[n - c->nodes] &&
+		    !sockets_were_left(n->port))
+			sockets_hang_up(n->port, n->host);
 }
 
 static void
@@ -561,9 +565,9 @@ group_set_sync(struct env *env, bool sync)
 }
 
 void
-group_set_pace(struct env *env, int64_t ms)
+group_set_pace(struct env *env, int64_t ms, bool prompt)
 {
-	keep_pace(env->handle, env->group.conf, (unsigned int)ms);
+	keep_pace(env->handle, env->group.conf, (unsigned int)ms, prompt);
 }
 
 void

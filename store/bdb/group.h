@@ -103,8 +103,8 @@ struct group_members {
 };
 void group_list(struct env *, struct group_members *);
 
-/* Whether this process is connected to the node of a URL, which still runs. */
-bool group_has_line_to(struct env *, const char *url);
+/* Hang up on the node of a URL, unless that has done so itself. */
+void group_hang_up_on(struct env *, const char *url);
 
 /*
  * Members that are not in the configuration: nodes that were replaced.  They
@@ -133,10 +133,10 @@ enum err group_set_acks(struct env *, enum conf_acks);
 void group_set_sync(struct env *, bool sync);
 
 /*
- * Have the library wait so long for votes, acknowledgements, and a master that
- * is silent, if that is more than it does by itself.  For the agent.
+ * For the agent: have the library wait at least so long for votes, for
+ * acknowledgements, and, unless all nodes are prompt, for a silent master.
  */
-void group_set_pace(struct env *, int64_t ms);
+void group_set_pace(struct env *, int64_t ms, bool prompt);
 
 /* Whether other nodes that have as much of the log are to win elections. */
 void group_stand_last(struct env *, bool);

@@ -1,12 +1,15 @@
 #include "config.h"
 
+#include <dlfcn.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <netinet/in.h>
 #include <netdb.h>
 #include <netinet/tcp.h>
 #include <poll.h>
+#include <pthread.h>
 #include <stdio.h>
+#include <string.h>
 #include <sys/select.h>
 #include <sys/socket.h>
 #include <sys/syscall.h>
@@ -90,42 +93,106 @@ select(int n, fd_set *in, fd_set *out, fd_set *oob, struct timeval *t)
 	return pselect(n, in, out, oob, until, NULL);
 }
 
-/* The port of a socket's other end; 0: it has none. */
-static uint16_t
-peer_port(int fd)
-{
-	union {
-		struct sockaddr any;
-		struct sockaddr_in v4;
-		struct sockaddr_in6 v6;
-	} a;
-	socklen_t n = sizeof(a);
+static _Thread_local struct {
+	sockets_work_f *work;
+	void *arg;
+} next_wait;
 
-	if (getpeername(fd, &a.any, &n) != 0)
-		return 0;
-	if (a.any.sa_family == AF_INET)
-		return ntohs(a.v4.sin_port);
-	return a.any.sa_family == AF_INET6 ? ntohs(a.v6.sin6_port) : 0;
+void
+sockets_use_next_wait(sockets_work_f *work, void *arg)
+{
+	next_wait.work = work;
+	next_wait.arg = arg;
+}
+
+/* Before 2.36, dlsym() finds an obsolete version of it (glibc's bug 14932). */
+#if defined(__GLIBC__) && (__GLIBC__ > 2 || __GLIBC_MINOR__ >= 36)
+static int (*system_wait)(
+    pthread_cond_t *, pthread_mutex_t *, const struct timespec *);
+
+static void
+find_system_wait(void)
+{
+	*(void **)&system_wait = dlsym(RTLD_NEXT, "pthread_cond_timedwait");
+}
+
+int
+pthread_cond_timedwait(
+    pthread_cond_t *cond, pthread_mutex_t *mutex, const struct timespec *until)
+{
+	static pthread_once_t once = PTHREAD_ONCE_INIT;
+	sockets_work_f *work = next_wait.work;
+
+	if (work == NULL) {
+		pthread_once(&once, find_system_wait);
+		return system_wait(cond, mutex, until);
+	}
+	next_wait.work = NULL;
+	pthread_mutex_unlock(mutex);
+	work(next_wait.arg);
+	return pthread_mutex_lock(mutex);
+}
+#endif
+
+union address {
+	struct sockaddr any;
+	struct sockaddr_in v4;
+	struct sockaddr_in6 v6;
+};
+
+/* False: it is no socket that is connected to such a port. */
+static bool
+leads_to_port(int fd, uint16_t port, union address *a)
+{
+	socklen_t n = sizeof(*a);
+
+	if (getpeername(fd, &a->any, &n) != 0)
+		return false;
+	if (a->any.sa_family == AF_INET)
+		return ntohs(a->v4.sin_port) == port;
+	return a->any.sa_family == AF_INET6 && ntohs(a->v6.sin6_port) == port;
+}
+
+static bool
+is_among(const union address *a, const struct addrinfo *list)
+{
+	for (; list != NULL; list = list->ai_next)
+		if (list->ai_addrlen <= sizeof(*a) &&
+		    memcmp(list->ai_addr, a, list->ai_addrlen) == 0)
+			return true;
+	return false;
 }
 
 void
-sockets_hang_up(uint16_t port)
+sockets_hang_up(uint16_t port, const char *host)
 {
+	struct addrinfo hints = {.ai_socktype = SOCK_STREAM,
+			    .ai_flags = AI_NUMERICHOST},
+			*list = NULL;
+	union address a;
+	char service[8];
 	int fd;
 
+	snprintf(service, sizeof(service), "%u", port);
+	if (host != NULL && getaddrinfo(host, service, &hints, &list) != 0)
+		list = NULL;
 	/* Those with higher numbers are of no use to the library. */
 	for (fd = 0; fd < FD_SETSIZE; fd++)
-		if (peer_port(fd) == port)
+		if (leads_to_port(fd, port, &a) &&
+		    (list == NULL || is_among(&a, list)))
 			shutdown(fd, SHUT_RDWR);
+	if (list != NULL)
+		freeaddrinfo(list);
 }
 
 bool
 sockets_were_left(uint16_t port)
 {
 	struct pollfd p = {.events = POLLRDHUP};
+	union address a;
 
 	for (p.fd = 0; p.fd < FD_SETSIZE; p.fd++)
-		if (peer_port(p.fd) == port && poll(&p, 1, 0) == 1)
+		if (leads_to_port(p.fd, port, &a) && poll(&p, 1, 0) == 1)
 			return true;
 	return false;
 }

@@ -12,6 +12,8 @@
  * program, the library included: they set what is missing on TCP sockets, make
  * a long sleep a short one, and else do what the system's do.  A socket that
  * is accepted inherits what its listening socket has.
+ *
+ * It also defines pthread_cond_timedwait(3): see sockets_use_next_wait().
  */
 #ifndef STORE_BDB_SOCKETS_H
 #define STORE_BDB_SOCKETS_H
@@ -32,10 +34,12 @@
 enum err sockets_probe(const char *host, uint16_t port, int timeout_ms);
 
 /*
- * End the connections to who listens at a port, at whatever address, so that
- * nobody waits for an answer on one any longer.
+ * End the connections to who listens at a port, so that nobody waits for an
+ * answer on one any longer.  At whatever address, unless host is a numeric one:
+ * to look up a name may take long.  A master's agent must not do this: see
+ * cluster-agent/lifeline.h.
  */
-void sockets_hang_up(uint16_t port);
+void sockets_hang_up(uint16_t port, const char *host);
 
 /*
  * Whether somebody with such a port has ended a connection, and the library has
@@ -52,6 +56,16 @@ int sockets_step_aside(int fd);
 
 /* How many numbers are left to it. */
 #define SOCKETS_FILES 768
+
+/*
+ * When this thread is about to sleep in pthread_cond_timedwait() next, have it
+ * call work instead, with the mutex unlocked; the library takes that for a
+ * spurious wake-up.  So a commit gets something done after it has been sent,
+ * while the acknowledgements are on their way.  It may never be called: the
+ * caller then cancels it with NULL.
+ */
+typedef void sockets_work_f(void *arg);
+void sockets_use_next_wait(sockets_work_f *work, void *arg);
 
 /*
  * Does nothing.  Whoever starts replication calls it, so that the linker takes

@@ -8,6 +8,7 @@
 #include "store/base/clock.h"
 #include "store/base/log.h"
 #include "store/bdb/handles.h"
+#include "store/bdb/sockets.h"
 #include "store/bdb/txn.h"
 
 #define TRIES 24
@@ -93,27 +94,46 @@ acks_came(struct env *env)
 	       log_generation(env) == atomic_load(&env->acks_generation);
 }
 
+/* A sockets_work_f.  A flush that fails panics the environment. */
+static void
+flush_log(void *arg)
+{
+	DB_ENV *h = arg;
+
+	h->log_flush(h, NULL);
+}
+
 /*
- * In a cluster it sends the transaction to the replicas first, then flushes our
- * own log.  A commit that flushes would tell the replicas to flush too, and
- * they would do so after each record of what was sent together (5.3.28:
- * __rep_log_split leaves REPCTL_FLUSH set).
+ * Send the transaction to the replicas, and flush our own log while they flush
+ * theirs.  A commit that flushes by itself would do so after they have
+ * answered.  It would also tell them to flush after each record of what was
+ * sent together (5.3.28: __rep_log_split leaves REPCTL_FLUSH set).
  */
 static int
-commit(struct txn *tx, bool in_group)
+commit_in_group(struct txn *tx)
 {
 	DB_ENV *h = tx->env->handle;
-	uint32_t flags = 0;
 	int r;
+
+	if (!tx->env->is_synced)
+		return tx->handle->commit(tx->handle, DB_TXN_WRITE_NOSYNC);
+	sockets_use_next_wait(flush_log, h);
+	r = tx->handle->commit(tx->handle, DB_TXN_WRITE_NOSYNC);
+	sockets_use_next_wait(NULL, NULL);
+	/* Finds nothing to do, unless the library did not wait. */
+	return r == 0 ? h->log_flush(h, NULL) : r;
+}
+
+static int
+commit_alone(struct txn *tx)
+{
+	uint32_t flags = 0;
 
 	if (tx->kind == TXN_WRITE_LATER)
 		flags = DB_TXN_NOSYNC;
-	else if (tx->kind == TXN_WRITE_HELD || in_group)
+	else if (tx->kind == TXN_WRITE_HELD)
 		flags = DB_TXN_WRITE_NOSYNC;
-	r = tx->handle->commit(tx->handle, flags);
-	if (r == 0 && in_group && tx->env->is_synced)
-		r = h->log_flush(h, NULL);
-	return r;
+	return tx->handle->commit(tx->handle, flags);
 }
 
 /*
@@ -129,7 +149,7 @@ txn_commit(struct txn *tx)
 
 	if (in_group)
 		await_acks(tx->env);
-	r = commit(tx, in_group);
+	r = in_group ? commit_in_group(tx) : commit_alone(tx);
 	if ((e = env_err(r)) == ERR_OK && in_group && !acks_came(tx->env))
 		return ERR_NOT_ACKED;
 	if (tx->kind == TXN_READ || e == ERR_OK || e == ERR_DEADLOCK ||

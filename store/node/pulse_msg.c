@@ -23,7 +23,32 @@
 #define AT_BOUND  4
 #define AT_STATE  8
 
-#define IS_ABLE 1
+#define IS_ABLE      1
+#define HAS_LIFELINE 2
+
+#define ADDRESS_SIZE sizeof(((struct pulse_end *)0)->address)
+
+static bool
+take_end(struct pulse_end *end, struct slice rest)
+{
+	const unsigned char *raw = (const unsigned char *)rest.p;
+
+	if (rest.n < ADDRESS_SIZE + 2)
+		return false;
+	memcpy(end->address, raw, ADDRESS_SIZE);
+	end->port = (uint16_t)(raw[ADDRESS_SIZE] << 8 | raw[ADDRESS_SIZE + 1]);
+	return end->port != 0;
+}
+
+static void
+add_end(struct buf *b, const struct pulse_end *end)
+{
+	const unsigned char port[] = {
+	    (unsigned char)(end->port >> 8), (unsigned char)end->port};
+
+	buf_add(b, end->address, ADDRESS_SIZE);
+	buf_add(b, port, sizeof(port));
+}
 
 /* False: there is not enough, or a time is too long. */
 static bool
@@ -36,6 +61,9 @@ take_more(struct pulse *p, struct slice more)
 	p->lease_ms = be_get32(raw + AT_LEASE);
 	p->bound_ms = be_get32(raw + AT_BOUND);
 	p->is_able = (raw[AT_STATE] & IS_ABLE) != 0;
+	if ((raw[AT_STATE] & HAS_LIFELINE) != 0 &&
+	    !take_end(&p->lifeline, slice_from(more, MORE_SIZE)))
+		return false;
 	return p->lease_ms <= PULSE_MSG_MOST_MS &&
 	       p->bound_ms <= PULSE_MSG_MOST_MS;
 }
@@ -63,8 +91,12 @@ pulse_msg_encode(struct buf *b, const struct pulse *p)
 		return;
 	be_put32(more + AT_LEASE, p->lease_ms);
 	be_put32(more + AT_BOUND, p->bound_ms);
-	more[AT_STATE] = p->is_able ? IS_ABLE : 0;
+	more[AT_STATE] =
+	    (unsigned char)((p->is_able ? IS_ABLE : 0) |
+			    (p->lifeline.port != 0 ? HAS_LIFELINE : 0));
 	buf_add(b, more, sizeof(more));
+	if (p->lifeline.port != 0)
+		add_end(b, &p->lifeline);
 }
 
 /* Whether it is a version that this node knows, and has nothing it does not. */

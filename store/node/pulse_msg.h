@@ -10,10 +10,11 @@
  * After that version 2 has more, and whoever reads it passes over what is
  * behind that:
  *
- *   lease ms 4 | bound ms 4 | state 1
+ *   lease ms 4 | bound ms 4 | state 1 | [address 16 | port 2]
  *
- * state: 1 is_able; others mean nothing yet.  An older node gives a question of
- * version 2 no answer, and is then asked in version 1.
+ * state: 1 is_able; 2 address and port are there; others mean nothing yet.  An
+ * older node gives a question of version 2 no answer, and is then asked in
+ * version 1.
  */
 #ifndef STORE_NODE_PULSE_MSG_H
 #define STORE_NODE_PULSE_MSG_H
@@ -33,6 +34,12 @@
 
 /* Neither lease nor bound is longer. */
 #define PULSE_MSG_MOST_MS 60000
+
+/* An end of a TCP connection.  An IPv4 address is followed by zeros. */
+struct pulse_end {
+	unsigned char address[16];
+	uint16_t port; /* 0: there is none */
+};
 
 struct pulse {
 	enum role_kind role; /* the sender's */
@@ -57,6 +64,7 @@ struct pulse {
 	bool is_able;      /* the sender could be master: it has had all of the
 			      store, and room for more; in version 1: it is a
 			      replica that has all */
+	struct pulse_end lifeline; /* in a master's question: its own end */
 };
 
 void pulse_msg_encode(struct buf *, const struct pulse *);

@@ -1,9 +1,12 @@
 #include "config.h"
 
 #include <assert.h>
+#include <linux/futex.h>
 #include <stdatomic.h>
 #include <string.h>
 #include <sys/mman.h>
+#include <sys/syscall.h>
+#include <unistd.h>
 
 #include "store/base/clock.h"
 #include "store/base/mapped.h"
@@ -40,6 +43,8 @@ struct role {
 	_Atomic int64_t until_ms;
 	_Atomic int64_t bound_until_ms;
 	_Atomic uint64_t is_closing;
+	_Atomic uint32_t life; /* a robust futex: role_tie_to_process() */
+	_Atomic uint32_t is_unconfirmed;
 };
 
 _Static_assert(sizeof(struct role) <= FILE_SIZE, "it fits into the file");
@@ -65,7 +70,8 @@ is_time_left(struct role *r)
 	int64_t until = atomic_load(&r->until_ms);
 
 	if (until != 0)
-		return clock_boot_ms() < until;
+		return clock_boot_ms() < until &&
+		       (atomic_load(&r->life) & FUTEX_OWNER_DIED) == 0;
 	return clock_mono_ms() < atomic_load(&r->until_mono_ms);
 }
 
@@ -178,6 +184,18 @@ role_raise_acked(struct role *r, uint64_t tenure, uint64_t end)
 }
 
 void
+role_note_unconfirmed(struct role *r)
+{
+	atomic_store(&r->is_unconfirmed, true);
+}
+
+bool
+role_take_unconfirmed(struct role *r)
+{
+	return atomic_exchange(&r->is_unconfirmed, false) != 0;
+}
+
+void
 role_assume(struct role *r, enum role_kind kind, const char *url)
 {
 	uint64_t words[URL_WORDS] = {0};
@@ -208,6 +226,26 @@ role_reset(struct role *r, bool has_peers)
 	role_set_master_position(r, 0);
 	atomic_store(&r->kept, 0);
 	atomic_store(&r->is_closing, false);
+	atomic_store(&r->life, 0);
+}
+
+/*
+ * The kernel marks the robust futexes of a thread that ends, before it closes
+ * any file.  The agent's file locks tell of its death as well, but may go after
+ * its sockets.
+ */
+bool
+role_tie_to_process(struct role *r)
+{
+	static struct robust_list_head head;
+	static struct robust_list entry;
+
+	assert(gettid() == getpid());
+	head.list.next = &entry;
+	entry.next = &head.list;
+	head.futex_offset = (long)((uintptr_t)&r->life - (uintptr_t)&entry);
+	atomic_store(&r->life, (uint32_t)getpid());
+	return syscall(SYS_set_robust_list, &head, sizeof(head)) == 0;
 }
 
 void

@@ -89,13 +89,26 @@ bool role_is_calm(struct role *);
  */
 void role_raise_acked(struct role *, uint64_t tenure, uint64_t end);
 
+/* For who committed, and got no confirmation: ask the agent to get one. */
+void role_note_unconfirmed(struct role *);
+
 /* For the agent. */
+
+/* Whether somebody has asked for that since the last call. */
+bool role_take_unconfirmed(struct role *);
 
 /* A new tenure: forget what was, be this.  url as in struct role_view. */
 void role_assume(struct role *, enum role_kind, const char *url);
 
 /* At its start, before anybody else is let in. */
 void role_reset(struct role *, bool has_peers);
+
+/*
+ * After role_reset(), in the main thread, which must use no robust mutex: the
+ * node is master no more from the moment that this process ends, however it
+ * does.  The role must stay open.  False: the system cannot do that.
+ */
+bool role_tie_to_process(struct role *);
 
 /* The master is one until then, in clock_boot_ms(); put off, never back. */
 void role_prolong(struct role *, int64_t until_ms);

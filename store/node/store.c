@@ -261,7 +261,8 @@ shut_gate(struct store *st)
 	if (st->group.conf != NULL) {
 		if (drain(st, ANSWER_MS))
 			return;
-		group_hang_up(&st->group);
+		if (!st->is_adopted) /* see sockets_hang_up() */
+			group_hang_up(&st->group);
 		if (!custody_vouched(st->custody))
 			ms = HANGS_MS;
 	}
@@ -389,8 +390,8 @@ may_stay(struct store *st)
 /*
  * Act on what this node has become.  Requests that wait for an answer of a
  * former master need not: it is safe to ask the next one.  So this process
- * hangs up, on all nodes; but only if it still has a connection to the former
- * master, since the next one's first commits would find nobody to confirm them.
+ * hangs up on the former one.  It keeps its connections to the others if it
+ * can, or the next master's first commits would find nobody to confirm them.
  */
 static void
 heed_role(struct store *st, struct role_view *last)
@@ -401,9 +402,8 @@ heed_role(struct store *st, struct role_view *last)
 	env_use_snapshots(st->env, now.kind == ROLE_MASTER);
 	if (now.kind != ROLE_NONE)
 		st->was_master = now.kind == ROLE_MASTER;
-	if (last->kind == ROLE_REPLICA && now.tenure != last->tenure &&
-	    group_has_line_to(st->env, last->url))
-		group_hang_up(&st->group);
+	if (last->kind == ROLE_REPLICA && now.tenure != last->tenure)
+		group_hang_up_on(st->env, last->url);
 	*last = now;
 }
 

@@ -132,6 +132,7 @@ await_quorum(const struct batch *b, uint64_t tenure)
 		if (!role_is_master(role, &now) || now != tenure ||
 		    clock_mono_ms() >= deadline)
 			return ERR_NOT_ACKED;
+		role_note_unconfirmed(role);
 		clock_sleep_ms(QUORUM_LOOK_MS);
 	}
 	return ERR_OK;

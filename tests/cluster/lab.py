@@ -13,7 +13,7 @@ import signal
 import tempfile
 
 from events import await_accounts
-from kept import LIGHTTPD, Kept, gateway_before
+from kept import BIND, LIGHTTPD, Kept, gateway_before
 from netns import PRIVATE, PUBLIC, Networks
 from node import (BUILD, SOURCE, START_SECONDS, STOP_SECONDS, children,
                   rillctl, wait_until)
@@ -26,13 +26,6 @@ ROLES = {"master": "master", "slave": "replica"}
 # For tests of something else than who is master, who then stays it, even if the
 # machine stands still for a second.
 CALM = {"heartbeat_ms": 500}
-# What stands for 127.0.0.1 in lighttpd's configuration: its socket, where the
-# gateway names the client.
-BIND = '''"%s"
-server.modules += ( "mod_extforward" )
-extforward.forwarder = ( "all" => "trust" )
-extforward.headers = ()
-extforward.hap-PROXY = "enable"'''
 
 
 def signal_pid(pid, how):

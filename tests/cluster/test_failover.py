@@ -1,6 +1,8 @@
 """When a new master may speak, and an old one may not."""
 
+import contextlib
 import os
+import pathlib
 import signal
 import sys
 
@@ -18,6 +20,16 @@ LEASE_SECONDS = 3 * HEARTBEAT_MS / 1000  # of a master that nobody follows
 def answers_as_master(node):
     return node.request_once("GET", "/streams/seen/0",
                              headers=REQUIRED).status == 200
+
+
+def watches_lifeline(node):
+    """Its agent then has two descriptors of one connection."""
+    custodian, = node.pids_of("custodian")
+    files = []
+    for fd in pathlib.Path(f"/proc/{custodian}/fd").iterdir():
+        with contextlib.suppress(FileNotFoundError):
+            files.append(os.readlink(fd) if int(fd.name) > 2 else "")
+    return any(files.count(name) > 1 for name in files if name.startswith("socket:"))
 
 
 def lead(make_lab, heartbeat_ms=HEARTBEAT_MS):
@@ -44,6 +56,17 @@ def test_nobody_waits_for_a_master_whose_agent_says_that_it_is_none(make_lab):
     _, old, others = lead(make_lab)
     old.signal("custodian", signal.SIGKILL)
     wait_until(lambda: any(map(answers_as_master, others)), LEASE_SECONDS,
+               "another is master before the old one's time has passed")
+
+
+def test_nobody_waits_for_a_master_whose_processes_are_all_dead(make_lab):
+    """Nothing is started again there: only its kernel speaks."""
+    _, old, others = lead(make_lab)
+    for node in others:
+        wait_until(lambda node=node: watches_lifeline(node), START_SECONDS,
+                   "the replica watches the master's lifeline")
+    old.crash()
+    wait_until(lambda: any(map(answers_as_master, others)), LEASE_SECONDS / 2,
                "another is master before the old one's time has passed")
 
 

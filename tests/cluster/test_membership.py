@@ -172,3 +172,28 @@ def test_a_master_that_steps_down_is_followed_by_another(lab):
     for node in lab.nodes:
         wait_until(node.says_who_is_master, START_SECONDS,
                    "the master file says what it is")
+
+
+def test_log_files_that_were_made_in_advance_are_replicated_and_recovered(lab):
+    master, (killed, wiped) = lab.master, lab.followers
+    large = {"p": "x" * (3 << 20)}
+    for n in range(3):
+        master.store_event(f"large-{n}", large)
+    spares = [node.store / "__db.spare-log" for node in lab.nodes]
+    wait_until(lambda: all(spare.exists() for spare in spares), START_SECONDS,
+               "each node has its next log file")
+    inodes = [spare.stat().st_ino for spare in spares]
+    for n in range(3, 12):
+        last = master.store_event(f"large-{n}", large).headers["es-position"]
+
+    def has_all(node):
+        return node.request("GET", "/streams/large-11/0", headers={
+            "ES-MinimumPosition": last, "Accept": "application/json"}).json() == large
+
+    assert all(map(has_all, lab.nodes))
+    assert inodes == [(node.store / "log.0000000002").stat().st_ino for node in lab.nodes]
+    wiped.stop()
+    wiped.wipe()
+    killed.crash()
+    lab.start()
+    assert all(map(has_all, lab.nodes))

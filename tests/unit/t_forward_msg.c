@@ -447,6 +447,24 @@ a_master_says_that_its_position_is_acked(void **state)
 	buf_fini(&b);
 }
 
+static void
+a_master_names_its_end_of_a_lifeline(void **state)
+{
+	struct pulse sent = {.version = PULSE_MSG_LATEST,
+	    .lifeline = {{10, 0, 0, 1, [15] = 9}, 43210}};
+	struct pulse got;
+	struct buf b = {0};
+
+	(void)state;
+	pulse_msg_encode(&b, &sent);
+	assert_int_equal(
+	    pulse_msg_decode(&got, slice(b.p, b.n - 1)), ERR_CORRUPT);
+	assert_int_equal(pulse_msg_decode(&got, buf_slice(&b)), ERR_OK);
+	assert_memory_equal(
+	    &got.lifeline, &sent.lifeline, sizeof(got.lifeline));
+	buf_fini(&b);
+}
+
 int
 main(void)
 {
@@ -474,6 +492,7 @@ main(void)
 	    cmocka_unit_test(a_pulse_arrives_as_it_was_sent),
 	    cmocka_unit_test(a_later_version_of_a_pulse_has_more),
 	    cmocka_unit_test(a_master_says_that_its_position_is_acked),
+	    cmocka_unit_test(a_master_names_its_end_of_a_lifeline),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -15,6 +15,7 @@
 
 #include "store/base/clock.h"
 #include "store/node/role.h"
+#include "tests/unit/fixture_child.h"
 
 struct place {
 	char folder[32];
@@ -205,6 +206,45 @@ what_is_kept_is_so_in_every_tenure(void **state)
 	assert_true(role_kept(p->worker) == 0);
 }
 
+static int
+be_masters_agent(struct child *self, void *role)
+{
+	bool is_tied = role_tie_to_process(role);
+
+	role_assume(role, ROLE_MASTER, "http://a:2113");
+	role_prolong(role, ROLE_FOR_EVER);
+	child_say(self, is_tied ? 't' : 'n');
+	return child_hear(self);
+}
+
+static void
+a_master_is_none_when_its_agent_is_killed(void **state)
+{
+	struct place *p = *state;
+	struct child agent = child_start(be_masters_agent, p->agent);
+
+	assert_int_equal(child_hear(&agent), 't');
+	assert_true(role_is_master(p->worker, NULL));
+	child_kill(&agent);
+	assert_false(role_is_master(p->worker, NULL));
+
+	role_reset(p->agent, false);
+	role_assume(p->agent, ROLE_MASTER, "http://a:2113");
+	role_prolong(p->agent, ROLE_FOR_EVER);
+	assert_true(role_is_master(p->worker, NULL));
+}
+
+static void
+the_agent_hears_once_of_an_unconfirmed_commit(void **state)
+{
+	struct place *p = *state;
+
+	assert_false(role_take_unconfirmed(p->agent));
+	role_note_unconfirmed(p->worker);
+	assert_true(role_take_unconfirmed(p->agent));
+	assert_false(role_take_unconfirmed(p->agent));
+}
+
 int
 main(void)
 {
@@ -227,6 +267,12 @@ main(void)
 		place_remove),
 	    cmocka_unit_test_setup_teardown(
 		what_is_kept_is_so_in_every_tenure, place_make, place_remove),
+	    cmocka_unit_test_setup_teardown(
+		a_master_is_none_when_its_agent_is_killed, place_make,
+		place_remove),
+	    cmocka_unit_test_setup_teardown(
+		the_agent_hears_once_of_an_unconfirmed_commit, place_make,
+		place_remove),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -100,7 +100,7 @@ a_spare_is_whole(void **state)
 
 	assert_false(files_have(f->dir, ENV_SPARE_LOG));
 	write_max = 70000;
-	assert_int_equal(env_make_spare_log(f->dir, n), 0);
+	assert_int_equal(env_make_spare_log(f->dir, ENV_SPARE_LOG, n), 0);
 	write_max = 0;
 	assert_true(files_have(f->dir, ENV_SPARE_LOG));
 	assert_true(look(f, "spare-log", &st));
@@ -119,11 +119,12 @@ what_is_not_whole_is_no_spare(void **state)
 	struct stat st;
 
 	write_error = ENOSPC;
-	assert_int_equal(env_make_spare_log(f->dir, 100), ENOSPC);
+	assert_int_equal(
+	    env_make_spare_log(f->dir, ENV_SPARE_LOG, 100), ENOSPC);
 	assert_false(files_have(f->dir, ENV_SPARE_LOG));
 	assert_false(look(f, "spare-log.part", &st));
 	write_error = EINTR;
-	assert_int_equal(env_make_spare_log(f->dir, 100), 0);
+	assert_int_equal(env_make_spare_log(f->dir, ENV_SPARE_LOG, 100), 0);
 	assert_true(files_have(f->dir, ENV_SPARE_LOG));
 	env_remove_spare_log(f->dir);
 }
@@ -137,7 +138,7 @@ it_is_taken_for_a_log_file_that_is_not_there(void **state)
 
 	assert_true(take(f, "log.0000000077"));
 	assert_false(look(f, "log.0000000077", &st));
-	assert_int_equal(env_make_spare_log(f->dir, 100), 0);
+	assert_int_equal(env_make_spare_log(f->dir, ENV_SPARE_LOG, 100), 0);
 	assert_false(take(f, "log.0000000001"));
 	assert_false(take(f, "other.db"));
 	assert_false(take(f, "other-log.0000000077"));

@@ -263,6 +263,66 @@ a_lease_follows_what_the_nodes_need(void **state)
 	assert_int_equal(l.ms, 300);
 }
 
+static void
+a_dead_master_binds_nobody_also_after_the_next_has_asked(void **state)
+{
+	struct tenure_bond before = {0}, after;
+
+	(void)state;
+	tenure_bind(&before, 4, LEASE, 1000);
+	after = before;
+	tenure_release(&before, 4);
+	assert_true(tenure_bound_until(&before, 5) == 0);
+	tenure_bind(&after, 5, LEASE, 1010);
+	tenure_release(&after, 4);
+	assert_true(tenure_bound_until(&after, 5) == 0);
+	assert_true(tenure_bound_until(&after, 6) == 1310);
+}
+
+static void
+one_masters_death_frees_from_no_other(void **state)
+{
+	struct tenure_bond bond = {0};
+
+	(void)state;
+	tenure_bind(&bond, 4, 1200, 1000);
+	tenure_bind(&bond, 5, LEASE, 1100);
+	tenure_release(&bond, 5);
+	assert_true(tenure_bound_until(&bond, 6) == 2200);
+	tenure_bind(&bond, 6, LEASE, 1200);
+	tenure_release(&bond, 5);
+	assert_true(tenure_bound_until(&bond, 6) == 2200);
+}
+
+static void
+a_new_master_that_is_freed_need_not_wait(void **state)
+{
+	struct conf_cluster conf = {.nnodes = 3, .self = 0};
+	struct tenure t;
+
+	(void)state;
+	tenure_begin(&t, &conf, 1300);
+	tenure_confirm(&t, &(struct tenure_yes){1, 1000, LEASE, 0}, 1001);
+	assert_false(tenure_may_begin(&t, 1002));
+	tenure_free_self(&t, 0);
+	assert_true(tenure_may_begin(&t, 1002));
+}
+
+static void
+one_late_answer_and_nodes_are_not_prompt_for_a_while(void **state)
+{
+	struct tenure_lease l = {.least_ms = 300, .most_ms = 3000, .ms = 300};
+
+	(void)state;
+	assert_false(tenure_is_prompt(&l, 9000));
+	tenure_adapt(&l, 100, 10000);
+	assert_true(tenure_is_prompt(&l, 10000));
+	tenure_adapt(&l, 101, 11000);
+	assert_int_equal(l.ms, 300);
+	assert_false(tenure_is_prompt(&l, 20999));
+	assert_true(tenure_is_prompt(&l, 21000));
+}
+
 int
 main(void)
 {
@@ -283,6 +343,12 @@ main(void)
 	    cmocka_unit_test(two_masters_never_believe_at_once),
 	    cmocka_unit_test(a_node_is_bound_to_all_that_it_has_followed),
 	    cmocka_unit_test(a_lease_follows_what_the_nodes_need),
+	    cmocka_unit_test(
+		a_dead_master_binds_nobody_also_after_the_next_has_asked),
+	    cmocka_unit_test(one_masters_death_frees_from_no_other),
+	    cmocka_unit_test(a_new_master_that_is_freed_need_not_wait),
+	    cmocka_unit_test(
+		one_late_answer_and_nodes_are_not_prompt_for_a_while),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
