@@ -20,6 +20,7 @@ from recorder import Connections  # noqa: E402
 PRIVATE_AND_PUBLIC = (PRIVATE, PUBLIC)
 
 STREAMS = 1000
+CACHE_MB = 64  # the default; the tests' labs have less
 Rate = collections.namedtuple("Rate", "per_second median_ms p99_ms")
 
 
@@ -28,24 +29,14 @@ def enter():
     Client().enter()
 
 
-class LabAndLone(Lab):
-    """Three nodes, and on a fourth machine one that is alone."""
+class DefaultLab(Lab):
+    """Three nodes, or one alone, with the default settings."""
 
-    def __init__(self, folder):
-        super().__init__(folder, count=4)
-        self.lone = self.nodes.pop()
-        members = [node.member for node in self.nodes]
+    def __init__(self, folder, alone=False):
+        super().__init__(folder, count=1 if alone else 3, alone=alone)
+        members = [] if alone else [node.member for node in self.nodes]
         for node in self.nodes:
-            node.configure(members)
-        self.lone.configure([])
-
-    def start(self):
-        self.lone.start()
-        super().start()
-
-    def close(self):
-        self.nodes.append(self.lone)
-        super().close()
+            node.configure(members, cache_mb=CACHE_MB)
 
 
 @contextlib.contextmanager

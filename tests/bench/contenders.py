@@ -20,8 +20,9 @@ import threading
 import time
 
 from events import await_accounts
+from kept import BIND, gateway_before
 from load import ENDLESS_SECONDS, EVENT_BYTES, Missing, answer_bytes, \
-    append_arguments, background, figure, need, run, wrk_load
+    append_arguments, background, figure, need, pass_first_log, run, wrk_load
 from node import BUILD, SOURCE, Node, free_port, wait_until
 
 START_SECONDS = 60
@@ -58,6 +59,7 @@ class Rill:
     def start(self):
         self.node.start()
         await_accounts(self.node)
+        pass_first_log(self.node)
 
     def appending(self, clients, *request):
         """request: wrk's script and its arguments, if not those for one event."""
@@ -68,13 +70,13 @@ class Rill:
 
 
 class Empty:
-    """empty.c behind the lighttpd that `make run` sets up for Rill."""
+    """empty.c behind the gateway and the lighttpd that `make run` sets up for Rill."""
 
     def __init__(self, folder, answer, threads=32):
         self.folder = pathlib.Path(folder)
         self.port = free_port()
         self.base = f"http://127.0.0.1:{self.port}"
-        self.server = None
+        self.server = self.gateway = None
         self.answer = answer
         self.threads = threads
         self.sockets = tempfile.mkdtemp(prefix="rill-bench.")  # a short path
@@ -84,6 +86,7 @@ class Empty:
             raise Missing("tests/bench/empty is not built: make bench does")
         self.launch(0)
         head = answer_bytes(self.port, "/")
+        end(self.gateway)
         end(self.server)
         self.launch(max(0, self.answer - head))
 
@@ -101,16 +104,19 @@ class Empty:
                 ("spawn", '"bin-path" => "./empty", "min-procs" => 1,\n'
                  '"max-procs" => 1,')]:
             text = text.replace(f"@{word}@", str(value))
-        (self.folder / "lighttpd.conf").write_text(text)
+        config, web = self.folder / "lighttpd.conf", f"{self.sockets}/http"
+        config.write_text(text.replace('"127.0.0.1"', BIND % web))
         self.server = serve(need("lighttpd"), "-D", "-f", "lighttpd.conf",
                             cwd=self.folder)
-        wait_until(lambda: accepts(("127.0.0.1", self.port)), START_SECONDS,
-                   "lighttpd answers")
+        self.gateway = serve(*gateway_before(config, f"127.0.0.1:{self.port}"))
+        wait_until(lambda: accepts(web) and accepts(("127.0.0.1", self.port)),
+                   START_SECONDS, "lighttpd and the gateway answer")
 
     def appending(self, clients):
         return wrk_load(self.base, clients, *append_arguments(STREAMS))
 
     def stop(self):
+        end(self.gateway)
         end(self.server)
         shutil.rmtree(self.sockets, ignore_errors=True)
 

@@ -95,7 +95,7 @@ def start_empty(stack, folder, size):
     [worker] = wait_until(lambda: [
         pid for pid in children(empty.server.pid)
         if program_of(pid) == "empty"], 10, "the empty responder is there")
-    return Server(EMPTY, empty.base, empty.server.pid, worker)
+    return Server(EMPTY, empty.base, empty.server.pid, worker, empty.gateway.pid)
 
 
 def start_all(stack, folder, builds):

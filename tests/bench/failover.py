@@ -1,10 +1,11 @@
 #!/usr/bin/env python3
-"""Failover as clients feel it: from a fault of the master to the next append
-that is accepted anywhere, and had not begun before the fault.
+"""Failover as clients feel it: the longest time in which no node accepts an
+append, around a fault of the master.  Clients append to all nodes all the time.
 
 usage: RILL_BUILDDIR=build python3 failover.py [TIMES]
 """
 
+import itertools
 import signal
 import statistics
 import sys
@@ -17,6 +18,9 @@ from node import wait_until
 
 LONGEST_SECONDS = 30
 CALM_SECONDS = 1.5
+# A node that has just joined counts as slow for 10 s, and all wait longer for a
+# master that falls silent.
+PROMPT_SECONDS = 11
 
 
 def kill_agent(lab, master):
@@ -32,6 +36,7 @@ def kill_machine(lab, master):
 
 
 def cut_network(lab, master):
+    """To all others its machine has vanished: not even its kernel answers."""
     lab.networks.cut_off([master.machine], *PRIVATE_AND_PUBLIC)
 
 
@@ -50,7 +55,16 @@ def first_success(pulses, fault):
     return min(ends, default=None)
 
 
+def longest_gap(pulses, begin, end):
+    """Between two successes, of those from the last one before begin to end."""
+    ends = sorted(at for pulse in pulses for _, at in pulse.successes if at <= end)
+    first = max(at for at in ends if at <= begin)
+    return max(b - a for a, b in itertools.pairwise(ends) if a >= first)
+
+
 def measure(lab, make_fault):
+    if make_fault is cut_network:
+        time.sleep(PROMPT_SECONDS)
     pulses = [Pulse(node) for node in lab.nodes]
     for pulse in pulses:
         pulse.start()
@@ -65,7 +79,7 @@ def measure(lab, make_fault):
     for pulse in pulses:
         pulse.stop()
     undo(lab)
-    return end - fault
+    return longest_gap(pulses, fault, end)
 
 
 def main():

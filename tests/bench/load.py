@@ -23,6 +23,8 @@ from events import EVENTS, event, path  # noqa: E402
 EVENT_BYTES = 300
 PAD = "x" * (EVENT_BYTES - len('{"p":""}'))
 FILLERS = 4
+LOG_MB = 32
+SPARE_SECONDS = 0.6  # for the agent to make the next log file
 ENDLESS_SECONDS = 600  # of a load that is ended by whoever started it
 REQUESTS_A_NUL = 8  # of counted.lua
 
@@ -150,6 +152,16 @@ def answer_bytes(port, where, headers=None):
         while got := s.recv(65536):
             count += len(got)
     return count
+
+
+def pass_first_log(node):
+    """Fill a new store's first log file, the only one that is not preallocated."""
+    for n in range(LOG_MB + 1):
+        answer = node.append(f"ballast-{n}", {"p": "x" * (1 << 20)})
+        if answer.status != 201:
+            raise RuntimeError(f"{answer.status}: {answer.body!r}")
+        if n == LOG_MB // 3:
+            time.sleep(SPARE_SECONDS)
 
 
 def name_of(stream):

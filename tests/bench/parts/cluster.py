@@ -1,25 +1,28 @@
 """Three nodes beside a lone one, and how soon another takes over.
 
-In a process of its own, which moves to where the machines of the lab are.
+In a process of its own, which moves to where the machines of the lab are.  Only one
+of the two runs at a time: else each would pay for the other's compacting.
 """
 
 import concurrent.futures
 import multiprocessing
+import os
 import statistics
 
 import pytest
 
-from bench_lab import LabAndLone, enter, running
-from failover import kill_agent, kill_machine, measure as measure_fault
-from load import Missing, append_rate
-from results import Part, Row, in_turn
+import steady
+from bench_lab import DefaultLab, enter, running
+from failover import cut_network, kill_agent, kill_machine, measure as measure_fault
+from load import Missing, append_arguments, pass_first_log, wrk_load
+from results import Part, Row
 
-CLIENTS = (1, 16, 64)
+CLIENTS = {1: 0.6, 16: 0.7, 64: 0.6}  # and their targets: of the single node
 STREAMS = 1000
-LEAST = 0.6  # of the single node, with the most clients
-FAULTS = [(kill_machine, "the master's machine disappears"),
-          (kill_agent, "the master's processes die")]
-MOST_MS = 150
+FAULTS = [(kill_agent, "the master's agent dies", 150),
+          (kill_machine, "all of the master's processes die", 150),
+          (cut_network, "the master's machine disappears", 300)]  # ms
+FAULTS_A_ROUND = 2
 
 
 def measure(bench, part):
@@ -43,41 +46,46 @@ def measure_there(name, add, options):
     except pytest.skip.Exception as why:
         raise Missing(str(why)) from None
     part = Part(name, options)
-    with running(LabAndLone) as lab:
-        add(part, lab, options)
+    add(part, options)
     return part
 
 
-def add_all_rates(part, lab, options):
-    for clients in CLIENTS:
-        add_rates(part, lab, clients, options)
+def add_all_rates(part, options):
+    for clients, least in CLIENTS.items():
+        row = Row(f"appends, {clients} client{'s' * (clients > 1)}", "/s")
+        for _ in range(options.rounds):
+            take_turns(row, clients, options.seconds)
+        part.add(row)
+        ratio = row.ratio("single node", "three nodes")
+        part.judge(f"{row.label} on three nodes: at least {least} of the single node",
+                   f"{ratio:.2f}", ratio >= least)
 
 
-def add_all_faults(part, lab, options):
-    for fault in FAULTS:
-        add_fault(part, lab, options.rounds, *fault)
+def take_turns(row, clients, seconds):
+    def turn(name, node):
+        os.sync()
+        with wrk_load(node.base, clients, *append_arguments(STREAMS)) as progress:
+            row.add(name, *steady.watch(progress, clients, seconds))
+
+    with running(DefaultLab, alone=True) as lab:
+        pass_first_log(lab.master)
+        turn("single node", lab.master)
+    with running(DefaultLab) as lab:
+        pass_first_log(lab.master)
+        turn("three nodes", lab.master)
+        turn("through a replica", lab.followers[0])
 
 
-def add_rates(part, lab, clients, options):
-    def rate_at(node):
-        return lambda seconds: append_rate(node.base, clients, 1, STREAMS,
-                                           seconds)
-
-    row = in_turn(Row(f"appends, {clients} client{'s' * (clients > 1)}", "/s"), [
-        ("single node", rate_at(lab.lone)), ("three nodes", rate_at(lab.master)),
-        ("through a replica", rate_at(lab.followers[0]))], options)
-    part_of_it = row.ratio("single node", "three nodes")
-    part.add(row)
-    if clients != CLIENTS[-1]:
-        row.note = f"{part_of_it:.2f} of the single node"
-    else:
-        part.judge(f"appends on three nodes, {clients} clients: at least "
-                   f"{LEAST} of the single node", f"{part_of_it:.2f}",
-                   part_of_it >= LEAST)
+def add_all_faults(part, options):
+    with running(DefaultLab) as lab:
+        for fault in FAULTS:
+            add_fault(part, lab, FAULTS_A_ROUND * options.rounds, fault)
 
 
-def add_fault(part, lab, times, make_fault, what):
+def add_fault(part, lab, times, fault):
+    make_fault, what, most_ms = fault
     found = [1000 * measure_fault(lab, make_fault) for _ in range(times)]
-    part.judge(f"{what}: an append succeeds within {MOST_MS} ms",
-               f"{statistics.median(found):.0f} ms, at worst {max(found):.0f}",
-               max(found) <= MOST_MS)
+    part.judge(f"{what}: an append succeeds within {most_ms} ms",
+               f"{statistics.median(found):.0f} ms, at worst {max(found):.0f} "
+               f"of {times}",
+               max(found) <= most_ms)

@@ -1,6 +1,6 @@
 """Whether appends and pages cost more with more events.  What is measured of
 a large store is measured of a small one in turn, so that both have the same
-machine."""
+machine.  The one whose turn it is not is stopped, with its background work."""
 
 import contextlib
 import os
@@ -11,7 +11,8 @@ import statistics
 import time
 
 from events import await_accounts
-from load import ANEW, append_rate, fill, read_rate
+from load import ANEW, append_arguments, append_rate, fill, pass_first_log, \
+    read_rate, wrk_load
 from node import Node, children, wait_until
 from processes import processor_seconds
 from results import Row
@@ -22,7 +23,9 @@ STREAM_EVENTS = 100
 FEW_STREAMS = 1000  # of a large store, whose others are quiet
 PAGE = 20
 MOST = 1.3
+MOST_PAGE_OF_ALL = 1.5  # of any stream, where most are not in the cache
 RESTART_SECONDS = 1
+KILL_SECONDS = (2, 3, 4, 5, 6)  # of appends before: checkpoints are seconds apart
 END_SECONDS = 120
 SETTLE_SECONDS = 6
 BYTES_AN_EVENT = 1500  # on the disk for a while: tables and log
@@ -36,6 +39,16 @@ def power_of_ten(n):
 WITH_FEW = "with " + power_of_ten(SMALLEST)
 
 
+def family(pid):
+    return [pid, *(each for child in children(pid) for each in family(child))]
+
+
+def signal_all(pids, how):
+    for pid in pids:
+        with contextlib.suppress(ProcessLookupError):
+            os.kill(pid, how)
+
+
 class Store:
     """A node with so many streams of so many events."""
 
@@ -47,11 +60,23 @@ class Store:
     def __enter__(self):
         self.node.start()
         await_accounts(self.node)
+        pass_first_log(self.node)
         return self
 
     def __exit__(self, *_):
+        self.signal(signal.SIGCONT)
         self.node.stop()
         self.bench.remove(self.node.data.parent)
+
+    def signal(self, how):
+        signal_all(family(self.node.process.pid), how)
+
+    def read_tables(self):
+        """So that the system has them in its own cache, as far as that has room."""
+        for table in (self.node.data / "store").glob("*.db"):
+            with table.open("rb", buffering=0) as file:
+                while file.read(1 << 20):
+                    continue
 
     def add_streams(self, streams, events):
         first, self.streams, self.events = self.streams, streams, events
@@ -74,11 +99,13 @@ class Store:
     def noting(self, what, measure_once):
         """It also notes the worker's processor time for each request."""
         def measure_and_note(seconds):
+            self.signal(signal.SIGCONT)
             worker = self.node.worker_pids()[0]
             begin = processor_seconds(worker)
             rate = measure_once(seconds)
             self.used[what].append(
                 (processor_seconds(worker) - begin) / (rate * seconds))
+            self.signal(signal.SIGSTOP)
             return rate
         return measure_and_note
 
@@ -93,8 +120,9 @@ def measure(bench, part):
             for streams in sorted({FEW_STREAMS, large.streams}):
                 compare(bench, part, f"{label}, {streams:,} streams", large,
                         streams, few)
-        judge(part, part.rows[-2:])
-        add_restart(part, label, large.node)
+        judge(part, part.rows[-2], MOST)
+        judge(part, part.rows[-1], MOST_PAGE_OF_ALL)
+        add_restart(part, label, large)
 
 
 def measure_stream(bench, part):
@@ -102,7 +130,7 @@ def measure_stream(bench, part):
         large.add_streams(1, 10 ** 6)
         compare(bench, part, f"one stream of {power_of_ten(6)} events", large,
                 1, (1, 10 ** SMALLEST))
-    judge(part, part.rows)
+    judge(part, part.rows[0], MOST)
 
 
 def check_room(bench):
@@ -117,31 +145,32 @@ def check_room(bench):
 def compare(bench, part, label, large, streams, few):
     """How so many streams of a large store do, beside a small one."""
     row = Row(label)
+    large.signal(signal.SIGSTOP)
+    large.read_tables()
     with Store(bench, "small") as small:
         small.add_streams(*few)
-        contenders = [
-            (f"{what}/s {whose}".rstrip(), getattr(store, what)(n))
-            for what in ("appends", "pages")
-            for whose, store, n in (("", large, streams),
-                                    (WITH_FEW, small, small.streams))]
-        settle(contenders)
-        for store in (large, small):
-            store.used = {"appends": [], "pages": []}
-        bench.compare(row, contenders)
+        small.signal(signal.SIGSTOP)
+        for what in ("pages", "appends"):
+            turns = [(f"{what}/s", getattr(large, what)(streams)),
+                     (f"{what}/s {WITH_FEW}", getattr(small, what)(small.streams))]
+            settle(turns)
+            large.used[what], small.used[what] = [], []
+            bench.compare(row, turns, warm_up=False)
         used = [statistics.median(large.used[what]) /
                 statistics.median(small.used[what])
                 for what in ("appends", "pages")]
+    large.signal(signal.SIGCONT)
     row.note = "worker CPU time: {:.2f} times as much per append, " \
         "{:.2f} per page".format(*used)
     part.add(row)
 
 
-def settle(contenders):
+def settle(turns):
     """What filling left to be written is written, what is used most is in the
     cache, and the worker has touched that: all are of the past."""
     os.sync()
-    for _, measure_once in contenders:
-        measure_once(SETTLE_SECONDS)
+    for (_, measure_once), seconds in zip(turns, (SETTLE_SECONDS, 1), strict=True):
+        measure_once(seconds)
 
 
 def costs(row):
@@ -150,31 +179,36 @@ def costs(row):
             for what in ("appends", "pages")]
 
 
-def judge(part, rows):
-    for row in rows:
-        for what, times in zip(("an append", "a page"), costs(row)):
-            part.judge(f"{row.label}: {what} costs at most {MOST} times as much as "
-                       + WITH_FEW, f"{times:.2f}", times <= MOST)
+def judge(part, row, most_page):
+    for what, times, most in zip(("an append", "a page"), costs(row),
+                                 (MOST, most_page), strict=True):
+        part.judge(f"{row.label}: {what} costs at most {most} times as much as "
+                   + WITH_FEW, f"{times:.2f}", times <= most)
 
 
-def add_restart(part, label, node):
-    seconds = restart(node)
+def add_restart(part, label, store):
+    found = []
+    for seconds in KILL_SECONDS:
+        kill_amid_appends(store.node, store.streams, seconds)
+        found.append(restart(store.node))
     part.judge(f"first response after SIGKILL of all processes, {label}: at most "
-               f"{RESTART_SECONDS} s", f"{seconds:.2f} s",
-               seconds <= RESTART_SECONDS)
+               f"{RESTART_SECONDS} s", f"{statistics.median(found):.2f} s, at worst "
+               f"{max(found):.2f} of {len(found)}", max(found) <= RESTART_SECONDS)
 
 
-def restart(node):
-    """Everything that it runs is killed amid appends, then started again."""
-    pids = [node.process.pid, node.pid_of("rill-agent"),
-            node.pid_of("lighttpd"), *node.worker_pids()]
-    pids += [kid for pid in list(pids) for kid in children(pid)]
-    for pid in set(pids):
-        with contextlib.suppress(ProcessLookupError):
-            os.kill(pid, signal.SIGKILL)
+def kill_amid_appends(node, streams, seconds):
+    pids = family(node.process.pid)
+    with wrk_load(node.base, CLIENTS, *append_arguments(streams)):
+        time.sleep(seconds)
+        signal_all(pids, signal.SIGSTOP)  # or wrk would see failures
+    signal_all(pids, signal.SIGKILL)
     node.process.wait()
     wait_until(lambda: not any(pathlib.Path(f"/proc/{p}/exe").exists()
                                for p in pids), END_SECONDS, "they are gone")
+
+
+def restart(node):
+    """Seconds from its start to the first event that it serves."""
     begin = time.monotonic()
     node.launch()
     wait_until(lambda: node.answers() and node.request(
