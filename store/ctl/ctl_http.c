@@ -18,6 +18,7 @@
 #include "store/ctl/ctl_progress.h"
 #include "store/ctl/ctl_refusal.h"
 #include "store/ctl/ctl_text.h"
+#include "store/ctl/ctl_transfer.h"
 
 #define CONNECT_MS      5000L
 #define SILENCE_SECONDS 60L /* a live feed says something every 15 */
@@ -35,6 +36,7 @@
 
 struct ctl_http {
 	CURL *easy;
+	CURLM *connections;
 	char *urls[CTL_ADDRESS_NODES]; /* without a slash at their ends */
 	size_t n, at;                  /* which of them is asked */
 	size_t untried;                /* since the last wait */
@@ -201,6 +203,7 @@ ctl_http_close(struct ctl_http **h)
 		return;
 	ctl_progress_end(&(*h)->progress);
 	curl_easy_cleanup((*h)->easy);
+	curl_multi_cleanup((*h)->connections);
 	while ((*h)->n > 0)
 		free((*h)->urls[--(*h)->n]);
 	free(*h);
@@ -374,7 +377,7 @@ perform(struct ctl_http *h, struct exchange *x)
 	curl_easy_setopt(h->easy, CURLOPT_WRITEDATA, x);
 	curl_easy_setopt(h->easy, CURLOPT_ERRORBUFFER, x->fault);
 	h->heard_ms = clock_mono_ms();
-	code = curl_easy_perform(h->easy);
+	code = ctl_transfer_run(&h->connections, h->easy);
 	curl_easy_setopt(h->easy, CURLOPT_ERRORBUFFER, NULL);
 	curl_easy_setopt(h->easy, CURLOPT_HTTPHEADER, NULL);
 	curl_slist_free_all(headers);

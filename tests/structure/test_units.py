@@ -45,6 +45,7 @@ APART = {
     },
     "store/ctl": {
         "ctl_quoting": "how bash splits a line, not what completes it",
+        "ctl_transfer": "how libcurl waits, not what is asked",
         "ctl_compare": "counts and prints, and asks nobody",
         "ctl_moved": "compares, and copies nothing",
         "ctl_moved_projections": "projections, not events",
