@@ -25,11 +25,10 @@
 #define MASTER_THREADS 24
 
 /*
- * A replica that hears nothing for so many heartbeats calls an election; for
- * fewer where all nodes answer promptly.
+ * A replica that hears nothing for so many heartbeats calls an election.  Where
+ * all nodes answer promptly, it does so when the master's lease has ended.
  */
 #define SILENT_HEARTBEATS 5
-#define PROMPT_HEARTBEATS 2
 
 #define ACK_MS            200
 #define CONNECT_AGAIN_MS  200
@@ -94,8 +93,7 @@ keep_pace(DB_ENV *h, const struct conf_cluster *c, unsigned int ms, bool prompt)
 	    {DB_REP_ACK_TIMEOUT, larger(ACK_MS, ms / 2)},
 	    {DB_REP_ELECTION_TIMEOUT, larger(ELECTION_MS, ms / 2)},
 	    {DB_REP_HEARTBEAT_MONITOR,
-		prompt ? c->heartbeat_ms * PROMPT_HEARTBEATS
-		       : larger(c->heartbeat_ms * SILENT_HEARTBEATS, ms)},
+		prompt ? ms : larger(c->heartbeat_ms * SILENT_HEARTBEATS, ms)},
 	};
 
 	return set_timeouts(

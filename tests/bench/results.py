@@ -26,7 +26,7 @@ TITLES = {
     "live": "Live feeds: delay from an append's response until a reader has the event",
     "polls": "Long polls: delay from sending an append until the poll returns",
     "groups": "Consumer groups: messages fetched and acknowledged",
-    "projections": "JavaScript projections, timed from their creation",
+    "projections": "JavaScript projections",
     "moving": "Migration",
     "moving-grpc": "Migration over gRPC and over HTTP",
     "sizes": "Memory",

@@ -89,6 +89,12 @@ def kill_in_the_midst(node, folder):
     return not (folder / "backup.json").exists()
 
 
+def back_up_after_a_kill(node, folder):
+    """The agent takes a moment to notice that the last backup has ended."""
+    wait_until(lambda: rillctl(config(node), "backup", folder)[0] == 0, 60,
+               "another backup is made")
+
+
 def test_killed_in_the_midst_it_is_no_backup_and_the_node_goes_on(
         kept, tmp_path):
     folder = next(folder for folder in map(tmp_path.joinpath, map(str, range(50)))
@@ -98,7 +104,7 @@ def test_killed_in_the_midst_it_is_no_backup_and_the_node_goes_on(
     status, output = rillctl(
         config(kept), "restore", folder, "--to", tmp_path / "x")
     assert status == 66 and "an unfinished one" in output
-    backup(kept, folder)
+    back_up_after_a_kill(kept, folder)
     assert restore(kept, folder, tmp_path / "y").data.is_dir()
 
 
@@ -114,7 +120,7 @@ def test_what_is_broken_off_leaves_the_backup_as_it_was(kept, tmp_path):
     assert (folder / "backup.json").read_bytes() == before
     assert restore(kept, folder, tmp_path / "x").data.is_dir()
     wait_until(lambda: batch(kept, "since").status == 201, 60, "it goes on")
-    backup(kept, folder)
+    back_up_after_a_kill(kept, folder)
     assert (folder / "backup.json").read_bytes() != before
     assert restore(kept, folder, tmp_path / "y").data.is_dir()
 

@@ -5,16 +5,20 @@ of the two runs at a time: else each would pay for the other's compacting.
 """
 
 import concurrent.futures
+import contextlib
 import multiprocessing
 import os
 import statistics
+import time
 
 import pytest
 
 import steady
 from bench_lab import DefaultLab, enter, running
-from failover import cut_network, kill_agent, kill_machine, measure as measure_fault
-from load import Missing, append_arguments, pass_first_log, wrk_load
+from failover import PROMPT_SECONDS, cut_network, kill_agent, kill_machine, \
+    measure as measure_fault
+from load import ENDLESS_SECONDS, Missing, append_arguments, background, \
+    pass_first_log, wrk_command, wrk_load
 from results import Part, Row
 
 CLIENTS = {1: 0.6, 16: 0.7, 64: 0.6}  # and their targets: of the single node
@@ -23,6 +27,7 @@ FAULTS = [(kill_agent, "the master's agent dies", 150),
           (kill_machine, "all of the master's processes die", 150),
           (cut_network, "the master's machine disappears", 300)]  # ms
 FAULTS_A_ROUND = 2
+BUSY_LOOPS, BUSY_SECONDS = 8, 20  # the former for each processor
 
 
 def measure(bench, part):
@@ -80,6 +85,26 @@ def add_all_faults(part, options):
     with running(DefaultLab) as lab:
         for fault in FAULTS:
             add_fault(part, lab, FAULTS_A_ROUND * options.rounds, fault)
+        add_sudden_load(part, lab)
+
+
+def add_sudden_load(part, lab):
+    """Whether the shortest lease holds on a machine that becomes very busy."""
+    def elections():
+        return sum(node.output.count("cluster: elected") for node in lab.nodes)
+
+    time.sleep(PROMPT_SECONDS)
+    before, loops = elections(), BUSY_LOOPS * os.cpu_count()
+    with contextlib.ExitStack() as stack:
+        for _ in range(loops):
+            stack.enter_context(background("sh", "-c", "while :; do :; done"))
+        stack.enter_context(background(*wrk_command(
+            lab.master.base, "post.lua", 64, ENDLESS_SECONDS,
+            *append_arguments(STREAMS, 10)[1:])))
+        time.sleep(BUSY_SECONDS)
+    found = elections() - before
+    part.judge(f"{loops} busy loops and 64 clients for {BUSY_SECONDS} s: no failover",
+               f"{found} elections", found == 0)
 
 
 def add_fault(part, lab, times, fault):
