@@ -9,6 +9,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "store/base/alloc.h"
@@ -22,6 +23,11 @@
 
 #define LOG_PREFIX     "log."
 #define LOG_PREFIX_LEN 4
+#define MEGABYTE       (1 << 20)
+#define SCAN_BYTES     ((size_t)64 << 10)
+
+/* No record of the log ends in so many zeros: none holds over a few pages. */
+#define RECORD_MOST ((off_t)MEGABYTE)
 
 static void
 path_of(int fd, char path[PATH_MAX])
@@ -244,6 +250,74 @@ read_or_end(int fd, void *p, size_t n, off_t offset)
 	return -1;
 }
 
+/* The end of the last piece of a range that is not all zeros; else last. */
+static off_t
+find_content(int fd, off_t from, off_t to, off_t last)
+{
+	char *piece = xmalloc(SCAN_BYTES);
+	ssize_t n;
+
+	for (; from < to; from += n) {
+		if ((n = read_or_end(fd, piece, SCAN_BYTES, from)) <= 0) {
+			last = to;
+			break;
+		}
+		if (piece[0] != 0 ||
+		    memcmp(piece, piece + 1, (size_t)n - 1) != 0)
+			last = from + n;
+	}
+	free(piece);
+	return last;
+}
+
+/*
+ * Where the records of a log file of that size have surely ended, and only
+ * zeros follow.
+ */
+static off_t
+find_zeros(int fd, off_t size)
+{
+	off_t data, hole = 0, last = 0;
+
+	while (hole < size && (data = lseek(fd, hole, SEEK_DATA)) >= 0) {
+		if ((hole = lseek(fd, data, SEEK_HOLE)) <= data)
+			return size;
+		last = find_content(fd, data, hole, last);
+	}
+	if (hole < size && errno != ENXIO) /* that is: only a hole follows */
+		return size;
+	return size - last > RECORD_MOST ? last + RECORD_MOST : size;
+}
+
+/*
+ * Tell a file's size.  At each recovery, and whenever a replica turns to a new
+ * master, the library overwrites the rest of the last log file with zeros,
+ * though nearly all of it is zeros: 60 ms or more in which nothing is
+ * confirmed.  Only then does it ask about a log file that is open for writing
+ * (5.3.28: __log_zero), and it is told where the zeros begin.
+ */
+static int
+tell_size(const char *path, int fd, uint32_t *mbytes, uint32_t *bytes,
+    uint32_t *block)
+{
+	char found[PATH_MAX] = "";
+	struct stat st;
+
+	if (fstat(fd, &st) != 0)
+		return errno;
+	if (path == NULL && (fcntl(fd, F_GETFL) & O_ACCMODE) == O_RDWR)
+		path_of(fd, found);
+	if (env_io_names_log(found))
+		st.st_size = find_zeros(fd, st.st_size);
+	if (mbytes != NULL)
+		*mbytes = (uint32_t)(st.st_size / MEGABYTE);
+	if (bytes != NULL)
+		*bytes = (uint32_t)(st.st_size % MEGABYTE);
+	if (block != NULL)
+		*block = st.st_blksize > 0 ? (uint32_t)st.st_blksize : BUFSIZ;
+	return 0;
+}
+
 int
 env_io_insist(bool on)
 {
@@ -262,6 +336,7 @@ env_io_begin(struct env *env)
 
 	atomic_store(&present, env);
 	if ((r = db_env_set_func_fsync(flush_or_panic)) != 0 ||
+	    (r = db_env_set_func_ioinfo(tell_size)) != 0 ||
 	    (r = db_env_set_func_pwrite(write_at)) != 0)
 		return r;
 	return db_env_set_func_open(open_file);

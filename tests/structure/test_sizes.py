@@ -24,6 +24,7 @@ CALLED_BY_A_LIBRARY = {
     ("gateway/session.c", "on_data"),
     ("gateway/session.c", "on_header"),
     ("store/bdb/env_copy.c", "on_write"),
+    ("store/bdb/env_io.c", "tell_size"),
     ("store/bdb/group.c", "on_message"),
     ("store/bdb/sockets.c", "select"),
     ("store/ctl/ctl_http.c", "on_progress"),
