@@ -294,7 +294,8 @@ find_zeros(int fd, off_t size)
  * master, the library overwrites the rest of the last log file with zeros,
  * though nearly all of it is zeros: 60 ms or more in which nothing is
  * confirmed.  Only then does it ask about a log file that is open for writing
- * (5.3.28: __log_zero), and it is told where the zeros begin.
+ * (5.3.28: __log_zero), and it is told where the zeros begin.  The file still
+ * gets all its blocks, which a recovery on a full disk relies on.
  */
 static int
 tell_size(const char *path, int fd, uint32_t *mbytes, uint32_t *bytes,
@@ -307,7 +308,7 @@ tell_size(const char *path, int fd, uint32_t *mbytes, uint32_t *bytes,
 		return errno;
 	if (path == NULL && (fcntl(fd, F_GETFL) & O_ACCMODE) == O_RDWR)
 		path_of(fd, found);
-	if (env_io_names_log(found))
+	if (env_io_names_log(found) && fallocate(fd, 0, 0, st.st_size) == 0)
 		st.st_size = find_zeros(fd, st.st_size);
 	if (mbytes != NULL)
 		*mbytes = (uint32_t)(st.st_size / MEGABYTE);

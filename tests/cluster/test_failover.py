@@ -5,6 +5,7 @@ import os
 import pathlib
 import signal
 import sys
+import time
 
 from netns import PRIVATE
 from node import START_SECONDS, wait_until
@@ -61,12 +62,16 @@ def test_nobody_waits_for_a_master_whose_agent_says_that_it_is_none(make_lab):
 
 def test_nobody_waits_for_a_master_whose_processes_are_all_dead(make_lab):
     """Nothing is started again there: only its kernel speaks."""
-    _, old, others = lead(make_lab)
+    heartbeat = 2
+    _, old, others = lead(make_lab, heartbeat_ms=1000 * heartbeat)
     for node in others:
         wait_until(lambda node=node: watches_lifeline(node), START_SECONDS,
                    "the replica watches the master's lifeline")
+    # An agent that has restarted does not know to whom the last one was bound.
+    if any(node.output.count("recovered in") > 1 for node in others):
+        time.sleep(3 * heartbeat)
     old.crash()
-    wait_until(lambda: any(map(answers_as_master, others)), LEASE_SECONDS / 2,
+    wait_until(lambda: any(map(answers_as_master, others)), 2 * heartbeat,
                "another is master before the old one's time has passed")
 
 

@@ -1,6 +1,7 @@
 """How a cluster comes to be, and what becomes of its nodes' stores."""
 
 import re
+import signal
 
 from node import START_SECONDS, wait_until
 from lab import AGENT_PORT
@@ -194,6 +195,9 @@ def test_log_files_that_were_made_in_advance_are_replicated_and_recovered(lab):
     assert inodes == [(node.store / "log.0000000002").stat().st_ino for node in lab.nodes]
     wiped.stop()
     wiped.wipe()
-    killed.crash()
+    recoveries = killed.output.count("recovered in")
+    killed.signal("custodian", signal.SIGKILL)
+    wait_until(lambda: killed.output.count("recovered in") > recoveries, START_SECONDS,
+               "it is recovered")
     lab.start()
     assert all(map(has_all, lab.nodes))

@@ -6,6 +6,7 @@
 #include <stdarg.h>
 #include <stddef.h>
 #include <stdint.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
@@ -191,23 +192,34 @@ what_is_in_it_is_recovered(void **state)
 	assert_int_equal(fixture_end(f), SOME_EVENTS + MANY_EVENTS);
 }
 
+/* How many bytes this process has written. */
+static long long
+count_written(void)
+{
+	FILE *io = fopen("/proc/self/io", "re");
+	long long n = 0;
+
+	if (io == NULL)
+		skip();
+	assert_int_equal(fscanf(io, "rchar: %*d wchar: %lld", &n), 1);
+	fclose(io);
+	return n;
+}
+
 /* As a power failure may leave it: a later block was written, and no other. */
 static void
-recovery_clears_what_lies_far_behind_the_end_and_no_more(void **state)
+recovery_clears_what_lies_behind_the_end_and_no_more(void **state)
 {
-	const off_t junk_at = 20 << 20, hole_at = 24 << 20, hole = 4 << 20;
+	const off_t junk_at = 8 << 20;
 	struct fixture *f = *state;
+	long long before = count_written();
 	char *path = xasprintf("%s/log.0000000002", f->dir), c = 'x';
 	int fd = open(path, O_RDWR);
-	bool has_hole;
 
 	assert_int_equal(pwrite(fd, &c, 1, junk_at), 1);
-	has_hole = fallocate(fd, FALLOC_FL_PUNCH_HOLE | FALLOC_FL_KEEP_SIZE,
-		       hole_at, hole) == 0;
 	env_panic(f->env);
 	recover(f);
-	if (has_hole) /* not every file system can */
-		assert_int_equal(lseek(fd, junk_at, SEEK_HOLE), hole_at);
+	assert_in_range(count_written() - before, 1 << 20, 16 << 20);
 	assert_int_equal(pread(fd, &c, 1, junk_at), 1);
 	assert_int_equal(c, 0);
 	assert_int_equal(fixture_end(f), SOME_EVENTS + MANY_EVENTS);
@@ -258,7 +270,7 @@ main(void)
 	    cmocka_unit_test(it_is_made_when_a_log_file_fills),
 	    cmocka_unit_test(what_is_in_it_is_recovered),
 	    cmocka_unit_test(
-		recovery_clears_what_lies_far_behind_the_end_and_no_more),
+		recovery_clears_what_lies_behind_the_end_and_no_more),
 	    cmocka_unit_test(a_name_that_is_not_flushed_ends_it),
 	    cmocka_unit_test(a_failed_write_is_no_reason_to_stop),
 	};
