@@ -105,8 +105,7 @@ sockets_use_next_wait(sockets_work_f *work, void *arg)
 	next_wait.arg = arg;
 }
 
-/* Before 2.36, dlsym() finds an obsolete version of it (glibc's bug 14932). */
-#if defined(__GLIBC__) && (__GLIBC__ > 2 || __GLIBC_MINOR__ >= 36)
+#ifdef SOCKETS_USES_WAITS
 static int (*system_wait)(
     pthread_cond_t *, pthread_mutex_t *, const struct timespec *);
 

@@ -68,6 +68,16 @@ typedef void sockets_work_f(void *arg);
 void sockets_use_next_wait(sockets_work_f *work, void *arg);
 
 /*
+ * Without this, work is never called.  Before glibc 2.36, dlsym() finds an
+ * obsolete version of the system's function (its bug 14932).  ThreadSanitizer
+ * would see a wait on a mutex that it has not seen the library lock.
+ */
+#if defined(__GLIBC__) && (__GLIBC__ > 2 || __GLIBC_MINOR__ >= 36) && \
+    !defined(__SANITIZE_THREAD__)
+#define SOCKETS_USES_WAITS
+#endif
+
+/*
  * Does nothing.  Whoever starts replication calls it, so that the linker takes
  * this file with its connect() and the others.
  */

@@ -48,6 +48,9 @@ work_takes_the_place_of_one_wait(void **state)
 	int n = 0;
 
 	(void)state;
+#ifndef SOCKETS_USES_WAITS
+	skip();
+#endif
 	sockets_use_next_wait(count_unlocked, &n);
 	assert_int_equal(wait_once(), 0);
 	assert_int_equal(n, 1);
