@@ -45,7 +45,6 @@ def undo(lab):
     for node in lab.nodes:
         node.launch()
     lab.await_whole()
-    time.sleep(CALM_SECONDS)
 
 
 def first_success(pulses, fault):
@@ -62,9 +61,21 @@ def longest_gap(pulses, begin, end):
     return max(b - a for a, b in itertools.pairwise(ends) if a >= first)
 
 
+def finds_others_slow(node):
+    """As after a partition, when a response has taken as long as that lasted."""
+    said = node.output
+    return said.rfind("responding slowly") > max(
+        said.rfind("responding quickly"), said.rfind("recovered in"))
+
+
+def await_calm(lab, seconds):
+    wait_until(lambda: not any(map(finds_others_slow, lab.nodes)), LONGEST_SECONDS,
+               "no node finds the others slow")
+    time.sleep(seconds)
+
+
 def measure(lab, make_fault):
-    if make_fault is cut_network:
-        time.sleep(PROMPT_SECONDS)
+    await_calm(lab, PROMPT_SECONDS if make_fault is cut_network else CALM_SECONDS)
     pulses = [Pulse(node) for node in lab.nodes]
     for pulse in pulses:
         pulse.start()

@@ -15,8 +15,8 @@ import pytest
 
 import steady
 from bench_lab import DefaultLab, enter, running
-from failover import PROMPT_SECONDS, cut_network, kill_agent, kill_machine, \
-    measure as measure_fault
+from failover import PROMPT_SECONDS, await_calm, cut_network, kill_agent, \
+    kill_machine, measure as measure_fault
 from load import ENDLESS_SECONDS, Missing, append_arguments, background, \
     pass_first_log, wrk_command, wrk_load
 from results import Part, Row
@@ -93,7 +93,7 @@ def add_sudden_load(part, lab):
     def elections():
         return sum(node.output.count("cluster: elected") for node in lab.nodes)
 
-    time.sleep(PROMPT_SECONDS)
+    await_calm(lab, PROMPT_SECONDS)
     before, loops = elections(), BUSY_LOOPS * os.cpu_count()
     with contextlib.ExitStack() as stack:
         for _ in range(loops):
