@@ -8,7 +8,7 @@ import html
 import math
 from statistics import median
 
-WIDTH, LEFT, RIGHT, TOP, BOTTOM = 760, 210, 70, 56, 30
+WIDTH, LEFT, RIGHT, TOP, BOTTOM = 780, 230, 70, 56, 30
 BAR, GAP, GROUP_GAP = 14, 2, 14
 LINES_HEIGHT = 320
 LETTER = 6.5  # about as wide as one is
