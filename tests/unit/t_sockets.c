@@ -42,21 +42,20 @@ wait_once(void)
 	return r;
 }
 
+#ifdef SOCKETS_USES_WAITS
 static void
 work_takes_the_place_of_one_wait(void **state)
 {
 	int n = 0;
 
 	(void)state;
-#ifndef SOCKETS_USES_WAITS
-	skip();
-#endif
 	sockets_use_next_wait(count_unlocked, &n);
 	assert_int_equal(wait_once(), 0);
 	assert_int_equal(n, 1);
 	assert_int_equal(wait_once(), ETIMEDOUT);
 	assert_int_equal(n, 1);
 }
+#endif
 
 static void
 work_can_be_cancelled(void **state)
@@ -118,7 +117,9 @@ int
 main(void)
 {
 	const struct CMUnitTest tests[] = {
+#ifdef SOCKETS_USES_WAITS
 	    cmocka_unit_test(work_takes_the_place_of_one_wait),
+#endif
 	    cmocka_unit_test(work_can_be_cancelled),
 	    cmocka_unit_test(an_address_picks_one_node_and_a_name_all),
 	};

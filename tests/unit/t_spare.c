@@ -192,7 +192,7 @@ what_is_in_it_is_recovered(void **state)
 	assert_int_equal(fixture_end(f), SOME_EVENTS + MANY_EVENTS);
 }
 
-/* How many bytes this process has written. */
+/* How many bytes this process has written; -1: the kernel does not say. */
 static long long
 count_written(void)
 {
@@ -200,7 +200,7 @@ count_written(void)
 	long long n = 0;
 
 	if (io == NULL)
-		skip();
+		return -1;
 	assert_int_equal(fscanf(io, "rchar: %*d wchar: %lld", &n), 1);
 	fclose(io);
 	return n;
@@ -219,7 +219,8 @@ recovery_clears_what_lies_behind_the_end_and_no_more(void **state)
 	assert_int_equal(pwrite(fd, &c, 1, junk_at), 1);
 	env_panic(f->env);
 	recover(f);
-	assert_in_range(count_written() - before, 1 << 20, 16 << 20);
+	if (before >= 0)
+		assert_in_range(count_written() - before, 1 << 20, 16 << 20);
 	assert_int_equal(pread(fd, &c, 1, junk_at), 1);
 	assert_int_equal(c, 0);
 	assert_int_equal(fixture_end(f), SOME_EVENTS + MANY_EVENTS);
