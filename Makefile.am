@@ -8,7 +8,8 @@ AM_CPPFLAGS = -D_GNU_SOURCE -DRILL_SYSCONFDIR='"$(rillconfdir)"' \
 	-I$(top_srcdir) $(DB_CPPFLAGS)
 AM_CFLAGS = -std=c11 $(WARN_CFLAGS) $(SAN_CFLAGS) -pthread \
 	$(LIBCURL_CFLAGS) $(JANSSON_CFLAGS) $(NETTLE_CFLAGS) $(NGHTTP2_CFLAGS) \
-	$(PCRE2_CFLAGS) $(PROTOBUF_CFLAGS) $(UUID_CFLAGS) $(UV_CFLAGS) $(XML_CFLAGS)
+	$(PCRE2_CFLAGS) $(PROTOBUF_CFLAGS) $(UUID_CFLAGS) $(UV_CFLAGS) $(XML_CFLAGS) \
+	$(agent_cflags)
 AM_LDFLAGS = $(SAN_CFLAGS) $(SAN_LDFLAGS) -pthread
 
 BUILT_SOURCES =
@@ -51,7 +52,9 @@ cluster_agent_libagent_a_SOURCES = $(cluster_agent_files)
 
 sbin_PROGRAMS = cluster-agent/rill-agent
 cluster_agent_rill_agent_SOURCES = cluster-agent/main.c
-cluster_agent_rill_agent_LDADD = cluster-agent/libagent.a $(store_libs)
+cluster_agent_rill_agent_LDADD = cluster-agent/libagent.a $(store_libs) $(RAFT_LIBS)
+# No other program uses libraft, OpenSSL or zlib.
+cluster-agent/%.o tests/unit/%.o: agent_cflags = $(RAFT_CFLAGS)
 
 dist_man_MANS += cluster-agent/rill-agent.8
 

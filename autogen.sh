@@ -8,7 +8,7 @@ cd "$(dirname "$0")"
 build_packages="build-essential autoconf automake pkg-config libdb5.3-dev
     libfcgi-dev libjansson-dev libnghttp2-dev libpcre2-dev libprotobuf-c-dev
     protobuf-c-compiler libuv1-dev libxml2-dev nettle-dev uuid-dev libcrypt-dev
-    libcurl4-openssl-dev lighttpd curl"
+    libcurl4-openssl-dev libssl-dev zlib1g-dev lighttpd curl"
 check_packages="libcmocka-dev python3 python3-pytest python3-pytest-xdist
     python3-feedparser python3-grpcio python3-h2 python3-hypothesis
     python3-protobuf python3-seccomp systemd universal-ctags mandoc iproute2
@@ -70,6 +70,11 @@ keep_servers_off() {
         as_root tee "$preset" >/dev/null
 }
 
+apt_install() {
+    as_root env DEBIAN_FRONTEND=noninteractive apt-get -q -y \
+        --no-install-recommends install "$@"
+}
+
 install_deps() {
     if ! command -v apt-get >/dev/null; then
         echo "autogen.sh: --install-deps needs Debian's apt-get. Install your" \
@@ -83,9 +88,60 @@ install_deps() {
     echo "autogen.sh: installing with apt-get:" "$@"
     as_root apt-get -q update
     keep_servers_off
-    as_root env DEBIAN_FRONTEND=noninteractive apt-get -q -y \
-        --no-install-recommends install "$@"
+    apt_install "$@"
     [ ! -e "$preset" ] || as_root rm "$preset"
+}
+
+raft_version=0.22
+
+has_raft() {
+    pkg-config --atleast-version=$raft_version raft
+}
+
+# Whether apt's own sources have a libraft that is new enough.
+offers_raft() {
+    candidate=$(LC_ALL=C apt-cache policy libraft-dev | sed -n 's/^ *Candidate: \([0-9]\)/\1/p')
+    dpkg --compare-versions "${candidate:-0}" ge $raft_version
+}
+
+# Where apt gets Debian 12 from; nothing on any other system.
+bookworm_mirror() {
+    # shellcheck disable=SC2016 # apt's variable, not the shell's
+    apt-get indextargets --format '$(REPO_URI)' 'Origin: Debian' 'Codename: bookworm' \
+        'Identifier: Packages' | head -n 1
+}
+
+# With a source list and package lists of its own, so that apt's stay as they are.
+install_raft_from_backports() ( # MIRROR
+    folder=$(mktemp -d) || exit
+    trap 'as_root rm -rf "$folder"' EXIT
+    trap 'exit 1' HUP INT TERM
+    # apt downloads as the user _apt.
+    chmod 755 "$folder"
+    mkdir -p "$folder/lists/partial"
+    echo "deb [signed-by=/usr/share/keyrings/debian-archive-keyring.gpg] $1" \
+        "bookworm-backports main" >"$folder/backports.list"
+    set -- env DEBIAN_FRONTEND=noninteractive apt-get -q \
+        -o Dir::Etc::SourceList="$folder/backports.list" -o Dir::Etc::SourceParts=- \
+        -o Dir::State::Lists="$folder/lists" -o Dir::Cache::pkgcache= -o Dir::Cache::srcpkgcache=
+    as_root "$@" update &&
+        as_root "$@" -y --no-install-recommends --no-remove install \
+            libraft-dev/bookworm-backports libraft0/bookworm-backports
+)
+
+# Only clusters need it, so failing to get it stops nothing.
+install_raft() {
+    ! has_raft || return 0
+    if offers_raft; then
+        echo "autogen.sh: installing with apt-get: libraft-dev"
+        apt_install libraft-dev || :
+    elif mirror=$(bookworm_mirror) && [ -n "$mirror" ]; then
+        echo "autogen.sh: Debian 12's libraft is too old, so libraft-dev is taken from" \
+            "bookworm-backports. apt's sources are not changed."
+        install_raft_from_backports "$mirror" || :
+    fi
+    has_raft || echo "autogen.sh: libraft $raft_version or later could not be installed." \
+        "Rill builds without it and runs as a single node, but not as a cluster." >&2
 }
 
 # Debian's Node.js only where there is no other.
@@ -116,6 +172,7 @@ done
 if [ -n "$packages" ]; then
     # Unquoted: one word a package.
     install_deps $packages
+    install_raft
 fi
 [ -z "$for_developers" ] || {
     install_with_npm tests/browser tests/lint

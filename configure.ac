@@ -79,6 +79,25 @@ AC_CHECK_LIB([fcgi], [FCGX_Accept_r], [AC_SUBST([FCGI_LIBS], [-lfcgi])],
 AC_CHECK_LIB([crypt], [crypt_r], [AC_SUBST([CRYPT_LIBS], [-lcrypt])],
     [RILL_NEED([the library libcrypt], [libcrypt-dev])])
 
+# What only a cluster needs, and so only rill-agent.
+
+AC_ARG_WITH([raft], [AS_HELP_STRING([--without-raft],
+    [build without libraft, OpenSSL and zlib: a node then runs alone, not in a cluster])],
+    [], [with_raft=check])
+have_raft=no
+AS_IF([test "$with_raft" != no],
+    [PKG_CHECK_MODULES([RAFT], [raft >= 0.22 openssl >= 3 zlib], [have_raft=yes], [:])])
+AS_IF([test $have_raft = yes],
+    [AC_DEFINE([HAVE_RAFT], [1], [Define to 1 if rill-agent can be a node of a cluster.])],
+    [RAFT_CFLAGS= RAFT_LIBS=])
+AM_CONDITIONAL([HAVE_RAFT], [test $have_raft = yes])
+rill_raft_advice="Clusters need libraft 0.22 or later, OpenSSL 3 and zlib.
+  Debian's packages libraft-dev (on Debian 12 from bookworm-backports), libssl-dev
+  and zlib1g-dev have them; ./autogen.sh --install-deps=run installs them."
+AS_IF([test "$with_raft" = yes && test $have_raft = no],
+    [AC_MSG_ERROR([--with-raft: a library is missing or too old.
+  $rill_raft_advice])])
+
 # The kinds of build.
 
 AC_DEFUN([RILL_ENABLE], [AC_ARG_ENABLE([$1],
@@ -189,5 +208,7 @@ AC_CONFIG_FILES([www/run.sh], [chmod +x www/run.sh])
 AC_CONFIG_FILES([www/cluster.sh], [chmod +x www/cluster.sh])
 AC_OUTPUT
 
+AS_IF([test $have_raft = no], [AC_MSG_NOTICE([This build will run single nodes only.
+  $rill_raft_advice])])
 AS_IF([test -n "$missing_packages"], [AC_MSG_NOTICE(
     [Ready to build. The tests need more packages, which ./autogen.sh --install-deps installs:$missing_packages])])
