@@ -13,6 +13,8 @@ check_packages="libcmocka-dev python3 python3-pytest python3-pytest-xdist
     python3-feedparser python3-grpcio python3-h2 python3-hypothesis
     python3-protobuf python3-seccomp systemd universal-ctags mandoc iproute2
     libfaketime nodejs"
+# Clusters need this libraft, or a later one: see install_raft.
+raft_version=0.22
 # The web UI's tests, which are skipped without them; npm brings
 # playwright-core, axe-core and cloudevents.
 browser_packages="chromium-headless-shell"
@@ -41,6 +43,10 @@ Generates ./configure with autoreconf. With --install-deps it first installs Deb
 packages, using apt-get (and sudo unless you are root). Servers among them are
 neither started nor enabled.
 
+Clusters need libraft $raft_version or later. On Debian 12 it is taken from
+bookworm-backports, without changing apt's sources. If it cannot be installed, Rill
+still builds, and runs as a single node.
+
   --install-deps=run    what building and running Rill need
   --install-deps        the same, and what make check needs
   --install-deps=deb    what make deb needs
@@ -49,7 +55,8 @@ neither started nor enabled.
                         KurrentDB's clients, whose tests are skipped without them
   --install-deps=bench  what make bench needs: wrk, and the servers that Rill is
                         compared with (PostgreSQL, Redis, etcd, nginx, Apache)
-  --list-deps           only list what building and running Rill need
+  --list-deps           only list what building and running Rill need; on Debian 12,
+                        take libraft-dev from bookworm-backports
 USAGE
 }
 
@@ -92,8 +99,6 @@ install_deps() {
     [ ! -e "$preset" ] || as_root rm "$preset"
 }
 
-raft_version=0.22
-
 has_raft() {
     pkg-config --atleast-version=$raft_version raft
 }
@@ -108,7 +113,7 @@ offers_raft() {
 bookworm_mirror() {
     # shellcheck disable=SC2016 # apt's variable, not the shell's
     apt-get indextargets --format '$(REPO_URI)' 'Origin: Debian' 'Codename: bookworm' \
-        'Identifier: Packages' | head -n 1
+        'Identifier: Packages' | grep -v '^cdrom:' | head -n 1
 }
 
 # With a source list and package lists of its own, so that apt's stay as they are.
@@ -123,10 +128,10 @@ install_raft_from_backports() ( # MIRROR
         "bookworm-backports main" >"$folder/backports.list"
     set -- env DEBIAN_FRONTEND=noninteractive apt-get -q \
         -o Dir::Etc::SourceList="$folder/backports.list" -o Dir::Etc::SourceParts=- \
-        -o Dir::State::Lists="$folder/lists" -o Dir::Cache::pkgcache= -o Dir::Cache::srcpkgcache=
-    as_root "$@" update &&
-        as_root "$@" -y --no-install-recommends --no-remove install \
-            libraft-dev/bookworm-backports libraft0/bookworm-backports
+        -o Dir::State::Lists="$folder/lists" -o APT::Default-Release=bookworm-backports \
+        -o Dir::Cache::pkgcache= -o Dir::Cache::srcpkgcache=
+    as_root "$@" --error-on=any update &&
+        as_root "$@" -y --no-install-recommends --no-remove install libraft-dev
 )
 
 # Only clusters need it, so failing to get it stops nothing.
@@ -157,7 +162,7 @@ for option; do
     case $option in
     --install-deps) packages="$build_packages $check_packages" ;;
     --install-deps=run) packages=$build_packages ;;
-    --list-deps) echo "$build_packages" | xargs -n 1 && exit ;;
+    --list-deps) echo "$build_packages libraft-dev" | xargs -n 1 && exit ;;
     --install-deps=deb) packages="$build_packages $deb_packages" ;;
     --install-deps=dev)
         packages="$build_packages $check_packages $browser_packages

@@ -62,10 +62,10 @@ make_base "$release" "$folder/$release-build" "${packages[@]}" libcmocka-dev \
     nodejs python3
 make_machine "$folder/$release-build" "$folder/other"
 copy_source
-in_source "./autogen.sh"
+in_source "./autogen.sh --install-deps=run" # on Debian 12, for a later libraft
 step "build"
-in_source "./configure --quiet --enable-werror && make -s -j$(nproc) all \
-    unit-programs"
+in_source "./configure --quiet --enable-werror --with-raft && \
+    make -s -j$(nproc) all unit-programs"
 step "unit tests"
 # shellcheck disable=SC2016 # make has it
 in_source "make -j$(nproc)"' check TESTS="\$(unit_programs)"'
