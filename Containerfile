@@ -5,6 +5,7 @@
 #
 # Docker takes the same with -f Containerfile.
 
+# The build's dependencies, libraft among them, are those of debian/control.
 FROM docker.io/library/debian:13-slim AS build
 WORKDIR /src/rill
 COPY . .

@@ -163,19 +163,25 @@ include tests/fuzz/files.am
 include tests/bench/files.am
 
 # The Debian packages: built below deb/ from what a distribution has, and put into dist/.
+if !HAVE_RAFT
+deb_profiles = -Ppkg.rill.noraft
+endif
 deb: distdir
 	@command -v dpkg-buildpackage >/dev/null && \
-	    dpkg-checkbuilddeps $(srcdir)/debian/control || { \
+	    dpkg-checkbuilddeps $(deb_profiles) $(srcdir)/debian/control || { \
 	    echo 'make deb: ./autogen.sh --install-deps=deb installs what is' \
 		'missing' >&2; exit 1; }
 	rm -rf deb
 	$(MKDIR_P) deb
 	mv $(distdir) deb
-	cd deb/$(distdir) && dpkg-buildpackage -us -uc -b
+	cd deb/$(distdir) && dpkg-buildpackage -us -uc -b $(deb_profiles)
 	rm -rf dist
 	$(MKDIR_P) dist
 	cp deb/*.deb dist
 	@$(srcdir)/debian/make-repository dist
+if !HAVE_RAFT
+	@echo 'make deb: configured without libraft, so these packages run single nodes only' >&2
+endif
 clean-local:
 	rm -rf deb
 distclean-local:

@@ -1,10 +1,10 @@
 #!/bin/bash
 # Installs Rill's Debian packages on clean machines of a release, each booted by its
 # own systemd (machine.sh): a first event, from outside by a name, a projection, a
-# reboot, other web servers, a taken port, upgrades from a released package with its own
-# web server and with one of its administrator's, removal.  As root; nothing
+# reboot, a cluster, other web servers, a taken port, upgrades from a released package
+# with its own web server and with one of its administrator's, removal.  As root; nothing
 # outside FOLDER changes, where what takes long to make is kept for the next time.
-# PACKAGE is in dist/, as make deb left it.  --first ends after the first installation.
+# PACKAGE is in dist/, as make deb left it.  --first ends after the cluster.
 #
 # usage: clean_root.sh [--first] PACKAGE.deb FOLDER [RELEASE [RELEASED.deb]]
 set -euo pipefail
@@ -183,6 +183,43 @@ try_installation() {
     claim "it answers" answers
     claim "it is reached from outside, and links have that name" \
         append_from_outside
+}
+
+# Two nodes on the loopback address that share a secret.
+configure_node() { # FILE DATA PORT URL
+    cat >"$machine/root$1" <<JSON
+{"data": "$2", "url": "$4", "cluster": {
+  "listen": "127.0.0.1:$3", "secret_file": "/etc/rill/secret",
+  "nodes": [{"listen": "127.0.0.1:7001", "url": "$base"},
+            {"listen": "127.0.0.1:7002", "url": "http://127.0.0.1:2213"}]}}
+JSON
+}
+
+has_replica() {
+    inside rillctl cluster 2>&1 | grep -qw replica
+}
+
+# The other node is only an agent, in a copy of the unit.
+try_cluster() {
+    echo "== a cluster with a secret, under the agent's unit"
+    inside cp /etc/rill/rill.json /root/alone.json
+    inside sh -c 'head -c 32 /dev/urandom | base64 |
+        install -m 640 -g rill /dev/stdin /etc/rill/secret'
+    configure_node /etc/rill/rill.json /var/lib/rill 7001 "$base"
+    configure_node /etc/rill/other.json /var/lib/other 7002 http://127.0.0.1:2213
+    inside sh -c 'sed "s/rill.json/other.json/; s/^StateDirectory=.*/StateDirectory=other/" \
+        /lib/systemd/system/rill-agent.service >/run/systemd/system/other.service'
+    inside systemctl daemon-reload
+    inside systemctl restart rill-agent other
+    claim "the other node joins" within 60 has_replica
+    claim "the event is there" reads
+    claim "another is written" within 30 writes
+    inside systemctl stop other
+    inside cp /root/alone.json /etc/rill/rill.json
+    inside rm -r /etc/rill/{secret,other.json} /var/lib/other
+    inside systemctl restart rill-agent
+    claim "without its cluster section the node runs alone" within 30 writes
+    claim "nothing has failed" nothing_failed
 }
 
 # The first commands that a page shows under a heading, by root.
@@ -382,6 +419,7 @@ trap remove_machine EXIT
 make_base "$release" "$folder/$release" systemd systemd-sysv dbus curl iproute2 \
     procps
 try_installation
+try_cluster
 [[ -z $only_first ]] || exit 0
 try_backup
 try_by_hand
