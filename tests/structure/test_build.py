@@ -1,6 +1,10 @@
-"""What Makefile.am lists, and the files.am that it includes, is what there is."""
+"""What Makefile.am lists, and the files.am that it includes, is what there is; and
+what the programs are linked with."""
 
 import re
+import subprocess
+
+import pytest
 
 import source
 
@@ -26,3 +30,18 @@ def test_every_file_of_the_tests_in_c_is_listed():
     there = source.files(".c", ".h", folders=("tests/unit",))
     assert [str(path) for path in there
             if not {str(path), str(path.with_suffix(""))} & LISTED] == []
+
+
+@pytest.mark.parametrize("program", ["fcgi/rill.fcgi", "gateway/rill-gateway", "store/rillctl"])
+def test_only_the_agent_needs_the_libraries_of_a_cluster(program):
+    dynamic = subprocess.run(["readelf", "--dynamic", source.BUILD / program], text=True,
+                             timeout=30, capture_output=True, check=True).stdout
+    needed = set(re.findall(r"\(NEEDED\).*\[lib([\w-]+)", dynamic))
+    assert "c" in needed
+    assert needed & {"raft", "ssl", "crypto", "z"} == set()
+
+
+def test_the_debian_package_has_the_version_of_the_programs():
+    version = re.search(r"AC_INIT\(\[rill\], \[(.*?)\]", source.text("configure.ac"))[1]
+    assert source.text("debian/changelog").startswith(f"rill ({version}) ")
+    assert f"rill_{version}_" in source.text("docs/install.md")
