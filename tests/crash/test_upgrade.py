@@ -1,7 +1,7 @@
 """A store that an earlier release wrote gets its indexes while it serves, and
 while the agent that makes them is killed again and again.
 
-RILL_RELEASED is the build folder of that release.
+RILL_FIRST_RELEASE is the build folder of Rill 0.1, the only release without indexes.
 """
 
 import os
@@ -13,7 +13,7 @@ from events import ATOM, event, get, path, post, write
 from node import START_SECONDS, Node, wait_until
 from skips import machine_cannot
 
-RELEASED = os.environ.get("RILL_RELEASED")
+RELEASED = os.environ.get("RILL_FIRST_RELEASE")
 KILLS = int(os.environ.get("RILL_KILLS", "5"))
 BATCHES, BATCH = 10, 10000
 
@@ -80,7 +80,7 @@ def kill_amid_work(node, before):
 
 def test_an_older_store_gets_its_indexes_whatever_dies(parts, tmp_path):
     if RELEASED is None:
-        machine_cannot("upgrade: RILL_RELEASED names no build of a release")
+        machine_cannot("upgrade: RILL_FIRST_RELEASE names no build of Rill 0.1")
     fill_released(tmp_path / "released")
     start_with(parts, tmp_path / "released/store")
     at = 0
