@@ -122,6 +122,7 @@ install_raft_from_backports() ( # MIRROR
     trap 'as_root rm -rf "$folder"' EXIT
     trap 'exit 1' HUP INT TERM
     # apt downloads as the user _apt.
+    umask 022
     chmod 755 "$folder"
     mkdir -p "$folder/lists/partial"
     echo "deb [signed-by=/usr/share/keyrings/debian-archive-keyring.gpg] $1" \

@@ -208,7 +208,10 @@ AC_CONFIG_FILES([www/run.sh], [chmod +x www/run.sh])
 AC_CONFIG_FILES([www/cluster.sh], [chmod +x www/cluster.sh])
 AC_OUTPUT
 
-AS_IF([test $have_raft = no], [AC_MSG_NOTICE([This build will run single nodes only.
+AS_IF([test "$with_raft" = no],
+    [AC_MSG_NOTICE([--without-raft: this build will run single nodes only.
+  $rill_raft_advice])],
+    [test $have_raft = no], [AC_MSG_WARN([this build will run single nodes only.
   $rill_raft_advice])])
 AS_IF([test -n "$missing_packages"], [AC_MSG_NOTICE(
     [Ready to build. The tests need more packages, which ./autogen.sh --install-deps installs:$missing_packages])])
