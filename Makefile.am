@@ -52,7 +52,8 @@ cluster_agent_libagent_a_SOURCES = $(cluster_agent_files)
 
 sbin_PROGRAMS = cluster-agent/rill-agent
 cluster_agent_rill_agent_SOURCES = cluster-agent/main.c
-cluster_agent_rill_agent_LDADD = cluster-agent/libagent.a $(store_libs) $(RAFT_LIBS)
+cluster_agent_rill_agent_LDADD = cluster-agent/libagent.a $(store_libs) \
+	protocol/libprotocol.a $(PROTOBUF_LIBS) $(RAFT_LIBS)
 # No other program uses libraft, OpenSSL or zlib.
 cluster-agent/%.o tests/unit/%.o: agent_cflags = $(RAFT_CFLAGS)
 
@@ -69,9 +70,6 @@ sbin_PROGRAMS += gateway/rill-gateway
 gateway_rill_gateway_SOURCES = gateway/main.c
 gateway_rill_gateway_LDADD = gateway/libgateway.a store/librill.a $(NETTLE_LIBS) \
 	$(NGHTTP2_LIBS) $(UV_LIBS)
-# Or libuv would call the store's listen(), which is made for the nodes' own connections.
-gateway_rill_gateway_LDFLAGS = $(AM_LDFLAGS) -Wl,--exclude-libs,ALL
-
 dist_man_MANS += gateway/rill-gateway.8
 
 # protocol: messages that others have defined.
@@ -83,8 +81,8 @@ $(protocol_schemas:.proto=.pb-c.h): %.pb-c.h: %.proto
 	$(AM_V_GEN)$(MKDIR_P) $(@D) && $(PROTOC_C) --proto_path=$(srcdir) --c_out=. \
 	    $(srcdir)/$*.proto
 $(protocol_schemas:.proto=.pb-c.c): %.pb-c.c: %.pb-c.h
-$(protocol_libprotocol_a_OBJECTS) $(store_librill_a_OBJECTS) $(store_rillctl_OBJECTS): \
-	| $(protocol_made)
+$(protocol_libprotocol_a_OBJECTS) $(store_librill_a_OBJECTS) $(store_rillctl_OBJECTS) \
+	$(cluster_agent_libagent_a_OBJECTS): | $(protocol_made)
 BUILT_SOURCES += $(protocol_made)
 CLEANFILES += $(protocol_made)
 EXTRA_DIST += $(protocol_schemas) protocol/relay.h

@@ -1,14 +1,12 @@
 /*
- * cluster - the agent's part in a cluster: it joins the group, opens the tables
- * as replication brings them, and begins anew when nothing else helps.
+ * cluster - the agent's part in a cluster, as the custodian sees it.
  *
- * mastership.h decides who is master.  Both work in threads of their own,
- * because they call the library, where a worker that dies can leave a lock on
- * which a call waits for ever: the custodian must go on watching.
+ * coordinator.h finds the other nodes and joins them, consensus.h runs Raft, and
+ * applier.h writes what is committed to the tables.  All of them have threads
+ * of their own: a worker that dies inside Berkeley DB can leave a lock on which a
+ * call waits for ever, and the custodian must go on watching.
  *
- * A node that has been master and is no longer ends its agent and starts it
- * anew, as after a death.  Then nobody reads what is rolled back, and nobody
- * counts acknowledgements that were given for the former log.
+ * A build without libraft has no_cluster.c in place of all that.
  */
 #ifndef CLUSTER_AGENT_CLUSTER_H
 #define CLUSTER_AGENT_CLUSTER_H
@@ -16,73 +14,67 @@
 #include <stdbool.h>
 
 #include "store/base/err.h"
+#include "store/node/control.h"
 
 struct cluster;
 struct conf;
 struct custody;
 struct env;
-struct env_log_need;
-struct group_options;
-struct mastership;
-struct role;
+struct json_t; /* jansson's */
+struct keeper;
 struct store;
 
 /*
- * To be called before the environment is opened, by the agent in office.  With
- * begins_later it takes part when the others have had time to elect one of
- * them. It is never freed: the library's threads use it until the process ends.
- * ERR_INVALID: the data folder holds a store that is not the group's and would
- * be replaced by it; logged.
+ * Check that this build can run the "cluster" section, and read the secret or
+ * the certificates that it names.  *out is never freed.  ERR_INVALID: logged.
  */
-enum err cluster_new(struct cluster **out, const struct conf *, struct role *,
-    bool begins_later);
+enum err cluster_new(struct cluster **out, const struct conf *);
 
-/* What env_open() needs to be told; borrowed. */
-const struct group_options *cluster_group(struct cluster *);
+struct cluster_options {
+	struct env *env;
+	struct custody *custody;
+	struct keeper *keeper;
+	bool was_copied; /* see store_copy_install() */
+};
 
 /*
- * The environment is recovered: take part, and let the workers in when that
- * succeeded.  Returns at once.
+ * The environment is recovered: take part, and let the workers in when the node
+ * has the cluster's store.  Returns at once.  Errors are logged.
  */
-enum err cluster_start(struct cluster *, struct env *, struct custody *);
+enum err cluster_start(struct cluster *, const struct cluster_options *);
 
 /* The store that it keeps, from cluster_start() on; borrowed. */
 struct store *cluster_store(struct cluster *);
 
-/* Who is master, and what is heard of the others; borrowed. */
-struct mastership *cluster_mastership(struct cluster *);
+/* One of the commands of commands.h that are about the cluster. */
+struct cluster_call {
+	const struct json_t *request;
+	struct json_t *result;      /* NULL: nothing; the caller's to drop */
+	char why[CONTROL_WHY_SIZE]; /* after an error: a sentence */
+};
+enum err cluster_command(struct cluster *, struct cluster_call *);
 
 /*
- * Whether the agent has to begin anew.  Calls nothing that could hang; to be
- * asked every few milliseconds.
+ * For a node without a "cluster" section: if it was a member, apply all that its
+ * Raft log has, and remove that.  Errors are logged.
+ */
+enum err cluster_leave(const char *dir, struct env *);
+
+/* The rest accept NULL. */
+
+/*
+ * Whether the agent has to restart.  Calls nothing that could hang; to be asked
+ * every few milliseconds.
  */
 bool cluster_has_failed(struct cluster *);
 
 /*
- * For who is about to begin anew: let other nodes write here no more.  What has
- * begun goes on.  Accepts NULL.
+ * The agent is about to end: if the node is master, have another take over.
+ * Waits a moment for that, and calls nothing that could hang.
  */
-void cluster_refuse(struct cluster *);
+void cluster_hand_over(struct cluster *);
 
-/*
- * Whether it should not do so at once: the others are to elect, or its tables
- * are another version's, as the log says.  Accepts NULL.
- */
-bool cluster_stands_back(struct cluster *);
-
-/* End the threads; the environment can then be closed.  Accepts NULL. */
+/* Take part no more; the environment can then be closed. */
 void cluster_stop(struct cluster *);
-
-/*
- * The environment is closed: if this node was master, tell the one that is
- * elected in its place, which need not wait then.  Accepts NULL.
- */
-void cluster_take_leave(struct cluster *);
-
-/* Which logs other nodes may need. */
-void cluster_need_logs(struct cluster *, struct env_log_need *);
-
-/* Let another node be master.  ERR_NOT_MASTER. */
-enum err cluster_step_down(struct cluster *);
 
 #endif

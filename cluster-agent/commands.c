@@ -8,14 +8,10 @@
 #include "cluster-agent/archivist.h"
 #include "cluster-agent/cluster.h"
 #include "cluster-agent/commands.h"
-#include "cluster-agent/mastership.h"
 #include "cluster-agent/scavenger.h"
 #include "store/base/clock.h"
 #include "store/base/conf.h"
-#include "store/base/conf_cluster.h"
-#include "store/bdb/group.h"
 #include "store/node/control.h"
-#include "store/node/role.h"
 #include "store/upkeep/keeper.h"
 
 #define PROGRESS_MS 250 /* from one line to the next */
@@ -161,84 +157,42 @@ note_backup(struct control_client *cl, const json_t *request, void *arg)
 	control_result(cl, json_object());
 }
 
-static json_t *
-member_line(const struct commands *c, size_t node)
-{
-	const struct conf_cluster *conf = c->conf->cluster;
-	struct mastership *m = cluster_mastership(c->cluster);
-	struct peer_view v;
-	json_t *line;
-
-	line = json_pack("{s:s, s:b}", "url", conf->nodes[node].url, "isSelf",
-	    node == conf->self);
-	if (!mastership_look(m, node, &v))
-		return line;
-	/* "s*": a NULL leaves the member out. */
-	json_object_update_new(line,
-	    json_pack("{s:s, s:s*, s:I, s:I}", "listen", v.last.listen, "role",
-		v.is_silent ? NULL : role_text(v.last.role), "position",
-		(json_int_t)v.last.position, "ageMs", (json_int_t)v.age_ms));
-	return line;
-}
-
+/* cluster_commands.h checks the arguments. */
 static void
-add_strangers(json_t *members, struct env *env)
+ask_cluster(struct control_client *cl, const json_t *request, void *arg)
 {
-	struct group_address them[CONF_MAX_NODES];
-	size_t n = group_strangers(env, them, CONF_MAX_NODES), i;
+	const struct commands *c = arg;
+	struct cluster_call call = {.request = request};
+	enum err e;
 
-	for (i = 0; i < n; i++)
-		json_array_append_new(
-		    members, json_pack("{s:s, s:s}", "listen", them[i].text,
-				 "role", "unlisted"));
+	if (c->cluster == NULL)
+		control_refuse(cl, ERR_INVALID, "This node is not in a cluster.");
+	else if ((e = cluster_command(c->cluster, &call)) != ERR_OK)
+		control_refuse(cl, e, call.why);
+	else
+		control_result(cl, call.result == NULL ? json_object() : call.result);
 }
 
 static void
 list_members(struct control_client *cl, const json_t *request, void *arg)
 {
 	const struct commands *c = arg;
-	json_t *members;
-	size_t i;
 
 	if (!has_no_arguments(cl, request))
 		return;
-	members = json_array();
-	if (c->cluster == NULL) {
-		json_array_append_new(
-		    members, json_pack("{s:s, s:b, s:s}", "url", c->conf->url,
-				 "isSelf", 1, "role", "master"));
-	} else {
-		for (i = 0; i < c->conf->cluster->nnodes; i++)
-			json_array_append_new(members, member_line(c, i));
-		add_strangers(members, c->env);
-	}
-	control_result(cl, json_pack("{s:o}", "members", members));
+	if (c->cluster != NULL)
+		ask_cluster(cl, request, arg);
+	else
+		control_result(cl,
+		    json_pack("{s:[{s:s, s:b, s:s}]}", "members", "url", c->conf->url,
+			"isSelf", 1, "role", "master"));
 }
 
 static void
-forget_node(struct control_client *cl, const json_t *request, void *arg)
+rebuild(struct control_client *cl, const json_t *request, void *arg)
 {
-	const struct commands *c = arg;
-	const char *address =
-	    json_string_value(json_object_get(request, "address"));
-	enum err e = ERR_INVALID;
-
-	if (json_object_size(request) == 2 && address != NULL &&
-	    c->cluster != NULL)
-		e = group_forget(c->env, address);
-	if (e == ERR_OK)
-		control_result(cl, json_object());
-	else if (e == ERR_INVALID)
-		control_refuse(cl, e,
-		    "Only a node that the \"cluster\" command shows as "
-		    "unlisted can be removed.");
-	else if (e == ERR_NO_MASTER)
-		control_refuse(cl, e,
-		    "The cluster has no master to remove the node; try again "
-		    "when it has one.");
-	else
-		control_refuse(
-		    cl, e, "The command failed; see the agent's log.");
+	if (has_no_arguments(cl, request))
+		ask_cluster(cl, request, arg);
 }
 
 static void
@@ -252,11 +206,8 @@ step_down(struct control_client *cl, const json_t *request, void *arg)
 		control_refuse(cl, ERR_INVALID,
 		    "This node is not in a cluster, so no other node can take "
 		    "over.");
-	else if (cluster_step_down(c->cluster) != ERR_OK)
-		control_refuse(
-		    cl, ERR_NOT_MASTER, "This node is not the master.");
 	else
-		control_result(cl, json_object());
+		ask_cluster(cl, request, arg);
 }
 
 static void
@@ -322,12 +273,17 @@ hold_back(struct control_client *cl, const json_t *request, void *arg)
 }
 
 const struct control_command commands_table[] = {
+    {"add", ask_cluster},
     {"backup", back_up},
     {"cluster", list_members},
-    {"forget", forget_node},
+    {"forget", ask_cluster},
     {"hold", hold_back},
     {"note_backup", note_backup},
     {"ping", ping},
+    {"priority", ask_cluster},
+    {"rebuild", rebuild},
+    {"remove", ask_cluster},
+    {"replace", ask_cluster},
     {"scavenge", scavenge},
     {"scavenging", show_scavenging},
     {"step_down", step_down},

@@ -17,18 +17,26 @@
  *              is one already; as "busy": an export is being made; as
  *              "not master": ask the master's agent.
  *   scavenging what scavenger_status() says.
- *   cluster    {"members": [...]}: what this node knows of each: "url",
- *              "listen", "role", "position" (the next event's), "isSelf", and
- *              "ageMs" since it was heard of; those that were not have only
- *              "url" and "isSelf"; one that has fallen silent has no
- *              "role".  A node that is alone is the only member.
- *   step_down  {}: this node gives up being master, and another is elected
- *              in a moment.  Refused as "busy": an export is being made; as
- *              "not master": it is not.
- *   forget     {}: the node that listened at {"address": "HOST:PORT"}, which
- *              the configuration does not name, is no member any more.
- *              Refused as "invalid": there is no such member; as "io": no
- *              master could be asked.
+ *   cluster    {"members": [...]}: those of "nodes", the other members, and
+ *              other nodes that are heard.  Each has "listen", "isSelf",
+ *              "isMember" and "isVoter".  One that was heard also has "url",
+ *              "position" (the next event's), "ageMs" since then, "priority",
+ *              "tcpHost", "tcpPort" and "secureTcpPort", and unless it has
+ *              fallen silent, its "role".  A silent member that "nodes" does
+ *              not name has the role "unlisted".  A node that is alone is the
+ *              only member, with "url", "isSelf" and "role".
+ *   step_down  {}: another node has taken over as master.  Refused as "not
+ *              master": this one is not; as "busy": no other is ready.
+ *   priority   {}: {"priority": N} counts in elections until the agent restarts.
+ *   add        {}: the running node at {"address": "HOST:PORT"} is a member.
+ *              With {"votes": false} it is one that does not vote.
+ *   remove     {}: the member at {"address": "HOST:PORT"} is none any more.
+ *   forget     the same, but only for one that "nodes" does not name.
+ *   replace    add {"with": "HOST:PORT"}, and remove {"address": "HOST:PORT"}.
+ *              These four are refused as "invalid", or as "no master".
+ *   rebuild    {"listen", "url", "why"}: this node, which has the best store of
+ *              those that can be reached, founds the cluster anew.  Refused as
+ *              "invalid": there is a master, or a majority.
  *   hold       {"what": "logs"}: no log file is removed, or {"what":
  *              "scavenging"}: nothing is scavenged, for as long as the
  *              client stays connected.  {"held": true} is told as progress
@@ -45,7 +53,6 @@
 struct archivist;
 struct cluster;
 struct conf;
-struct env;
 struct keeper;
 struct scavenger;
 
@@ -53,7 +60,6 @@ struct scavenger;
 struct commands {
 	struct scavenger *scavenger;
 	struct cluster *cluster; /* NULL: the node is alone */
-	struct env *env;
 	const struct conf *conf;
 	struct keeper *keeper;
 	struct archivist *archivist;

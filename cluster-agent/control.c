@@ -9,17 +9,16 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/socket.h>
-#include <sys/stat.h>
 #include <sys/time.h>
 #include <unistd.h>
 
 #include "cluster-agent/control.h"
 #include "store/base/alloc.h"
 #include "store/base/clock.h"
+#include "store/base/files.h"
 #include "store/base/log.h"
 #include "store/node/control.h"
 
-#define BACKLOG        16
 #define ACCEPT_REST_MS 100 /* when descriptors or memory are out */
 
 /* A thread, and the client that it serves. */
@@ -35,7 +34,7 @@ struct control_client {
 struct control {
 	const struct control_command *commands;
 	void *arg;  /* of the commands */
-	int folder; /* the socket's */
+	const char *dir;
 	int fd;
 	pthread_mutex_t mutex;
 	atomic_bool stopping;
@@ -200,23 +199,6 @@ answer_clients(void *arg)
 	return NULL;
 }
 
-/* Only this user may open it, so its mode is set before it has a name. */
-static enum err
-open_socket(struct control *c, const char *dir)
-{
-	struct sockaddr_un address;
-	enum err e;
-
-	if ((e = control_address(dir, &address, &c->folder)) != ERR_OK)
-		return e;
-	c->fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0);
-	if (c->fd < 0 || fchmod(c->fd, 0600) != 0 ||
-	    (unlinkat(c->folder, CONTROL_SOCKET, 0) != 0 && errno != ENOENT) ||
-	    bind(c->fd, (struct sockaddr *)&address, sizeof(address)) != 0)
-		return ERR_IO;
-	return listen(c->fd, BACKLOG) == 0 ? ERR_OK : ERR_IO;
-}
-
 static enum err
 start_threads(struct control *c)
 {
@@ -241,14 +223,14 @@ control_start(struct control **out, const char *dir,
 
 	c->commands = commands;
 	c->arg = arg;
-	c->fd = c->folder = -1;
+	c->dir = dir;
 	pthread_mutex_init(&c->mutex, NULL);
-	if ((e = open_socket(c, dir)) == ERR_OK)
-		e = start_threads(c);
+	c->fd = control_listen(dir, CONTROL_SOCKET);
+	e = c->fd < 0 ? ERR_IO : start_threads(c);
 	*out = c;
 	if (e == ERR_OK)
 		return ERR_OK;
-	log_error("control", "%s/" CONTROL_SOCKET ": %s", dir, strerror(errno));
+	log_error("control", "%s/" CONTROL_SOCKET ": %s", dir, strerror(c->fd < 0 ? -c->fd : errno));
 	control_stop(out);
 	return e;
 }
@@ -280,12 +262,10 @@ control_stop(struct control **cp)
 	shut_clients(c);
 	for (i = 0; i < c->nclients; i++)
 		pthread_join(c->clients[i].thread, NULL);
-	if (c->folder >= 0) {
-		unlinkat(c->folder, CONTROL_SOCKET, 0);
-		close(c->folder);
-	}
-	if (c->fd >= 0)
+	if (c->fd >= 0) {
+		files_remove(c->dir, CONTROL_SOCKET);
 		close(c->fd);
+	}
 	pthread_mutex_destroy(&c->mutex);
 	free(c);
 	*cp = NULL;

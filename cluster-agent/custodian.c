@@ -13,15 +13,18 @@
 #include "cluster-agent/commands.h"
 #include "cluster-agent/control.h"
 #include "cluster-agent/custodian.h"
-#include "cluster-agent/mark.h"
 #include "cluster-agent/master_file.h"
+#include "cluster-agent/raft_log.h"
 #include "cluster-agent/scavenger.h"
+#include "cluster-agent/store_copy.h"
 #include "store/base/alloc.h"
 #include "store/base/clock.h"
 #include "store/base/conf.h"
+#include "store/base/files.h"
 #include "store/base/log.h"
 #include "store/bdb/env.h"
-#include "store/bdb/env_log.h"
+#include "store/bdb/repmgr_store.h"
+#include "store/bdb/tbl_cluster.h"
 #include "store/bdb/tbl_counters.h"
 #include "store/node/custody.h"
 #include "store/node/role.h"
@@ -32,7 +35,6 @@
 #define WATCH_MS 20
 #define LOOK_MS  2
 #define GRACE_MS 150  /* for workers to leave an environment that is broken */
-#define LINE_MS  350  /* more in a cluster, where they may wait for others */
 #define REST_MS  1000 /* for them to finish what they do there */
 #define RETIRE_S 20   /* for all of a stop */
 #define LEAVE_MS 3000 /* for workers to leave when the agent stops */
@@ -57,8 +59,24 @@ struct custodian {
 	struct tally *tally;
 	struct role *role;
 	struct cluster *cluster; /* NULL: the node is alone */
-	bool begins_later;       /* in its cluster */
+	bool was_copied; /* the store, from another node */
 };
+
+/* A lone store must not look like a cluster's: that one could replace it. */
+static enum err
+leave_cluster(struct custodian *c)
+{
+	const char *dir = c->conf->data;
+	const bool has_log = files_have(dir, RAFT_LOG_FOLDER);
+	enum err e;
+
+	if (has_log || repmgr_store_exists(dir))
+		log_info("cluster", "this node now runs without a cluster");
+	if ((has_log && (e = cluster_leave(dir, c->env)) != ERR_OK) ||
+	    (e = txn_run_once(c->env, TXN_WRITE, tbl_cluster_delete, NULL)) != ERR_OK)
+		return e;
+	return repmgr_store_forget(dir);
+}
 
 /* Recover, and make what a new store lacks.  Nobody else is inside. */
 static enum err
@@ -67,18 +85,19 @@ recover_store(struct custodian *c)
 	struct env_options o = {.dir = c->conf->data,
 	    .cache_bytes = (size_t)c->conf->cache_mb << 20,
 	    .recover = true,
-	    .sync = c->conf->durability == CONF_DISK,
-	    .group = c->cluster == NULL ? NULL : cluster_group(c->cluster)};
+	    .sync = c->conf->durability == CONF_DISK};
 	int64_t start = clock_mono_ms();
 	enum err e;
 
-	if ((e = env_open(&c->env, &o)) != ERR_OK)
+	if ((e = store_copy_install(c->conf->data, &c->was_copied)) != ERR_OK)
 		return e;
-	/* What was recovered need not be recovered again.  In a cluster the
-	 * log is the master's to write, and nobody knows yet who that is. */
-	if (c->cluster == NULL &&
-	    ((e = tbl_counters_check(c->env, &c->end)) != ERR_OK ||
-		(e = env_checkpoint(c->env, 0)) != ERR_OK))
+	o.from_backup = c->was_copied;
+	/* With a checkpoint, what was recovered need not be recovered again. */
+	if ((e = env_open(&c->env, &o)) != ERR_OK ||
+	    (c->cluster == NULL && (e = leave_cluster(c)) != ERR_OK) ||
+	    (e = tbl_counters_check(c->env, &c->end)) != ERR_OK ||
+	    (e = env_checkpoint(c->env, 0)) != ERR_OK ||
+	    (c->was_copied && (e = store_copy_finish(c->conf->data)) != ERR_OK))
 		return e;
 	tally_add(c->tally, TALLY_RECOVERIES, 1);
 	log_info("store", "%s: recovered in %lld ms", c->conf->data,
@@ -90,14 +109,11 @@ recover_store(struct custodian *c)
 static enum err
 reign(struct custodian *c)
 {
-	uint64_t tenure;
 	enum err e;
 
-	role_reset(c->role, false);
 	role_assume(c->role, ROLE_MASTER, c->conf->url);
-	role_prolong(c->role, ROLE_FOR_EVER);
-	role_is_master(c->role, &tenure);
-	role_raise_acked(c->role, tenure, c->end);
+	role_set_lease(c->role, ROLE_FOR_EVER);
+	role_raise_acked(c->role, c->end);
 	e = master_file_write(c->conf->data, ROLE_MASTER, c->conf->url);
 	if (e != ERR_OK)
 		return e;
@@ -105,15 +121,15 @@ reign(struct custodian *c)
 	return ERR_OK;
 }
 
-/* A keeper_need_f. */
-static void
-need_logs(void *arg, struct env_log_need *need)
+static enum err
+take_part(struct custodian *c)
 {
-	struct custodian *c = arg;
+	enum err e = master_file_write(c->conf->data, ROLE_NONE, "");
 
-	if (c->cluster != NULL)
-		cluster_need_logs(c->cluster, need);
-	need->backup_bytes = (uint64_t)c->conf->backup_log_mb << 20;
+	if (e != ERR_OK)
+		return e;
+	return cluster_start(c->cluster,
+	    &(struct cluster_options){c->env, c->custody, c->keeper, c->was_copied});
 }
 
 static enum err
@@ -128,18 +144,7 @@ prepare_cluster(struct custodian *c)
 	}
 	if (c->conf->cluster == NULL)
 		return ERR_OK;
-	return cluster_new(&c->cluster, c->conf, c->role, c->begins_later);
-}
-
-/* Nobody is inside, and nobody comes in. */
-static enum err
-seize_folder(struct custodian *c)
-{
-	const bool is_alone = c->cluster == NULL;
-	enum err e;
-
-	e = custody_seize(c->custody, GRACE_MS + (is_alone ? 0 : LINE_MS));
-	return e == ERR_OK && is_alone ? mark_remove_all(c->conf->data) : e;
+	return cluster_new(&c->cluster, c->conf);
 }
 
 static void
@@ -156,7 +161,6 @@ start_services(struct custodian *c)
 	    .archivist = c->archivist,
 	    .keeper = c->keeper,
 	    .cluster = c->cluster,
-	    .env = c->env,
 	    .conf = c->conf};
 	/* If this fails, the log says so, and the node still serves clients. */
 	control_start(&c->control, c->conf->data, commands_table, &c->commands);
@@ -178,17 +182,19 @@ take_office(struct custodian *c)
 		return e;
 	}
 	if ((e = prepare_cluster(c)) != ERR_OK ||
-	    (e = seize_folder(c)) != ERR_OK || (e = recover_store(c)) != ERR_OK)
+	    (e = custody_seize(c->custody, GRACE_MS)) != ERR_OK)
 		return e;
-	c->keeper = keeper_start(c->env, need_logs, c);
-	e = c->cluster == NULL ? reign(c)
-			       : cluster_start(c->cluster, c->env, c->custody);
+	role_reset(c->role, c->cluster != NULL);
+	if ((e = recover_store(c)) != ERR_OK)
+		return e;
+	c->keeper = keeper_start(c->env, (uint64_t)c->conf->backup_log_mb << 20);
+	e = c->cluster == NULL ? reign(c) : take_part(c);
 	if (e != ERR_OK)
 		return e;
 	start_services(c);
 	/*
 	 * Workers may ask for these services, so they are let in after them; in
-	 * a cluster, cluster.c lets them in.
+	 * a cluster, coordinator.c lets them in.
 	 */
 	return c->cluster == NULL ? custody_admit(c->custody) : ERR_OK;
 }
@@ -236,14 +242,13 @@ begin_anew(struct custodian *c)
 {
 	int64_t deadline = clock_mono_ms() + REST_MS;
 
-	cluster_refuse(c->cluster);
 	custody_dismiss(c->custody);
+	cluster_hand_over(c->cluster);
 	while (!env_panicked(c->env) && custody_others_work(c->custody) &&
 	       clock_mono_ms() < deadline)
 		clock_sleep_ms(LOOK_MS);
 	env_panic(c->env);
-	return cluster_stands_back(c->cluster) ? CUSTODIAN_STANDS_BACK
-					       : EX_TEMPFAIL;
+	return EX_TEMPFAIL;
 }
 
 static int
@@ -255,6 +260,7 @@ retire(struct custodian *c)
 	/* A worker that dies inside just now can leave a lock on which the
 	 * last checkpoint waits for ever: then the next start recovers. */
 	alarm(RETIRE_S);
+	cluster_hand_over(c->cluster);
 	control_stop(&c->control);
 	scavenger_stop(&c->scavenger);
 	archivist_stop(&c->archivist);
@@ -268,9 +274,8 @@ retire(struct custodian *c)
 	       clock_mono_ms() < deadline)
 		clock_sleep_ms(WATCH_MS);
 	env_close(&c->env);
-	cluster_take_leave(c->cluster);
 	master_file_write(c->conf->data, ROLE_NONE, "");
-	/* The role stays: replication's threads may still look into it. */
+	/* The role stays: the cluster's threads may still look into it. */
 	tally_close(&c->tally);
 	custody_close(&c->custody);
 	log_info("agent", "stopped");
@@ -297,14 +302,13 @@ advise(const struct conf *conf)
 }
 
 int
-custodian_run(const struct conf *conf, bool begins_later)
+custodian_run(const struct conf *conf)
 {
 	/* Never freed: threads borrow it, see begin_anew(). */
 	struct custodian *c = xcalloc(1, sizeof(*c));
 	enum err e;
 
 	c->conf = conf;
-	c->begins_later = begins_later;
 	if ((e = take_office(c)) != ERR_OK) {
 		if (e == ERR_RECOVERY)
 			advise(conf);

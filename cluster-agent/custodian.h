@@ -11,24 +11,17 @@
 #ifndef CLUSTER_AGENT_CUSTODIAN_H
 #define CLUSTER_AGENT_CUSTODIAN_H
 
-#include <stdbool.h>
-
 struct conf;
 
 /*
  * Look after the store until SIGTERM or SIGINT, both of which the caller has
  * blocked.  Returns an exit status: 0 after a stop; EX_TEMPFAIL when the
  * environment needs recovery, to be started again at once; EX_UNAVAILABLE
- * when it could not be recovered or opened, to be tried again later;
- * CUSTODIAN_STANDS_BACK when it steps down as master, or has got tables of
- * another version in its cluster, to be started again at once with
- * begins_later: it takes part when the others have had time to elect one of
- * them.
+ * when it could not be recovered or opened, to be tried again later.
  *
  * After all but 0 its threads may still run, and use the conf: the caller ends
  * the process, with _exit(2).
  */
-#define CUSTODIAN_STANDS_BACK 1
-int custodian_run(const struct conf *, bool begins_later);
+int custodian_run(const struct conf *);
 
 #endif

@@ -1,564 +1,445 @@
 #include "config.h"
 
-#include <assert.h>
-#include <pthread.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
-#include "cluster-agent/lifeline.h"
 #include "cluster-agent/peers.h"
-#include "cluster-agent/resignation.h"
-#include "cluster-agent/tenure.h"
+#include "cluster-agent/transport.h"
 #include "store/base/alloc.h"
-#include "store/base/buf.h"
 #include "store/base/clock.h"
-#include "store/base/log.h"
+#include "store/base/conf_cluster.h"
 #include "store/base/mutex.h"
-#include "store/bdb/group.h"
-#include "store/bdb/sockets.h"
 
-/* A node that was elected asks twice a beat; another once in so many beats. */
-#define CALM 5
-
-/* How soon an elected node asks again when the answer was not yes. */
-#define SOON_MS 5
-
-/*
- * A lease lasts for so many beats at least, and at most so long if more.  Where
- * all answer promptly it is half a beat shorter.
- */
-#define LEASE_BEATS   3
-#define MOST_LEASE_MS 3000
-
-#define LEAST_PATIENCE_MS 200 /* with an answer; grows when none comes */
-
-/*
- * A node counts as silent when nothing was heard of it for SILENT_MS, and for
- * the time in which MISSED pulses should have come.
- */
-#define SILENT_MS 2000
-#define MISSED    3
-
-/* What a replica wants it repeats at least so often; an older pulse is void. */
-#define WANTED_MS 1000
+#define DIAL_MS        1000
+#define SLOW_DIAL_MS   4000 /* every fourth time, for a slow network */
+#define REDIAL_MS      100
+#define STRANGER_MS    500 /* until an address with a stranger is tried again */
+#define SEND_MS        30000
+#define ANNOUNCE_MS    200    /* a status that has not changed */
+#define RESOLVE_MS     1000   /* between two lookups of a name */
+#define FORGET_MS      600000 /* an address that nobody wants */
+#define MAX_ADDRESSES  16     /* of a name */
+#define MAX_QUEUED     ((size_t)16 << 20)
+#define KEPT_BYTES     ((size_t)1 << 20) /* a larger buffer is freed */
 
 struct peer {
-	struct peers *all;
-	size_t node;
-	pthread_t thread;
-	struct group_line *line;
-	struct pulse last;
-	int64_t heard_ms;     /* 0: never */
-	unsigned int version; /* of pulses that it understands; 0: unknown */
-	int64_t lease_ms;     /* in its last question */
+	struct peers *peers;
+	char *listen;
+	pthread_cond_t changed;
+	int64_t wanted_ms;
 
-	/* Of its thread alone. */
-	int64_t patience_ms; /* with an answer */
-	bool follows;        /* as it said when it was last asked */
-	struct lifeline lifeline;
+	struct peer_address addresses[MAX_ADDRESSES];
+	size_t naddresses, tries;
+	bool is_name;
+
+	bool is_connected;
+	struct peer_address connected_to;
+	struct buf queue;
+
+	struct buf status; /* empty: it was never heard */
+	uint64_t id;
+	char *url;
+	int64_t heard_ms;
 };
 
 struct peers {
-	struct env *env;
 	const struct conf_cluster *conf;
-	peers_describe_f *describe;
-	void *arg;
-	/* By node.  This node's own entry has what it said last. */
-	struct peer peers[CONF_MAX_NODES];
-	struct mutex mutex;
-	pthread_cond_t wake;
-	bool takes_part;
-	bool has_lifelines;
-
-	/* Set when this node is elected. */
-	bool is_elected;
-	uint32_t gen;
-	struct tenure tenure;
-	int64_t renewed_ms; /* when the last yes that counts was asked for */
-	struct tenure_lease lease;
+	struct tls *tls;
+	struct mutex mutex; /* of all below, and of each peer */
+	pthread_cond_t has_new_name;
+	struct peer *all[SURVEY_MAX_NODES]; /* NULL: a free place */
+	struct buf status;
+	uint64_t id;
+	int64_t announced_ms;
 };
 
-int64_t
-peers_least_lease_ms(const struct conf_cluster *conf)
-{
-	return LEASE_BEATS * (int64_t)conf->heartbeat_ms;
-}
-
-int64_t
-peers_most_lease_ms(const struct conf_cluster *conf)
-{
-	int64_t least_ms = peers_least_lease_ms(conf);
-
-	return least_ms > MOST_LEASE_MS ? least_ms : MOST_LEASE_MS;
-}
-
 static void
-keep_pulse(struct peer *p, const struct pulse *heard)
+queue_status(struct peer *p)
 {
-	mutex_lock(&p->all->mutex);
-	if (p->all->takes_part) {
-		p->last = *heard;
-		p->version = heard->version;
-		if (heard->lease_ms != 0)
-			p->lease_ms = heard->lease_ms;
-		p->heard_ms = clock_mono_ms();
-	}
-	mutex_unlock(&p->all->mutex);
-}
+	const struct buf *status = &p->peers->status;
 
-/* The node's answer, over a line that is open or can be. */
-static enum err
-exchange_pulses(struct peer *p, const struct pulse *mine, struct pulse *answer)
-{
-	struct buf request = {0}, came = {0};
-	enum err e;
-
-	pulse_msg_encode(&request, mine);
-	e = ERR_NO_MEMORY;
-	if (!buf_failed(&request))
-		e = group_line_ask(
-		    p->line, buf_slice(&request), p->patience_ms, &came);
-	if (e == ERR_OK)
-		e = pulse_msg_decode(answer, buf_slice(&came));
-	buf_fini(&request);
-	buf_fini(&came);
-	return e;
-}
-
-/* As exchange_pulses(), in a version that the node understands. */
-static enum err
-converse(struct peer *p, struct pulse *mine, struct pulse *answer)
-{
-	bool is_old;
-	enum err e;
-
-	/* One that was away may be another version's when it comes back. */
-	mutex_lock(&p->all->mutex);
-	is_old = p->version == PULSE_MSG_FIRST;
-	mutex_unlock(&p->all->mutex);
-	mine->version = is_old && group_line_is_open(p->line)
-			    ? PULSE_MSG_FIRST
-			    : PULSE_MSG_LATEST;
-	e = exchange_pulses(p, mine, answer);
-	if (e != ERR_CORRUPT || mine->version == PULSE_MSG_FIRST)
-		return e;
-	mine->version = PULSE_MSG_FIRST;
-	mine->lease_ms = (uint32_t)peers_least_lease_ms(p->all->conf);
-	return exchange_pulses(p, mine, answer);
-}
-
-/*
- * Whether this node was elected, and has to wait until a former master cannot
- * believe in itself any more.
- */
-static bool
-is_waiting(struct peers *all)
-{
-	bool is;
-
-	mutex_lock(&all->mutex);
-	is =
-	    all->is_elected && !tenure_may_begin(&all->tenure, clock_boot_ms());
-	mutex_unlock(&all->mutex);
-	return is;
-}
-
-/* No answer came in time: the next one may take longer. */
-static void
-be_patient(struct peer *p)
-{
-	if (p->patience_ms < MOST_LEASE_MS)
-		p->patience_ms *= 2;
-}
-
-/* Whether it can be reached: to open a line to one that cannot takes long. */
-static bool
-can_be_reached(struct peer *p)
-{
-	const struct conf_cluster *c = p->all->conf;
-	const struct conf_node *n = &c->nodes[p->node];
-	enum err e;
-
-	if (group_line_is_open(p->line))
-		return true;
-	e = sockets_probe(n->host, n->port, (int)p->patience_ms);
-	if (e == ERR_UNAVAILABLE)
-		be_patient(p);
-	/* The machine answers, but no agent: one may be starting there. */
-	if (e == ERR_NO_EVENT && is_waiting(p->all) &&
-	    resignation_of(n, (int)c->heartbeat_ms)) {
-		mutex_lock(&p->all->mutex);
-		tenure_resigned(&p->all->tenure, p->node);
-		mutex_unlock(&p->all->mutex);
-		group_note_change(p->all->env);
-	}
-	return e == ERR_OK;
-}
-
-/* Count a yes, and see whether the lease that stood was long enough. */
-static void
-count_yes(struct peers *all, const struct tenure_yes *yes)
-{
-	int64_t before = tenure_until(&all->tenure), now_ms = clock_boot_ms();
-
-	assert(mutex_is_held(&all->mutex));
-	tenure_confirm(&all->tenure, yes, now_ms);
-	if (tenure_until(&all->tenure) <= before)
+	if (!p->is_connected || status->n == 0 || p->queue.n > MAX_QUEUED)
 		return;
-	if (before != TENURE_NEVER)
-		tenure_adapt(&all->lease, now_ms - all->renewed_ms, now_ms);
-	all->renewed_ms = yes->asked_ms;
+	channel_add_head(&p->queue, FRAME_STATUS, status->n);
+	buf_add_slice(&p->queue, buf_slice(status));
+	pthread_cond_signal(&p->changed);
 }
 
-static void
-note_yes(struct peer *p, uint32_t gen, const struct tenure_yes *yes)
-{
-	struct peers *all = p->all;
-	bool counts;
-
-	mutex_lock(&all->mutex);
-	counts = all->is_elected && gen == all->gen;
-	if (counts)
-		count_yes(all, yes);
-	mutex_unlock(&all->mutex);
-	if (counts)
-		group_note_change(all->env);
-}
-
-/* An answer came, or none in time, to what was asked at asked_ms. */
-static void
-note_pace(struct peer *p, enum err e, int64_t asked_ms)
-{
-	struct peers *all = p->all;
-	int64_t now_ms = clock_boot_ms();
-
-	if (e == ERR_NOT_ACKED)
-		be_patient(p);
-	if (e != ERR_OK)
-		return;
-	mutex_lock(&all->mutex);
-	tenure_adapt(&all->lease, now_ms - asked_ms, now_ms);
-	mutex_unlock(&all->mutex);
-}
-
-/* Whether it follows this node. */
 static bool
-agrees(struct peer *p, struct pulse *mine)
+is_wanted(const struct peer *p)
 {
-	struct tenure_yes yes = {.node = p->node, .asked_ms = clock_boot_ms()};
-	bool was_open = group_line_is_open(p->line);
-	struct pulse answer;
-	enum err e = converse(p, mine, &answer);
-
-	/* To open a line takes longer than to use it. */
-	if (was_open)
-		note_pace(p, e, yes.asked_ms);
-	if (e != ERR_OK)
-		return false;
-	keep_pulse(p, &answer);
-	yes.lease_ms = mine->lease_ms;
-	yes.bound_ms = answer.version == PULSE_MSG_FIRST
-			   ? peers_least_lease_ms(p->all->conf)
-			   : answer.bound_ms;
-	if (answer.follows)
-		note_yes(p, answer.gen, &yes);
-	return answer.follows;
+	return clock_mono_ms() - p->wanted_ms < FORGET_MS ||
+	       conf_cluster_find(p->peers->conf, p->listen) != NULL;
 }
 
-/* For how long to rely on a yes: older nodes wait for the least lease alone. */
-static int64_t
-lease_ms(struct peers *all)
-{
-	const struct conf_cluster *c = all->conf;
-	size_t i;
-
-	assert(mutex_is_held(&all->mutex));
-	for (i = 0; i < c->nnodes; i++)
-		if (i != c->self && all->peers[i].version < PULSE_MSG_LATEST)
-			return all->lease.least_ms;
-	if (tenure_is_prompt(&all->lease, clock_boot_ms()))
-		return all->lease.least_ms - (int64_t)c->heartbeat_ms / 2;
-	return all->lease.ms;
-}
-
-/* The question for a node. */
+/* Send what is queued until the connection ends.  Unlocks while it writes. */
 static void
-prepare_question(struct peer *p, struct pulse *mine)
+send_queued(struct peer *p, struct channel *c)
 {
-	struct peers *all = p->all;
-	bool may_hold;
+	struct mutex *mutex = &p->peers->mutex;
+	struct buf out = {0}, empty;
+	enum err e = ERR_OK;
 
-	all->describe(all->arg, mine);
-	mutex_lock(&all->mutex);
-	mine->lease_ms = (uint32_t)lease_ms(all);
-	may_hold = all->has_lifelines && p->version == PULSE_MSG_LATEST;
-	mutex_unlock(&all->mutex);
-	keep_pulse(&all->peers[all->conf->self], mine);
-	/* Not before it is master: the node may still watch the last one's. */
-	if (may_hold && p->follows && mine->role == ROLE_MASTER)
-		lifeline_hold(&p->lifeline, &all->conf->nodes[p->node]);
-	mine->lifeline = p->lifeline.master;
+	while (e == ERR_OK && is_wanted(p)) {
+		if (p->queue.n == 0 && !buf_failed(&p->queue)) {
+			mutex_wait(mutex, &p->changed);
+			continue;
+		}
+		empty = out;
+		out = p->queue;
+		p->queue = empty;
+		mutex_unlock(mutex);
+		if ((e = buf_error(&out)) == ERR_OK)
+			e = channel_write(
+			    c, buf_slice(&out), clock_mono_ms() + SEND_MS);
+		if (out.size > KEPT_BYTES)
+			buf_fini(&out);
+		buf_reset(&out);
+		mutex_lock(mutex);
+	}
+	buf_fini(&out);
 }
 
-/*
- * Returns when to ask again, in ms.  A node that was just elected asks again at
- * once if the other one has not turned to it yet, has just died, or is still
- * bound to the last master.
- */
+/* Connect once, and stay while that lasts.  Returns the ms to the next try. */
 static int64_t
-ask_peer(struct peer *p, bool in_a_hurry)
+stay_connected(struct peer *p)
 {
-	int64_t beat_ms = (int64_t)p->all->conf->heartbeat_ms;
-	struct pulse mine;
-	bool is_there;
+	const struct peer_address to = p->addresses[p->tries % p->naddresses];
+	const bool is_slow = p->tries++ / p->naddresses % 4 == 3;
+	struct channel c;
+	enum err e;
 
-	prepare_question(p, &mine);
-	is_there = can_be_reached(p);
-	p->follows = is_there && agrees(p, &mine);
-	if (!in_a_hurry)
-		return beat_ms * CALM;
-	if (is_there && (!p->follows || is_waiting(p->all)))
-		return SOON_MS;
-	return beat_ms / 2;
+	mutex_unlock(&p->peers->mutex);
+	e = transport_dial(&c, &to, p->peers->tls,
+	    clock_mono_ms() + (is_slow ? SLOW_DIAL_MS : DIAL_MS));
+	mutex_lock(&p->peers->mutex);
+	if (e != ERR_OK)
+		return e == ERR_DENIED ? STRANGER_MS : REDIAL_MS;
+	p->is_connected = true;
+	p->connected_to = to;
+	p->tries = 0;
+	queue_status(p);
+	send_queued(p, &c);
+	p->is_connected = false;
+	buf_fini(&p->queue);
+	channel_close(&c);
+	return 1;
 }
 
-/* Rest for ms, or until it is urgent.  False: it is time to stop. */
-static bool
-rest_until_hurry(struct peers *all, int64_t ms, bool *in_a_hurry)
+static struct peer **
+find_place(struct peers *ps, const char *listen)
 {
-	int64_t until_ms = clock_mono_ms() + ms;
-	bool go_on;
+	struct peer **place, **free_place = NULL;
 
-	mutex_lock(&all->mutex);
-	while (all->takes_part && all->is_elected == *in_a_hurry &&
-	       mutex_wait_until(&all->mutex, &all->wake, until_ms))
-		continue;
-	*in_a_hurry = all->is_elected;
-	go_on = all->takes_part;
-	mutex_unlock(&all->mutex);
-	return go_on;
+	for (place = ps->all; place < ps->all + SURVEY_MAX_NODES; place++)
+		if (*place != NULL && strcmp((*place)->listen, listen) == 0)
+			return place;
+		else if (*place == NULL && free_place == NULL)
+			free_place = place;
+	return free_place;
+}
+
+static void
+free_peer(struct peer *p)
+{
+	pthread_cond_destroy(&p->changed);
+	buf_fini(&p->status);
+	free(p->listen);
+	free(p->url);
+	free(p);
 }
 
 static void *
-keep_asking(void *arg)
+send_on(void *arg)
 {
 	struct peer *p = arg;
-	bool in_a_hurry = false;
-	int64_t ms;
+	struct peers *ps = p->peers;
+	int64_t rest_ms;
 
-	do
-		ms = ask_peer(p, in_a_hurry);
-	while (rest_until_hurry(p->all, ms, &in_a_hurry));
+	mutex_lock(&ps->mutex);
+	while (is_wanted(p)) {
+		rest_ms = p->naddresses == 0 ? RESOLVE_MS : stay_connected(p);
+		mutex_wait_until(
+		    &ps->mutex, &p->changed, clock_mono_ms() + rest_ms);
+	}
+	*find_place(ps, p->listen) = NULL;
+	mutex_unlock(&ps->mutex);
+	free_peer(p);
+	return NULL;
+}
+
+static struct peer *
+start_peer(struct peers *ps, const char *listen)
+{
+	struct peer *p = xcalloc(1, sizeof(*p));
+
+	p->peers = ps;
+	p->listen = xstrdup(listen);
+	clock_cond_init(&p->changed);
+	p->naddresses =
+	    transport_resolve(listen, p->addresses, MAX_ADDRESSES, false);
+	if ((p->is_name = p->naddresses == 0))
+		pthread_cond_signal(&ps->has_new_name);
+	if (transport_spawn(send_on, p))
+		return p;
+	free_peer(p);
+	return NULL;
+}
+
+/* NULL: it is this node, or there is no room. */
+static struct peer *
+want_peer(struct peers *ps, const char *listen)
+{
+	struct peer **place = find_place(ps, listen);
+
+	assert(mutex_is_held(&ps->mutex));
+	if (place == NULL ||
+	    strcmp(listen, ps->conf->nodes[ps->conf->self].listen) == 0)
+		return NULL;
+	if (*place == NULL)
+		*place = start_peer(ps, listen);
+	if (*place != NULL)
+		(*place)->wanted_ms = clock_mono_ms();
+	return *place;
+}
+
+void
+peers_want(struct peers *ps, const char *address)
+{
+	mutex_lock(&ps->mutex);
+	want_peer(ps, address);
+	mutex_unlock(&ps->mutex);
+}
+
+/* Unlocks meanwhile.  If the lookup fails, the old addresses stay. */
+static void
+resolve_peer(struct peers *ps, size_t i)
+{
+	struct peer_address found[MAX_ADDRESSES];
+	char *name = xstrdup(ps->all[i]->listen);
+	struct peer *p;
+	size_t n;
+
+	mutex_unlock(&ps->mutex);
+	n = transport_resolve(name, found, MAX_ADDRESSES, true);
+	mutex_lock(&ps->mutex);
+	if (n > 0 && (p = ps->all[i]) != NULL && strcmp(p->listen, name) == 0) {
+		memcpy(p->addresses, found, n * sizeof(*found));
+		p->naddresses = n;
+		pthread_cond_signal(&p->changed);
+	}
+	free(name);
+}
+
+/* A node that gets our status answers with its own, and its real address. */
+static void
+want_seeds(struct peers *ps)
+{
+	struct peer_address found[MAX_ADDRESSES];
+	char text[TRANSPORT_TEXT_SIZE];
+	size_t i, n;
+
+	for (i = 0; i < ps->conf->nseeds; i++) {
+		n = transport_resolve(
+		    ps->conf->seeds[i], found, MAX_ADDRESSES, true);
+		while (n > 0) {
+			transport_print(text, &found[--n]);
+			peers_want(ps, text);
+		}
+	}
+}
+
+static void *
+resolve_on(void *arg)
+{
+	struct peers *ps = arg;
+	const struct peer *p;
+	size_t i;
+
+	for (;;) {
+		want_seeds(ps);
+		mutex_lock(&ps->mutex);
+		for (i = 0; i < SURVEY_MAX_NODES; i++)
+			if ((p = ps->all[i]) != NULL && p->is_name &&
+			    !p->is_connected)
+				resolve_peer(ps, i);
+		mutex_wait_until(&ps->mutex, &ps->has_new_name,
+		    clock_mono_ms() + RESOLVE_MS);
+		mutex_unlock(&ps->mutex);
+	}
+	return NULL;
+}
+
+struct peers *
+peers_start(const struct conf_cluster *conf, struct tls *tls)
+{
+	struct peers *ps = xcalloc(1, sizeof(*ps));
+	size_t i;
+
+	ps->conf = conf;
+	ps->tls = tls;
+	mutex_init(&ps->mutex);
+	clock_cond_init(&ps->has_new_name);
+	for (i = 0; i < conf->nnodes; i++)
+		peers_want(ps, conf->nodes[i].listen);
+	if (!transport_spawn(resolve_on, ps))
+		abort();
+	return ps;
+}
+
+void
+peers_announce(struct peers *ps, const Pb__NodeStatus *status)
+{
+	const int64_t now = clock_mono_ms();
+	struct buf packed = {0}, old;
+	size_t i;
+
+	survey_pack(&packed, &status->base);
+	mutex_lock(&ps->mutex);
+	if (!buf_failed(&packed) &&
+	    (now - ps->announced_ms >= ANNOUNCE_MS ||
+		!slice_eq(buf_slice(&packed), buf_slice(&ps->status)))) {
+		old = ps->status;
+		ps->status = packed;
+		packed = old;
+		ps->id = status->id;
+		ps->announced_ms = now;
+		for (i = 0; i < SURVEY_MAX_NODES; i++)
+			if (ps->all[i] != NULL)
+				queue_status(ps->all[i]);
+	}
+	mutex_unlock(&ps->mutex);
+	buf_fini(&packed);
+}
+
+/* NULL if no node of this id was heard. */
+static struct peer *
+find_peer(struct peers *ps, uint64_t id)
+{
+	size_t i;
+
+	assert(mutex_is_held(&ps->mutex));
+	for (i = 0; i < SURVEY_MAX_NODES; i++)
+		if (ps->all[i] != NULL && ps->all[i]->id == id && id != 0)
+			return ps->all[i];
 	return NULL;
 }
 
 static void
-start_peer(struct peers *all, size_t node)
+keep_status(struct peer *p, const Pb__NodeStatus *status, struct slice bytes)
 {
-	struct peer *p = &all->peers[node];
+	struct peer *former = find_peer(p->peers, status->id);
 
-	p->node = node;
-	p->line = group_line_new(all->env, (int)node);
-	p->patience_ms = all->lease.least_ms < LEAST_PATIENCE_MS
-			     ? LEAST_PATIENCE_MS
-			     : all->lease.least_ms;
-	if (pthread_create(&p->thread, NULL, keep_asking, p) != 0) {
-		log_error("peers", "cannot start a thread");
-		abort();
+	if (former != NULL) { /* it may have moved */
+		former->id = 0;
+		buf_reset(&former->status);
 	}
-}
-
-struct peers *
-peers_new(const struct conf_cluster *conf)
-{
-	const int64_t least_ms = peers_least_lease_ms(conf);
-	struct peers *all = xcalloc(1, sizeof(*all));
-	size_t i;
-
-	all->conf = conf;
-	all->lease = (struct tenure_lease){.least_ms = least_ms,
-	    .most_ms = peers_most_lease_ms(conf),
-	    .ms = least_ms,
-	    .late_ms = clock_boot_ms()};
-	mutex_init(&all->mutex);
-	clock_cond_init(&all->wake);
-	for (i = 0; i < conf->nnodes; i++)
-		all->peers[i].all = all;
-	return all;
-}
-
-static void
-take_part(struct peers *all, bool does)
-{
-	mutex_lock(&all->mutex);
-	all->takes_part = does;
-	pthread_cond_broadcast(&all->wake);
-	mutex_unlock(&all->mutex);
-}
-
-void
-peers_start(
-    struct peers *all, struct env *env, peers_describe_f *describe, void *arg)
-{
-	size_t i;
-
-	all->env = env;
-	all->describe = describe;
-	all->arg = arg;
-	take_part(all, true);
-	for (i = 0; i < all->conf->nnodes; i++)
-		if (i != all->conf->self)
-			start_peer(all, i);
-}
-
-void
-peers_stop(struct peers *all)
-{
-	size_t i;
-
-	if (!all->takes_part)
-		return;
-	take_part(all, false);
-	for (i = 0; i < all->conf->nnodes; i++)
-		if (i != all->conf->self) {
-			pthread_join(all->peers[i].thread, NULL);
-			group_line_free(&all->peers[i].line);
-		}
-}
-
-void
-peers_elected(struct peers *all, uint32_t gen, int64_t bound_until)
-{
-	mutex_lock(&all->mutex);
-	all->is_elected = true;
-	all->gen = gen;
-	tenure_begin(&all->tenure, all->conf, bound_until);
-	pthread_cond_broadcast(&all->wake);
-	mutex_unlock(&all->mutex);
-}
-
-void
-peers_allow_lifelines(struct peers *all)
-{
-	mutex_lock(&all->mutex);
-	all->has_lifelines = true;
-	mutex_unlock(&all->mutex);
-}
-
-void
-peers_free_self(struct peers *all, int64_t bound_until)
-{
-	mutex_lock(&all->mutex);
-	tenure_free_self(&all->tenure, bound_until);
-	mutex_unlock(&all->mutex);
-}
-
-int64_t
-peers_support(
-    struct peers *all, const bool is_connected[CONF_MAX_NODES], bool *may_begin)
-{
-	const struct conf_cluster *c = all->conf;
-	int64_t now_ms = clock_boot_ms(), until_ms;
-	size_t i;
-
-	mutex_lock(&all->mutex);
-	assert(all->is_elected);
-	for (i = 0; i < c->nnodes; i++)
-		if (i != c->self && !is_connected[i])
-			tenure_lose(&all->tenure, i);
-	until_ms = tenure_until(&all->tenure);
-	*may_begin = tenure_may_begin(&all->tenure, now_ms);
-	mutex_unlock(&all->mutex);
-	return until_ms;
-}
-
-void
-peers_note(struct peers *all, const struct pulse *heard)
-{
-	const struct conf_cluster *c = all->conf;
-	size_t i;
-
-	for (i = 0; i < c->nnodes; i++)
-		if (i != c->self &&
-		    strcmp(c->nodes[i].listen, heard->listen) == 0)
-			keep_pulse(&all->peers[i], heard);
-}
-
-static bool
-is_silent(const struct peer *p)
-{
-	int64_t ms = clock_mono_ms() - p->heard_ms;
-
-	return ms > SILENT_MS &&
-	       ms > MISSED * CALM * p->all->conf->heartbeat_ms;
-}
-
-int64_t
-peers_pace_ms(struct peers *all)
-{
-	const struct peer *p;
-	int64_t ms;
-
-	mutex_lock(&all->mutex);
-	ms = lease_ms(all);
-	for (p = all->peers; p < all->peers + all->conf->nnodes; p++)
-		if (p->lease_ms > ms && !is_silent(p))
-			ms = p->lease_ms;
-	mutex_unlock(&all->mutex);
-	return ms;
-}
-
-static uint32_t
-newest_gen(const struct peers *all)
-{
-	uint32_t gen = 0;
-	size_t i;
-
-	assert(mutex_is_held(&all->mutex));
-	for (i = 0; i < all->conf->nnodes; i++)
-		if (all->peers[i].last.gen > gen)
-			gen = all->peers[i].last.gen;
-	return gen;
+	buf_reset(&p->status);
+	buf_add_slice(&p->status, bytes);
+	p->id = status->id;
+	free(p->url);
+	p->url = xstrdup(status->url);
+	p->heard_ms = clock_mono_ms();
+	if (!p->is_connected)
+		pthread_cond_signal(&p->changed); /* it is back: dial now */
 }
 
 bool
-peers_look(struct peers *all, size_t node, struct peer_view *v)
+peers_note(struct peers *ps, struct slice bytes)
 {
-	const struct peer *p = &all->peers[node];
-	bool is_known;
+	Pb__NodeStatus *status = survey_read_status(bytes);
+	struct peer *p;
+	size_t i;
 
-	mutex_lock(&all->mutex);
-	is_known = all->takes_part && p->heard_ms != 0;
-	*v = (struct peer_view){
-	    .last = p->last, .age_ms = clock_mono_ms() - p->heard_ms};
-	if (p->last.gen < newest_gen(all) && v->last.role == ROLE_MASTER)
-		v->last.role = ROLE_NONE;
-	v->is_silent = is_silent(p);
-	mutex_unlock(&all->mutex);
-	return is_known;
+	if (status == NULL)
+		return false;
+	mutex_lock(&ps->mutex);
+	/* A seed may be this node itself. */
+	if (status->id != ps->id && (p = want_peer(ps, status->listen)) != NULL)
+		keep_status(p, status, bytes);
+	for (i = 0; i < status->n_known; i++)
+		want_peer(ps, status->known[i]);
+	mutex_unlock(&ps->mutex);
+	survey_free_status(status);
+	return true;
 }
 
-struct peers_survey
-peers_survey(struct peers *all)
+void
+peers_survey(struct peers *ps, struct survey *s)
 {
-	const struct conf_cluster *c = all->conf;
-	struct peers_survey s = {.oldest_log = UINT32_MAX};
-	struct peer_view v;
-	size_t i, able = 0;
+	const struct peer *p;
+	Pb__NodeStatus *status;
+	size_t i;
 
-	for (i = 0; i < c->nnodes; i++) {
-		if (i == c->self)
-			continue;
-		if (!peers_look(all, i, &v)) {
-			s.oldest_log = 0;
-			continue;
-		}
-		if (v.last.log_file < s.oldest_log)
-			s.oldest_log = v.last.log_file;
-		s.wants_word |= v.last.wants_word && v.age_ms < WANTED_MS;
-		s.has_master |= !v.is_silent && v.last.role == ROLE_MASTER;
-		able += !v.is_silent && v.last.is_able;
+	s->n = s->nheard = 0;
+	mutex_lock(&ps->mutex);
+	survey_add(s, survey_read_status(buf_slice(&ps->status)), 0);
+	for (i = 0; i < SURVEY_MAX_NODES; i++)
+		if ((p = ps->all[i]) != NULL && p->id != 0 &&
+		    (status = survey_read_status(buf_slice(&p->status))) != NULL)
+			survey_add(s, status, clock_mono_ms() - p->heard_ms);
+	mutex_unlock(&ps->mutex);
+}
+
+bool
+peers_url(struct peers *ps, uint64_t id, char url[CONF_TEXT_MAX + 1])
+{
+	const struct peer *p;
+
+	mutex_lock(&ps->mutex);
+	if ((p = find_peer(ps, id)) != NULL)
+		snprintf(url, CONF_TEXT_MAX + 1, "%s", p->url);
+	mutex_unlock(&ps->mutex);
+	return p != NULL;
+}
+
+static struct peer *
+find_ready_peer(struct peers *ps, uint64_t id)
+{
+	struct peer *p = find_peer(ps, id);
+
+	return p != NULL && p->is_connected && p->queue.n <= MAX_QUEUED ? p
+									: NULL;
+}
+
+bool
+peers_can_send(struct peers *ps, uint64_t id)
+{
+	bool can;
+
+	mutex_lock(&ps->mutex);
+	can = find_ready_peer(ps, id) != NULL;
+	mutex_unlock(&ps->mutex);
+	return can;
+}
+
+void
+peers_send(struct peers *ps, uint64_t id, const Pb__RaftMessage *m)
+{
+	struct peer *p;
+
+	mutex_lock(&ps->mutex);
+	if ((p = find_ready_peer(ps, id)) != NULL) {
+		channel_add_head(&p->queue, FRAME_RAFT,
+		    protobuf_c_message_get_packed_size(&m->base));
+		survey_pack(&p->queue, &m->base);
+		pthread_cond_signal(&p->changed);
 	}
-	s.can_write = able >= conf_cluster_quorum(c);
-	return s;
+	mutex_unlock(&ps->mutex);
+}
+
+enum err
+peers_dial(struct peers *ps, uint64_t id, struct channel *c, int64_t deadline)
+{
+	struct peer_address to = {.len = 0};
+	const struct peer *p;
+
+	mutex_lock(&ps->mutex);
+	if ((p = find_peer(ps, id)) != NULL && p->is_connected)
+		to = p->connected_to;
+	mutex_unlock(&ps->mutex);
+	*c = (struct channel){.fd = -1};
+	return to.len == 0 ? ERR_UNAVAILABLE
+			   : transport_dial(c, &to, ps->tls, deadline);
 }

@@ -1,10 +1,13 @@
 /*
- * peers - the other nodes of the cluster, as this one hears of them.
+ * peers - the other nodes: where they are, and what they last said.
  *
- * For each there is a thread that sends it a pulse (store/node/pulse_msg.h)
- * again and again, and takes the answer.  Pulses that a node sends by itself
- * count as well.  What they say decides whether this node, once it was elected,
- * is master.
+ * There is a thread for each address, which keeps a connection to it and only
+ * sends.  Whatever the other node sends comes over its own connection.  Frames
+ * to a node that is not connected are dropped, as Raft allows.  Names are looked
+ * up by one more thread, and again while their address does not answer, so
+ * that nothing here waits for DNS.
+ *
+ * Any thread may call these functions.  The peers are never freed.
  */
 #ifndef CLUSTER_AGENT_PEERS_H
 #define CLUSTER_AGENT_PEERS_H
@@ -12,79 +15,41 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "store/base/conf_cluster.h"
-#include "store/node/pulse_msg.h"
+#include "cluster-agent/survey.h"
+#include "store/base/conf_text.h"
+#include "store/base/err.h"
 
-struct env;
+struct channel;
+struct conf_cluster;
 struct peers;
+struct tls;
 
-/* Describe this node, for the next pulse. */
-typedef void peers_describe_f(void *arg, struct pulse *mine);
+/* Connect to the nodes and seeds of the settings.  tls may be NULL. */
+struct peers *peers_start(const struct conf_cluster *, struct tls *);
 
-/* The conf must stay.  It is never freed: the keeper may ask until the end. */
-struct peers *peers_new(const struct conf_cluster *);
+/* Also connect to this HOST:PORT, until it was not wanted for minutes. */
+void peers_want(struct peers *, const char *address);
 
-/*
- * This node takes part: ask the others, until peers_stop().  Before and after
- * that nothing is known of them.  What is heard counts as a change of the
- * group: see group_note_change().
- */
-void peers_start(
-    struct peers *, struct env *, peers_describe_f *describe, void *arg);
-void peers_stop(struct peers *);
+/* This node's status; the others get it if it has changed, or is due again. */
+void peers_announce(struct peers *, const Pb__NodeStatus *);
 
-/*
- * This node was elected, and is bound to another until bound_until (see
- * tenure.h): ask the others, from now on in a hurry.
- */
-void peers_elected(struct peers *, uint32_t gen, int64_t bound_until);
+/* Another node's status has come.  False: it is malformed. */
+bool peers_note(struct peers *, struct slice status);
 
-/* It was elected, and turns out to be bound only until bound_until. */
-void peers_free_self(struct peers *, int64_t bound_until);
+/* After the first peers_announce().  The caller calls survey_fini(). */
+void peers_survey(struct peers *, struct survey *);
 
-/* The node's role ends with this process: as master it may hold lifelines. */
-void peers_allow_lifelines(struct peers *);
+/* False: the node has not been heard. */
+bool peers_url(struct peers *, uint64_t id, char url[CONF_TEXT_MAX + 1]);
 
-/* How long a master relies on a yes: at least (among older nodes), at most. */
-int64_t peers_least_lease_ms(const struct conf_cluster *);
-int64_t peers_most_lease_ms(const struct conf_cluster *);
+/* Whether a frame to this node would be sent, and not dropped at once. */
+bool peers_can_send(struct peers *, uint64_t id);
 
-/*
- * In what time a majority surely answers: the longest lease that this node or
- * any other finds necessary.  All have to agree on it: who gives up an election
- * before the others vote never wins one.
- */
-int64_t peers_pace_ms(struct peers *);
+/* Queue a FRAME_RAFT.  Never waits. */
+void peers_send(struct peers *, uint64_t id, const Pb__RaftMessage *);
 
-/*
- * Until when this node, which was elected, may believe that it is master, in
- * clock_boot_ms() or TENURE_NEVER; and whether it may begin to: see tenure.h.
- * Nodes that are not connected do not count.
- */
-int64_t peers_support(
-    struct peers *, const bool is_connected[CONF_MAX_NODES], bool *may_begin);
-
-/* A pulse came from another node. */
-void peers_note(struct peers *, const struct pulse *);
-
-/* The last that was heard of a node. */
-struct peer_view {
-	struct pulse last;
-	int64_t age_ms;
-	bool is_silent; /* too old to tell what the node is now */
-};
-
-/* False: nothing was heard yet.  A former master has ROLE_NONE. */
-bool peers_look(struct peers *, size_t node, struct peer_view *);
-
-/* What the others said of themselves. */
-struct peers_survey {
-	bool has_master;     /* another node is the master, as of just now */
-	bool can_write;      /* a quorum could without this node: so many others
-				were heard of just now, and could be master */
-	bool wants_word;     /* a replica, from the master: see struct pulse */
-	uint32_t oldest_log; /* the file that any may need; 0: all there are */
-};
-struct peers_survey peers_survey(struct peers *);
+/* Open a connection for requests.  The errors are those of transport_dial(). */
+enum err peers_dial(
+    struct peers *, uint64_t id, struct channel *, int64_t deadline);
 
 #endif

@@ -15,6 +15,7 @@
 #include "store/base/log.h"
 #include "store/base/loop.h"
 #include "store/bdb/compact.h"
+#include "store/bdb/tbl_counters.h"
 #include "store/node/role.h"
 #include "store/upkeep/tidy.h"
 #include "store/upkeep/upgrade.h"
@@ -25,6 +26,7 @@
 #define TIDY_FILE     "tidied"
 #define TIDY_MS       5000
 #define NOTE_EVERY_MS 10000
+#define QUIET_STEPS 2 /* until a replica compacts */
 #define IDLE_STEPS    5 /* until files are made smaller */
 
 struct tidying {
@@ -42,6 +44,9 @@ struct scavenger {
 	int64_t first_ms;  /* no pass is due before, in clock_mono_ms() */
 	struct role *role; /* or NULL */
 	struct tidying tidying;
+	/* How many events were removed: at the last look, and the last compaction. */
+	uint64_t removed, compacted;
+	unsigned int quiet_steps;
 	enum err upgraded; /* what the last upgrade ended with */
 	struct loop loop;  /* its mutex is of what follows */
 	bool is_running;
@@ -68,6 +73,17 @@ static bool
 may_scavenge(const struct scavenger *sc)
 {
 	return sc->role == NULL || role_is_master(sc->role, NULL);
+}
+
+/* The store of a node without a role may be about to be replaced. */
+static bool
+has_role(const struct scavenger *sc)
+{
+	struct role_view view = {.kind = ROLE_MASTER};
+
+	if (sc->role != NULL)
+		role_look(sc->role, &view);
+	return view.kind != ROLE_NONE;
 }
 
 static bool
@@ -98,8 +114,7 @@ may_tidy(void *arg)
 	bool may;
 
 	mutex_lock(&sc->loop.mutex);
-	may = !sc->loop.stopping && sc->pass.is_over && sc->holds == 0 &&
-	      may_scavenge(sc);
+	may = !sc->loop.stopping && sc->pass.is_over && sc->holds == 0;
 	mutex_unlock(&sc->loop.mutex);
 	return may;
 }
@@ -109,7 +124,7 @@ static bool
 may_upgrade(void *arg, const struct upgrade *so_far)
 {
 	(void)so_far;
-	return may_tidy(arg);
+	return may_tidy(arg) && may_scavenge(arg);
 }
 
 /* What keeps it from going on is told once. */
@@ -120,7 +135,7 @@ upgrade(struct scavenger *sc)
 	enum err e = upgrade_run(sc->env, &u);
 
 	if (e != sc->upgraded && e != ERR_OK && e != ERR_UNAVAILABLE &&
-	    e != ERR_RECOVERY && e != ERR_STALE)
+	    e != ERR_RECOVERY && e != ERR_NOT_MASTER && e != ERR_NOT_ACKED)
 		log_warn("upgrade", "table=%s stopped at position %llu: %s",
 		    tables_kind(u.table)->file, (unsigned long long)u.position,
 		    err_text(e));
@@ -171,8 +186,7 @@ log_tidying(struct tidying *t, enum err e)
 	t->outcome = e;
 	/* The agent stops, or somebody else says so. */
 	if (!is_known && e != ERR_OK && e != ERR_UNAVAILABLE &&
-	    e != ERR_RECOVERY && e != ERR_DISK_FULL && e != ERR_BUSY &&
-	    e != ERR_STALE)
+	    e != ERR_RECOVERY && e != ERR_DISK_FULL && e != ERR_BUSY)
 		log_warn("tidy", "aborted: %s", err_text(e));
 }
 
@@ -218,6 +232,33 @@ tidy_or_shrink(struct scavenger *sc)
 		write_tidied(sc);
 }
 
+/* A scavenge_go_on_f. */
+static bool
+may_compact(void *arg, const struct scavenge *so_far)
+{
+	(void)so_far;
+	return may_tidy(arg);
+}
+
+/*
+ * A replica gets the deletions of a pass from the master, but has to give the
+ * pages back itself.  It does when they have stopped coming.
+ */
+static void
+compact_replica(struct scavenger *sc)
+{
+	struct scavenge s = {.go_on = may_compact, .arg = sc};
+	struct counters now;
+
+	if (txn_run_once(sc->env, TXN_READ, tbl_counters_read, &now) != ERR_OK)
+		return;
+	sc->quiet_steps = now.removed == sc->removed ? sc->quiet_steps + 1 : 0;
+	sc->removed = now.removed;
+	if (sc->quiet_steps >= QUIET_STEPS && sc->compacted != now.removed &&
+	    scavenge_compact(sc->env, &s) == ERR_OK)
+		sc->compacted = now.removed;
+}
+
 /* Between passes.  The mutex is unlocked meanwhile. */
 static void
 upgrade_and_tidy(struct scavenger *sc)
@@ -225,7 +266,10 @@ upgrade_and_tidy(struct scavenger *sc)
 	assert(mutex_is_held(&sc->loop.mutex));
 	sc->is_running = true;
 	mutex_unlock(&sc->loop.mutex);
-	upgrade(sc);
+	if (may_scavenge(sc))
+		upgrade(sc);
+	else
+		compact_replica(sc);
 	tidy_or_shrink(sc);
 	mutex_lock(&sc->loop.mutex);
 	sc->is_running = false;
@@ -254,8 +298,7 @@ await_pass(struct scavenger *sc)
 		}
 		mutex_wait_until(&sc->loop.mutex, &sc->loop.changed,
 		    clock_mono_ms() + LOOK_EVERY_MS);
-		if (!sc->loop.stopping && sc->pass.is_over && sc->holds == 0 &&
-		    may_scavenge(sc))
+		if (!sc->loop.stopping && sc->pass.is_over && sc->holds == 0 && has_role(sc))
 			upgrade_and_tidy(sc);
 	}
 	go_on = sc->is_running = !sc->loop.stopping;
@@ -279,7 +322,7 @@ show_progress(void *arg, const struct scavenge *so_far)
 static void
 log_pass(const struct scavenge *s, enum err e)
 {
-	if (e == ERR_UNAVAILABLE || e == ERR_RECOVERY || e == ERR_STALE)
+	if (e == ERR_UNAVAILABLE || e == ERR_RECOVERY)
 		return; /* the agent stops, or says so itself */
 	if (e != ERR_OK)
 		log_warn("scavenge", "aborted: %s", err_text(e));
@@ -311,13 +354,26 @@ make_pass(struct scavenger *sc)
 	mutex_unlock(&sc->loop.mutex);
 }
 
+static void
+note_compacted(struct scavenger *sc)
+{
+	struct counters now;
+
+	if (sc->role != NULL && role_has_peers(sc->role) &&
+	    txn_run_once(sc->env, TXN_READ, tbl_counters_read, &now) == ERR_OK)
+		sc->compacted = now.removed;
+}
+
 static void *
 scavenge_on(void *arg)
 {
 	struct scavenger *sc = arg;
 
-	while (await_pass(sc))
+	note_compacted(sc);
+	while (await_pass(sc)) {
 		make_pass(sc);
+		note_compacted(sc);
+	}
 	return NULL;
 }
 

@@ -29,7 +29,6 @@ struct supervisor {
 	struct custody *custody;
 	sigset_t signals;
 	pid_t child;
-	bool stands_back; /* the next one, in its cluster */
 	bool stopping;
 	int64_t pause_ms;
 };
@@ -85,7 +84,7 @@ become_custodian(struct supervisor *s, pid_t parent)
 	prctl(PR_SET_PDEATHSIG, SIGKILL);
 	if (getppid() != parent)
 		_exit(EX_TEMPFAIL); /* it died before the line above */
-	_exit(custodian_run(s->conf, s->stands_back));
+	_exit(custodian_run(s->conf));
 }
 
 /*
@@ -130,21 +129,12 @@ take_pause(struct supervisor *s)
 		s->pause_ms = LAST_PAUSE_MS;
 }
 
-static bool
-wants_to_begin_anew(int status)
-{
-	return WEXITSTATUS(status) == EX_TEMPFAIL ||
-	       WEXITSTATUS(status) == CUSTODIAN_STANDS_BACK;
-}
-
 static void
 judge_end(struct supervisor *s, int status, int64_t lived_ms)
 {
-	s->stands_back =
-	    WIFEXITED(status) && WEXITSTATUS(status) == CUSTODIAN_STANDS_BACK;
 	if (lived_ms >= CALM_MS)
 		s->pause_ms = FIRST_PAUSE_MS;
-	if (WIFEXITED(status) && wants_to_begin_anew(status))
+	if (WIFEXITED(status) && WEXITSTATUS(status) == EX_TEMPFAIL)
 		return; /* at once */
 	if (WIFSIGNALED(status))
 		log_warn("agent", "the custodian was killed by signal %d",
@@ -173,7 +163,7 @@ supervise(struct supervisor *s)
 		}
 		status = await_child(s);
 		if (s->stopping && WIFEXITED(status))
-			return wants_to_begin_anew(status)
+			return WEXITSTATUS(status) == EX_TEMPFAIL
 				   ? EX_OK
 				   : WEXITSTATUS(status);
 		if (!s->stopping)

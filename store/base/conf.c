@@ -166,6 +166,10 @@ check_whole(struct file *f, const char *end)
 	if (c->data == NULL)
 		return conf_refuse(
 		    &f->fault, end, "\"data\" is missing; it must be " FOLDER);
+	if (c->cluster != NULL && c->cluster->nseeds > 0 && c->url == NULL)
+		return conf_refuse(&f->fault, find_seen(f, "cluster"),
+		    "with \"seeds\", the file needs a \"url\", at which clients "
+		    "reach this node");
 	if (c->max_body_bytes >= c->max_event_bytes)
 		return ERR_OK;
 	return conf_refuse(&f->fault,
@@ -279,6 +283,8 @@ set_url(struct conf *c)
 		c->url = xstrdup(c->cluster->nodes[c->cluster->self].url);
 	if (c->url == NULL)
 		c->url = xstrdup("http://127.0.0.1:2113");
+	if (c->cluster != NULL && c->cluster->nseeds > 0)
+		c->cluster->nodes[0].url = xstrdup(c->url);
 }
 
 static void

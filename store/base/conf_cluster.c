@@ -38,6 +38,49 @@ keep_nodes(void *section, const struct conf_member *m, struct json_value v)
 	return v.kind == JSON_ARRAY;
 }
 
+static bool
+read_seeds(void *section, const struct conf_member *m, struct json_value v)
+{
+	struct conf_cluster *c = section;
+	struct json_value seed;
+	struct json_iter it;
+
+	if (v.kind != JSON_ARRAY)
+		return false;
+	json_iter_init(&it, v);
+	while (json_iter_next(&it, &seed))
+		if (c->nseeds == CONF_MAX_NODES ||
+		    !conf_read_text(&c->seeds[c->nseeds++], m, seed))
+			return false;
+	return c->nseeds > 0;
+}
+
+static bool
+read_votes(void *field, const struct conf_member *m, struct json_value v)
+{
+	(void)m;
+	*(bool *)field = slice_is(v.text, "true");
+	return v.kind == JSON_BOOL;
+}
+
+static bool
+read_priority(void *field, const struct conf_member *m, struct json_value v)
+{
+	int64_t n;
+
+	if (!json_int(v, &n) || n < m->min || n > m->max)
+		return false;
+	*(int32_t *)field = (int32_t)n;
+	return true;
+}
+
+static bool
+is_absolute(const char *path)
+{
+	return path[0] == '/';
+}
+
+#define PATH .read = conf_read_text, .fits = is_absolute, .must = "an absolute path"
 #define FIELD(key) .name = #key, .field = offsetof(struct conf_cluster, key)
 
 static const struct conf_member members[] = {
@@ -55,6 +98,17 @@ static const struct conf_member members[] = {
 	.must = "\"disk\" or \"os\"", .words = {"disk", "os"}},
     {FIELD(heartbeat_ms), .read = conf_read_unsigned, .min = 20, .max = 10000},
     {FIELD(log_keep_mb), .read = conf_read_unsigned, .min = 64, .max = 1048576},
+    {.name = "seeds",
+	.read = read_seeds,
+	.fits = conf_is_address,
+	.must = "an array of 1 to 9 addresses, as in [\"rill.example:7001\"]"},
+    {FIELD(size), .read = conf_read_unsigned, .min = 1, .max = CONF_MAX_NODES},
+    {FIELD(votes), .read = read_votes, .must = "true or false"},
+    {FIELD(priority), .read = read_priority, .min = INT32_MIN, .max = INT32_MAX},
+    {FIELD(secret_file), PATH},
+    {FIELD(certificate_file), PATH},
+    {FIELD(key_file), PATH},
+    {FIELD(ca_file), PATH},
 };
 #define MEMBERS (sizeof(members) / sizeof(members[0]))
 
@@ -123,7 +177,6 @@ read_node(struct section *s, struct json_value v)
 	    .n = NODE_MEMBERS,
 	    .out = node,
 	    .seen = seen};
-	struct slice host;
 	enum err e;
 
 	if (s->c.nnodes == CONF_MAX_NODES || v.kind != JSON_OBJECT)
@@ -133,12 +186,8 @@ read_node(struct section *s, struct json_value v)
 		    CONF_MAX_NODES);
 	s->c.nnodes++;
 	node->tcp_port = node->secure_tcp_port = CONF_AS_HERE;
-	if ((e = conf_read_members(&o, v, s->fault)) != ERR_OK ||
-	    (e = check_node(s, node, v.text.p)) != ERR_OK)
-		return e;
-	conf_text_is_address(node->listen, &host, &node->port);
-	node->host = xstrndup(host.p, host.n);
-	return ERR_OK;
+	e = conf_read_members(&o, v, s->fault);
+	return e == ERR_OK ? check_node(s, node, v.text.p) : e;
 }
 
 static enum err
@@ -152,6 +201,35 @@ find_self(struct section *s)
 	return conf_refuse(s->fault, s->listen_at,
 	    "\"listen\" must match an entry of \"nodes\", but %s does not",
 	    s->listen);
+}
+
+static enum err
+check_credentials(struct section *s, const char *at)
+{
+	const struct conf_cluster *c = &s->c;
+	int files = (c->certificate_file != NULL) + (c->key_file != NULL) +
+		    (c->ca_file != NULL);
+
+	if (files == 0 || (files == 3 && c->secret_file == NULL))
+		return ERR_OK;
+	return conf_refuse(s->fault, at,
+	    "\"cluster\" takes either \"secret_file\", or all of "
+	    "\"certificate_file\", \"key_file\" and \"ca_file\"");
+}
+
+/* With seeds, the list has this node alone. */
+static enum err
+list_self(struct section *s, const char *at)
+{
+	if (s->c.size == 0 || s->nodes.text.p != NULL)
+		return conf_refuse(s->fault, at,
+		    "\"seeds\" needs \"size\", the number of nodes, and "
+		    "replaces \"nodes\"");
+	s->c.nodes[s->c.nnodes++] =
+	    (struct conf_node){.listen = xstrdup(s->listen),
+		.tcp_port = CONF_AS_HERE,
+		.secure_tcp_port = CONF_AS_HERE};
+	return ERR_OK;
 }
 
 static enum err
@@ -171,14 +249,21 @@ read_section(struct section *s, struct json_value v)
 		return conf_refuse(s->fault, v.text.p,
 		    "\"cluster\" must be an object with \"listen\" and "
 		    "\"nodes\"");
-	if ((e = conf_read_members(&o, v, s->fault)) != ERR_OK)
+	if ((e = conf_read_members(&o, v, s->fault)) != ERR_OK ||
+	    (e = check_credentials(s, v.text.p)) != ERR_OK)
 		return e;
+	if (s->listen != NULL && s->c.nseeds > 0)
+		return list_self(s, v.text.p);
+	if (s->c.size != 0 && s->c.nseeds == 0)
+		return conf_refuse(s->fault, v.text.p, "\"size\" only goes with \"seeds\"");
 	if (s->listen == NULL || s->nodes.text.p == NULL)
 		return conf_refuse(s->fault, v.text.p,
-		    "\"cluster\" must have both \"listen\" and \"nodes\"");
+		    "\"cluster\" must have both \"listen\" and \"nodes\", "
+		    "or \"seeds\" in place of \"nodes\"");
 	json_iter_init(&it, s->nodes);
 	while (e == ERR_OK && json_iter_next(&it, &node))
 		e = read_node(s, node);
+	s->c.size = (unsigned)s->c.nnodes;
 	return e == ERR_OK ? find_self(s) : e;
 }
 
@@ -187,7 +272,7 @@ conf_cluster_read(
     struct conf_cluster **out, struct json_value v, struct conf_fault *fault)
 {
 	struct section s = {
-	    .c = {.heartbeat_ms = 100, .log_keep_mb = 2048}, .fault = fault};
+	    .c = {.heartbeat_ms = 100, .log_keep_mb = 2048, .votes = true}, .fault = fault};
 	struct conf_cluster *c;
 	enum err e = read_section(&s, v);
 
@@ -211,16 +296,26 @@ conf_cluster_free(struct conf_cluster **cp)
 		return;
 	for (i = 0; i < c->nnodes; i++) {
 		free(c->nodes[i].listen);
-		free(c->nodes[i].host);
 		free(c->nodes[i].url);
 		free(c->nodes[i].tcp_host);
 	}
+	for (i = 0; i < c->nseeds; i++)
+		free(c->seeds[i]);
+	free(c->secret_file);
+	free(c->certificate_file);
+	free(c->key_file);
+	free(c->ca_file);
 	free(c);
 	*cp = NULL;
 }
 
-size_t
-conf_cluster_quorum(const struct conf_cluster *c)
+const struct conf_node *
+conf_cluster_find(const struct conf_cluster *c, const char *listen)
 {
-	return c->nnodes / 2 + 1;
+	size_t i;
+
+	for (i = 0; i < c->nnodes; i++)
+		if (strcmp(c->nodes[i].listen, listen) == 0)
+			return &c->nodes[i];
+	return NULL;
 }

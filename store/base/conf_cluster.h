@@ -2,11 +2,13 @@
  * conf_cluster - the section "cluster" of rill.json.
  *
  * The same section stands in the file of every node, but for "listen", which
- * says which of the nodes this one is.
+ * says which of the nodes this one is.  It either lists all "nodes", or has "seeds"
+ * to find them through and their number, "size".
  */
 #ifndef STORE_BASE_CONF_CLUSTER_H
 #define STORE_BASE_CONF_CLUSTER_H
 
+#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
@@ -32,8 +34,6 @@ enum conf_replica_durability {
 
 struct conf_node {
 	char *listen; /* HOST:PORT, as in the file */
-	char *host;   /* of it, without brackets */
-	uint16_t port;
 	char *url; /* where clients find it; as conf.url */
 
 	/* Where those of the TCP protocol do.  NULL: the host of url.  A port
@@ -43,13 +43,21 @@ struct conf_node {
 };
 
 struct conf_cluster {
-	struct conf_node nodes[CONF_MAX_NODES]; /* the first makes the group */
-	size_t nnodes;                          /* 1 to CONF_MAX_NODES */
-	size_t self;                            /* which of them this one is */
-	enum conf_acks acks;                    /* "quorum" or "all" */
+	/* With seeds, only this node; conf_read() fills in its url. */
+	struct conf_node nodes[CONF_MAX_NODES];
+	size_t nnodes;               /* 1 to CONF_MAX_NODES */
+	size_t self;                 /* which of them this one is */
+	char *seeds[CONF_MAX_NODES]; /* HOST:PORT */
+	size_t nseeds;
+	unsigned size;       /* 1 to CONF_MAX_NODES; without seeds, nnodes */
+	enum conf_acks acks; /* "quorum" or "all" */
 	enum conf_replica_durability replica_durability; /* "disk", "os" */
 	unsigned heartbeat_ms;                           /* 20 to 10000; 100 */
 	unsigned log_keep_mb; /* 64 to 1048576; 2048 */
+	bool votes;           /* true */
+	int32_t priority;     /* 0 */
+	/* Absolute paths, or NULL.  The first, or the other three, or none. */
+	char *secret_file, *certificate_file, *key_file, *ca_file;
 };
 
 /*
@@ -62,7 +70,8 @@ enum err conf_cluster_read(
 /* Clears the pointer; accepts NULL inside. */
 void conf_cluster_free(struct conf_cluster **);
 
-/* How many nodes, this one included, are more than half of all. */
-size_t conf_cluster_quorum(const struct conf_cluster *);
+/* The entry of "nodes" with this address, or NULL. */
+const struct conf_node *conf_cluster_find(
+    const struct conf_cluster *, const char *listen);
 
 #endif

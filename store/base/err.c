@@ -50,8 +50,6 @@ err_text(enum err e)
 		return "deadlock";
 	case ERR_RECOVERY:
 		return "the environment needs recovery";
-	case ERR_STALE:
-		return "the tables must be reopened";
 	}
 	return "unknown error";
 }

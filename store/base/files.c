@@ -287,6 +287,16 @@ files_write(const char *dir, const char *name, const char *text)
 }
 
 int
+files_remove(const char *dir, const char *name)
+{
+	char *path = xasprintf("%s/%s", dir, name);
+	int r = unlink(path) == 0 || errno == ENOENT ? 0 : errno;
+
+	free(path);
+	return r;
+}
+
+int
 files_flush_names(const char *dir)
 {
 	int fd = open(dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC), r = 0;

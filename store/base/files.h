@@ -73,6 +73,9 @@ int files_size(const char *path, uint64_t *n);
 /* Put this text into a file in place of what is there, all or nothing. */
 int files_write(const char *dir, const char *name, const char *text);
 
+/* Remove a file from a folder, if it is there. */
+int files_remove(const char *dir, const char *name);
+
 /* Make the names in a folder as durable as the files. */
 int files_flush_names(const char *dir);
 

@@ -43,13 +43,6 @@ env_err(int db_error)
 		return ERR_DEADLOCK;
 	case DB_RUNRECOVERY:
 		return ERR_RECOVERY;
-	case DB_REP_HANDLE_DEAD:
-	case DB_REP_LOCKOUT:
-		return ERR_STALE;
-	case DB_REP_UNAVAIL:
-		return ERR_NO_MASTER;
-	case EACCES: /* what a replica says to a write */
-		return ERR_NOT_MASTER;
 	case DB_VERSION_MISMATCH:
 	case DB_OLD_VERSION:
 		return ERR_CORRUPT;
@@ -77,33 +70,13 @@ is_message(const char *text, const char *number)
 	return strncmp(text, number, strlen(number)) == 0;
 }
 
-/*
- * Whether a message of the library means nothing.  It logs each call that is
- * refused while replication replaces the tables or a master becomes a replica;
- * such calls are repeated.  It counts naps as minutes.  And a replica looks for
- * tables in all files of the data folder.
- */
-static bool
-is_noise(const struct env *env, const char *text)
-{
-	static const char *const noise[] = {"BDB3504", "BDB3505", "BDB3507",
-	    "BDB3509", "BDB0178", "BDB0210", "BDB0004 fop_read", "BDB0111",
-	    "BDB3041", "BDB4572"};
-	size_t i;
-
-	for (i = 0; i < sizeof(noise) / sizeof(noise[0]); i++)
-		if (is_message(text, noise[i]))
-			return env->group.conf != NULL;
-	return is_message(text, PANICKED);
-}
-
 static void
 on_message(const DB_ENV *handle, const char *prefix, const char *text)
 {
 	struct env *env = handle->app_private;
 
 	(void)prefix;
-	if (is_noise(env, text))
+	if (is_message(text, PANICKED))
 		return;
 	if (is_message(text, PANICS))
 		atomic_store(&env->has_failed, true);
@@ -112,10 +85,7 @@ on_message(const DB_ENV *handle, const char *prefix, const char *text)
 		log_warn("library", "%s", text);
 }
 
-/*
- * Called by the thread that met the event.  It must not call the library, but
- * for the one that is about to vote.
- */
+/* Called by the thread that met the event.  It must not call the library. */
 static void
 on_event(DB_ENV *handle, uint32_t event, void *info)
 {
@@ -125,16 +95,6 @@ on_event(DB_ENV *handle, uint32_t event, void *info)
 	if (event == DB_EVENT_PANIC && !atomic_exchange(&env->panicked, true) &&
 	    atomic_load(&env->has_failed) && !env->is_recovering)
 		log_warn("store", "the agent will now recover the store");
-	if (event == DB_EVENT_REP_LOCAL_SITE_REMOVED)
-		atomic_store(&env->is_out, true);
-	if (event == DB_EVENT_REP_MASTER)
-		atomic_fetch_add(&env->masterships, 1);
-	if (event == DB_EVENT_REP_STARTUPDONE)
-		atomic_store(&env->was_synced, true);
-	txn_note_event(event);
-	group_note_change(env);
-	if (event == DB_EVENT_REP_MASTER_FAILURE)
-		group_prepare_vote(env);
 }
 
 /* regions.c knows how many bytes they take. */
@@ -169,8 +129,6 @@ configure_handle(struct env *env, const struct env_options *o)
 		return r;
 	if (!o->sync && (r = h->set_flags(h, DB_TXN_WRITE_NOSYNC, 1)) != 0)
 		return r;
-	if (o->group != NULL && (r = group_configure(h, o->group)) != 0)
-		return r;
 	return set_limits(h, o->cache_bytes);
 }
 
@@ -181,8 +139,6 @@ open_environment(struct env *env, const struct env_options *o)
 			 DB_INIT_LOCK | DB_THREAD;
 	int r;
 
-	if (o->group != NULL)
-		flags |= DB_INIT_REP;
 	if (o->recover)
 		flags |= DB_CREATE |
 			 (o->from_backup ? DB_RECOVER_FATAL : DB_RECOVER);
@@ -218,14 +174,12 @@ open_all(struct env *env, const struct env_options *o)
 		  o->dir, in_files ? regions_bytes(o->cache_bytes) : 0)) != 0 ||
 		(r = env_io_flush_logs(o->dir)) != 0))
 		return r;
-	if (o->recover && o->group != NULL)
-		env_remove_spare_log(o->dir);
 	if ((r = open_environment(env, o)) != 0)
 		return r;
 	regions_find(&env->regions, o->dir);
 	if (in_files && (r = regions_reserve(&env->regions, o->dir)) != 0)
 		return r;
-	return o->group == NULL ? env_tables_open(env, o->recover) : 0;
+	return env_tables_open(env, o->recover);
 }
 
 /* The library that runs must be the one we were compiled for. */
@@ -242,16 +196,6 @@ version_fits(void)
 	return false;
 }
 
-/* Close what could not be opened because of e.  ERR_STALE: see env_close(). */
-static enum err
-give_up(struct env *env, enum err e)
-{
-	if (e != ERR_RECOVERY && !env_panicked(env))
-		return env_close(&env) == ERR_STALE ? ERR_STALE : e;
-	env_abandon(&env);
-	return e;
-}
-
 enum err
 env_open(struct env **out, const struct env_options *o)
 {
@@ -262,46 +206,33 @@ env_open(struct env **out, const struct env_options *o)
 	if (!version_fits())
 		return ERR_CORRUPT;
 	env = xcalloc(1, sizeof(*env));
-	if (o->group != NULL)
-		env->group = *o->group;
 	env->messages = (struct log_burst){.mutex = PTHREAD_MUTEX_INITIALIZER,
 	    .topic = "library",
 	    .what = "messages",
 	    .period_ms = 1000,
 	    .most = MESSAGES_PER_S};
-	env->tables = env_tables_new(env);
-	env_use_snapshots(env, o->group == NULL);
-	env->is_synced = o->sync;
+	env->tables = env_tables_new();
 	r = open_all(env, o);
 	if (r != 0 && r != DB_RUNRECOVERY) /* the agent is about to do so */
 		log_error("store", "opening %s: %s", o->dir, db_strerror(r));
-	/* Here EACCES is about files, not about being a replica. */
-	e = r == EACCES ? ERR_IO : env_err(r);
-	/* A worker joins the group at once. */
-	if (e == ERR_OK && o->group != NULL && !o->group->is_agent)
-		e = group_start(env, &env->group);
-	if (e != ERR_OK)
-		return give_up(env, e);
-	*out = env;
-	return ERR_OK;
+	if ((e = env_err(r)) == ERR_OK)
+		*out = env;
+	else if (e == ERR_RECOVERY || env_panicked(env))
+		env_abandon(&env);
+	else
+		env_close(&env);
+	return e;
 }
 
-/*
- * A DB_ENV that is opened or closed while replication locks everybody out, and
- * DB_REP_CONF_NOWAIT is set, leaves the environment with a wrong count of who
- * is inside (5.3.28: __env_refresh calls __env_db_rep_exit whether
- * __env_rep_enter succeeded or not), and the next lockout waits for ever.
- * Without NOWAIT every call would wait in steps of 5 s instead.
- */
-enum err
+void
 env_close(struct env **envp)
 {
 	struct env *env = *envp;
-	int r = 0;
+	int r;
 
 	if (env == NULL)
-		return ERR_OK;
-	env_close_tables(env);
+		return;
+	env_tables_close(env);
 	if (env->handle != NULL &&
 	    (r = env->handle->close(env->handle, 0)) != 0 &&
 	    r != DB_RUNRECOVERY) /* the next agent does so */
@@ -311,7 +242,6 @@ env_close(struct env **envp)
 	env_tables_free(&env->tables);
 	free(env);
 	*envp = NULL;
-	return r == DB_REP_LOCKOUT ? ERR_STALE : ERR_OK;
 }
 
 void
@@ -358,24 +288,17 @@ env_is_sound(struct env *env)
 	       (flags & DB_PANIC_ENVIRONMENT) == 0;
 }
 
-void
-env_use_snapshots(struct env *env, bool may)
-{
-	atomic_store(&env->is_replica, !may);
-}
-
 enum err
 env_checkpoint(struct env *env, uint32_t kbytes)
 {
-	unsigned int masterships = atomic_load(&env->masterships);
-	bool is_due =
-	    kbytes == 0 || masterships != atomic_load(&env->checkpointed);
-	int r = env->handle->txn_checkpoint(
-	    env->handle, kbytes, 0, is_due ? DB_FORCE : 0);
+	return env_err(env->handle->txn_checkpoint(
+	    env->handle, kbytes, 0, kbytes == 0 ? DB_FORCE : 0));
+}
 
-	if (r == 0)
-		atomic_store(&env->checkpointed, masterships);
-	return env_err(r);
+enum err
+env_flush(struct env *env)
+{
+	return env_err(env->handle->log_flush(env->handle, NULL));
 }
 
 enum err

@@ -14,7 +14,6 @@
 
 #include "store/base/err.h"
 #include "store/bdb/env_tables.h"
-#include "store/bdb/group.h"
 
 #define ENV_LOG_FILE_BYTES   (32u << 20)
 #define ENV_LOG_BUFFER_BYTES (4u << 20)
@@ -27,25 +26,18 @@ struct env_options {
 	bool recover;     /* for the agent: recover first, then create tables */
 	bool from_backup; /* apply all of the log, not only its end */
 	bool sync;        /* a commit waits for the disk */
-	const struct group_options *group; /* NULL: the node is alone */
 };
 
 /*
- * Join the environment in options->dir, or recover it.  Without a group the
- * tables are open afterwards.  With a group, env_open_tables() opens them, and
- * the agent calls group_start() itself.
+ * Join the environment in options->dir, or recover it, and open the tables.
  *
- * ERR_RECOVERY: it must be recovered first.  ERR_UNAVAILABLE: it is not ready
- * yet.  ERR_STALE: as for env_close().  ERR_DISK_FULL, ERR_IO: the log says
- * why.  ERR_CORRUPT: another version of the library has made it.
+ * ERR_RECOVERY: it must be recovered first.  ERR_DISK_FULL, ERR_IO: the log
+ * says why.  ERR_CORRUPT: another version of the library has made it.
  */
 enum err env_open(struct env **, const struct env_options *);
 
-/*
- * Close the environment properly.  ERR_STALE: replication had locked this
- * process out, and the environment needs recovery: see env.c.
- */
-enum err env_close(struct env **);
+/* Close the environment properly.  Accepts NULL inside. */
+void env_close(struct env **);
 
 /*
  * Leave an environment that has panicked, or whose agent is gone, without
@@ -67,18 +59,13 @@ bool env_panicked(const struct env *);
 bool env_is_sound(struct env *);
 
 /*
- * Whether the library has snapshots, which it does not on a replica.  A node of
- * a group counts as one until this says otherwise.
- */
-void env_use_snapshots(struct env *, bool);
-
-/*
- * Write a checkpoint if at least kbytes of log were written since the last one,
- * or if this node has become master since; 0: always.  Recovery then need not
- * go back to where the master changed, which the library may not get over: see
- * group.c.  ERR_RECOVERY, ERR_DISK_FULL, ERR_IO.
+ * Write a checkpoint if at least kbytes of log were written since the last one;
+ * 0: always.  ERR_RECOVERY, ERR_DISK_FULL, ERR_IO.
  */
 enum err env_checkpoint(struct env *, uint32_t kbytes);
+
+/* Wait until every commit so far is on the disk.  The same errors. */
+enum err env_flush(struct env *);
 
 /* What the library counts about an environment. */
 struct env_stat {

@@ -30,10 +30,7 @@ copy_page(DB_MPOOLFILE *file, uint64_t at, char *to)
 	return file->put(file, page, DB_PRIORITY_VERY_LOW, 0);
 }
 
-/*
- * Find where the table ends; what is added later is in the log.  The call also
- * fails if a replica's tables were replaced, which reading the cache does not.
- */
+/* Find where the table ends; what is added later is in the log. */
 static int
 find_end(DB *db, uint64_t *end)
 {
@@ -42,8 +39,7 @@ find_end(DB *db, uint64_t *end)
 
 	if ((r = db->stat(db, NULL, &stat, DB_FAST_STAT)) != 0)
 		return r;
-	if (*end == 0)
-		*end = (uint64_t)stat->bt_pagecnt * ENV_PAGE_BYTES;
+	*end = (uint64_t)stat->bt_pagecnt * ENV_PAGE_BYTES;
 	free(stat);
 	return 0;
 }
@@ -57,7 +53,7 @@ env_copy_pages(struct env *env, struct env_pages *p)
 	int r = 0;
 
 	assert(p->size % ENV_PAGE_BYTES == 0);
-	if (p->end == 0 || env->group.conf != NULL)
+	if (p->end == 0)
 		r = find_end(db, &p->end);
 	p->n = 0;
 	for (; r == 0 && p->n < p->size && at < p->end; at += ENV_PAGE_BYTES)

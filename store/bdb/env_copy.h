@@ -16,8 +16,7 @@
  * the other are of different moments; recovery from the log makes one state of
  * them.  Others wait for one page at most.
  *
- * ERR_STALE: the tables were opened again since, see store.h.  ERR_RECOVERY,
- * ERR_IO.
+ * ERR_RECOVERY, ERR_IO.
  */
 struct env_pages {
 	enum table table;

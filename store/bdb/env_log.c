@@ -65,35 +65,19 @@ env_make_spare_log(const char *dir, const char *name, size_t bytes)
 	return r;
 }
 
-void
-env_remove_spare_log(const char *dir)
-{
-	char *path = xasprintf("%s/" ENV_SPARE_LOG, dir);
-
-	unlink(path);
-	free(path);
-}
-
-/* Make the file of that name, beside path, the one at path. */
-static bool
-take_file(const char *name, const char *path)
-{
-	const char *end = strrchr(path, '/');
-	char *spare = xasprintf("%.*s/%s", (int)(end - path), path, name);
-	bool is_taken = rename(spare, path) == 0;
-
-	free(spare);
-	return is_taken;
-}
-
 bool
 env_take_spare_log(const char *path)
 {
+	const char *end;
+	char *spare;
+
 	if (!env_io_names_log(path) || access(path, F_OK) == 0)
 		return false;
 	/* If there is no spare, the library makes the file itself. */
-	if (!take_file(ENV_SPARE_LOG, path))
-		take_file(ENV_GROUP_SPARE_LOG, path);
+	end = strrchr(path, '/');
+	spare = xasprintf("%.*s/" ENV_SPARE_LOG, (int)(end - path), path);
+	rename(spare, path);
+	free(spare);
 	return true;
 }
 
@@ -118,9 +102,7 @@ remove_unneeded(char **names, unsigned int n, const struct env_log_need *need)
 
 	for (i = 0; i < n; i++) {
 		bytes = (uint64_t)(n - i) * ENV_LOG_FILE_BYTES;
-		if (bytes <= need->backup_bytes ||
-		    (bytes <= need->keep_bytes &&
-			env_log_number(names[i]) >= need->from_file))
+		if (bytes <= need->backup_bytes)
 			break;
 		if (remove(names[i]) != 0) {
 			log_warn("store", "removing %s: %s", names[i],
@@ -142,7 +124,7 @@ env_remove_logs(
 
 	*n = 0;
 	if ((r = h->log_archive(h, &names, DB_ARCH_ABS)) != 0)
-		return r == DB_REP_LOCKOUT ? ERR_OK : env_err(r);
+		return env_err(r);
 	while (names != NULL && names[all] != NULL)
 		all++;
 	if (!need->is_held ||
@@ -175,16 +157,14 @@ enum err
 env_prepare_log(struct env *env)
 {
 	DB_ENV *h = env->handle;
-	const char *name =
-	    env->group.conf == NULL ? ENV_SPARE_LOG : ENV_GROUP_SPARE_LOG;
 	const char *dir;
 	int r;
 
-	if (h->get_home(h, &dir) != 0 || files_have(dir, name) ||
+	if (h->get_home(h, &dir) != 0 || files_have(dir, ENV_SPARE_LOG) ||
 	    !is_time(env) ||
 	    !env_has_room(env, (uint64_t)SPARE_ROOM * ENV_LOG_FILE_BYTES))
 		return ERR_OK;
-	if ((r = env_make_spare_log(dir, name, ENV_LOG_FILE_BYTES)) == 0)
+	if ((r = env_make_spare_log(dir, ENV_SPARE_LOG, ENV_LOG_FILE_BYTES)) == 0)
 		return ERR_OK;
 	log_warn("store", "creating the next log file: %s", strerror(r));
 	return env_err(r);

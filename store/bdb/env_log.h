@@ -18,10 +18,8 @@
 
 struct env;
 
-/* Log files that other nodes, or backups, have not read yet. */
+/* Log files that backups have not read yet. */
 struct env_log_need {
-	uint32_t from_file;    /* the first that a node needs */
-	uint64_t keep_bytes;   /* at most so much is kept for nodes */
 	uint64_t backup_bytes; /* so much is kept for backups */
 	bool is_held;          /* a backup is being made: keep all */
 };
@@ -46,21 +44,13 @@ enum err env_prepare_log(struct env *);
 /* The number in the name of a log file, log.NNNNNNNNNN. */
 uint32_t env_log_number(const char *path);
 
-/*
- * The spare's name on a node that is alone, and in a cluster.  Replication
- * looks for tables in all files but the library's own; recovery removes those.
- */
-#define ENV_SPARE_LOG       "spare-log"
-#define ENV_GROUP_SPARE_LOG "__db.spare-log"
+#define ENV_SPARE_LOG "spare-log"
 
 /*
  * Make a spare file in dir, with so many zero bytes that are on the disk.
  * Returns 0, or errno, and then there is no spare.
  */
 int env_make_spare_log(const char *dir, const char *name, size_t bytes);
-
-/* Remove the spare that the node had while it was alone. */
-void env_remove_spare_log(const char *dir);
 
 /*
  * To be called when the library is about to create the file at path.  Whether

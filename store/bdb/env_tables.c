@@ -2,7 +2,6 @@
 
 #include <assert.h>
 #include <errno.h>
-#include <pthread.h>
 #include <stdatomic.h>
 #include <stdlib.h>
 
@@ -33,36 +32,23 @@ struct env_tables {
 	struct mutex
 	    later; /* locked while a table of a later version is opened */
 	int64_t look_ms[TABLES_MOST]; /* when to look again for a missing one */
-	pthread_rwlock_t lock;        /* shared by those who hold the tables */
-	bool are_open;
-	atomic_llong since; /* see env_since() */
-	atomic_ullong opening;
+	uint64_t opening;
 };
 
-static void
-begin_anew(struct env *env, struct env_tables *ts)
+struct env_tables *
+env_tables_new(void)
 {
 	static atomic_ullong openings;
-
-	atomic_store(&ts->opening, 1 + atomic_fetch_add(&openings, 1));
-	atomic_store(&ts->since, env->group.conf != NULL ? clock_mono_ms() : 0);
-}
-
-struct env_tables *
-env_tables_new(struct env *env)
-{
 	struct env_tables *ts = xcalloc(1, sizeof(*ts));
 
-	pthread_rwlock_init(&ts->lock, NULL);
 	mutex_init(&ts->later);
-	begin_anew(env, ts);
+	ts->opening = 1 + atomic_fetch_add(&openings, 1);
 	return ts;
 }
 
 void
 env_tables_free(struct env_tables **tsp)
 {
-	pthread_rwlock_destroy(&(*tsp)->lock);
 	mutex_fini(&(*tsp)->later);
 	free(*tsp);
 	*tsp = NULL;
@@ -91,14 +77,6 @@ open_table(struct env *env, enum table t, bool create)
 	return r;
 }
 
-static void
-let_be_held(struct env_tables *ts, bool may)
-{
-	pthread_rwlock_wrlock(&ts->lock);
-	ts->are_open = may;
-	pthread_rwlock_unlock(&ts->lock);
-}
-
 int
 env_tables_open(struct env *env, bool create)
 {
@@ -112,59 +90,20 @@ env_tables_open(struct env *env, bool create)
 		if (r == ENOENT && tables_kind(t)->is_later)
 			r = 0;
 	}
-	if (r == 0)
-		let_be_held(ts, true);
 	return r;
 }
 
-enum err
-env_open_tables(struct env *env, bool create)
-{
-	int r;
-
-	if ((r = env_tables_open(env, create)) == 0)
-		return ERR_OK;
-	if (r == ENOENT || r == DB_REP_LOCKOUT || r == DB_REP_HANDLE_DEAD ||
-	    r == DB_LOCK_DEADLOCK || (r == EACCES && create))
-		return ERR_UNAVAILABLE;
-	if (r == EINVAL && env->group.conf != NULL)
-		return ERR_RECOVERY; /* BDB3041: they were opened without
-					versions */
-	log_error("store", "opening the tables: %s", db_strerror(r));
-	return env_err(r);
-}
-
 void
-env_close_tables(struct env *env)
+env_tables_close(struct env *env)
 {
 	struct env_tables *ts = env->tables;
 	enum table t;
 
-	let_be_held(ts, false);
 	for (t = 0; t < TABLES_MOST; t++) {
 		if (ts->db[t] != NULL)
 			ts->db[t]->close(ts->db[t], DB_NOSYNC);
 		ts->db[t] = NULL;
 	}
-	begin_anew(env, ts);
-}
-
-enum err
-env_hold_tables(struct env *env)
-{
-	struct env_tables *ts = env->tables;
-
-	pthread_rwlock_rdlock(&ts->lock);
-	if (ts->are_open)
-		return ERR_OK;
-	pthread_rwlock_unlock(&ts->lock);
-	return ERR_STALE;
-}
-
-void
-env_release_tables(struct env *env)
-{
-	pthread_rwlock_unlock(&env->tables->lock);
 }
 
 /*
@@ -201,26 +140,14 @@ env_table(struct env *env, enum table t)
 enum err
 env_make_table(struct env *env, enum table t)
 {
-	enum err e;
-
 	assert(tables_kind(t)->is_later);
-	if ((e = env_hold_tables(env)) != ERR_OK)
-		return e;
-	e = env_err(open_later(env, t, true));
-	env_release_tables(env);
-	return e;
-}
-
-int64_t
-env_since(struct env *env)
-{
-	return atomic_load(&env->tables->since);
+	return env_err(open_later(env, t, true));
 }
 
 uint64_t
 env_opening(struct env *env)
 {
-	return atomic_load(&env->tables->opening);
+	return env->tables->opening;
 }
 
 uint64_t
@@ -231,8 +158,6 @@ env_table_bytes(struct env *env, enum table t)
 	DB *db;
 	int r = 0;
 
-	if (env_hold_tables(env) != ERR_OK)
-		return 0;
 	db = env_table(env, t);
 	if (db != NULL && (r = db->stat(db, NULL, &stat, DB_FAST_STAT)) == 0) {
 		n = (uint64_t)stat->bt_pagecnt * stat->bt_pagesize;
@@ -241,7 +166,6 @@ env_table_bytes(struct env *env, enum table t)
 	if (r != 0)
 		log_warn(
 		    "store", "%s: %s", tables_kind(t)->file, db_strerror(r));
-	env_release_tables(env);
 	return n;
 }
 

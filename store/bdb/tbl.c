@@ -5,6 +5,7 @@
 
 #include "store/bdb/handles.h"
 #include "store/bdb/tbl.h"
+#include "store/bdb/write_set.h"
 
 /* Whether the call reads a table as it is at the moment: see env_tables.c. */
 static bool
@@ -69,7 +70,10 @@ write_row(struct txn *tx, enum table t, struct row row, uint32_t flags)
 
 	if ((e = find_table(tx->env, t, &db)) != ERR_OK)
 		return e;
-	return env_err(db->put(db, tx->handle, &key, &value, flags));
+	e = env_err(db->put(db, tx->handle, &key, &value, flags));
+	if (e == ERR_OK && tx->writes != NULL)
+		write_set_put(tx->writes, t, row.key, row.value);
+	return e;
 }
 
 enum err
@@ -93,7 +97,10 @@ tbl_delete(struct txn *tx, enum table t, struct slice key)
 
 	if ((e = find_table(tx->env, t, &db)) != ERR_OK)
 		return e;
-	return env_err(db->del(db, tx->handle, &k, 0));
+	e = env_err(db->del(db, tx->handle, &k, 0));
+	if (e == ERR_OK && tx->writes != NULL)
+		write_set_delete(tx->writes, t, key);
+	return e;
 }
 
 enum err
@@ -105,13 +112,10 @@ tbl_compact(struct env *env, enum table t, const struct tbl_span *span,
 	DB *db;
 	enum err e;
 
-	if ((e = env_hold_tables(env)) != ERR_OK)
-		return e;
 	if ((e = find_table(env, t, &db)) == ERR_OK)
 		e = env_err(
 		    db->compact(db, NULL, first.size > 0 ? &first : NULL,
 			last.size > 0 ? &last : NULL, data, span->flags, NULL));
-	env_release_tables(env);
 	return e;
 }
 
@@ -123,11 +127,8 @@ tbl_key_range(
 	DB *db;
 	enum err e;
 
-	if ((e = env_hold_tables(env)) != ERR_OK)
-		return e;
 	if ((e = find_table(env, t, &db)) == ERR_OK)
 		e = env_err(db->key_range(db, NULL, &k, range, 0));
-	env_release_tables(env);
 	return e;
 }
 
@@ -145,6 +146,7 @@ tbl_cursor_open(
 	c->key = tbl_dbt(c->raw, sizeof(c->raw));
 	c->key.size = (uint32_t)from.n;
 	c->tx = tx;
+	c->table = t;
 	c->dbc = NULL;
 	if ((e = find_table(tx->env, t, &db)) != ERR_OK)
 		return e;
@@ -221,6 +223,8 @@ tbl_cursor_delete(struct tbl_cursor *c)
 
 	if ((r = env_fault(c->tx->env)) == 0)
 		r = c->dbc->del(c->dbc, 0);
+	if (r == 0 && c->tx->writes != NULL)
+		write_set_delete(c->tx->writes, c->table, tbl_cursor_key(c));
 	return env_err(r);
 }
 

@@ -48,7 +48,7 @@ enum err tbl_delete(struct txn *, enum table, struct slice key);
 /*
  * For maintenance, outside of any transaction: the library's DB->compact() from
  * one key to another, where an empty one is the table's end, and
- * DB->key_range().  ERR_STALE: the tables are being replaced.
+ * DB->key_range().
  */
 struct tbl_span {
 	struct slice first, last;
@@ -63,6 +63,7 @@ enum err tbl_key_range(
 #define TBL_KEY_MOST 1024 /* bytes; no table has a longer one */
 struct tbl_cursor {
 	struct txn *tx;
+	enum table table;
 	DBC *dbc;
 	DBT key, value; /* the caller sets the value's memory, by tbl_dbt() */
 	void *bulk;     /* the next row of many */

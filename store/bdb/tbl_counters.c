@@ -3,6 +3,7 @@
 #include "store/base/be.h"
 #include "store/base/log.h"
 #include "store/bdb/tbl.h"
+#include "store/bdb/tbl_cluster.h"
 #include "store/bdb/tbl_counters.h"
 
 #define KEY "next"
@@ -62,7 +63,14 @@ tbl_counters_put(struct txn *tx, const struct counters *c)
 enum err
 tbl_counters_count(struct txn *tx, uint64_t *n)
 {
-	return tbl_count(tx, TABLE_COUNTERS, slice("", 1), n);
+	struct log_point applied;
+	enum err e;
+
+	if ((e = tbl_count(tx, TABLE_COUNTERS, slice("", 1), n)) == ERR_OK &&
+	    (e = tbl_cluster_get_applied(tx, &applied)) == ERR_OK &&
+	    applied.index != 0)
+		*n -= TBL_CLUSTER_ROWS;
+	return e;
 }
 
 enum err

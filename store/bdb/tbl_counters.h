@@ -4,7 +4,8 @@
  * One row: key "next", value layout 4 | next position 8 | next stream id 8 |
  * events removed 8.  layout is a number for how all tables are laid out.
  * Whoever writes takes its lock before any other, so writers of several
- * processes, and scavenging, queue here instead of deadlocking.
+ * processes, and scavenging, queue here instead of deadlocking.  In a
+ * cluster the table also has the rows of tbl_cluster.h.
  */
 #ifndef STORE_BDB_TBL_COUNTERS_H
 #define STORE_BDB_TBL_COUNTERS_H
@@ -35,7 +36,7 @@ tbl_counters_read(struct txn *tx, void *counters)
 }
 
 enum err tbl_counters_get_for_update(struct txn *, struct counters *);
-/* How many rows the table has. */
+/* How many rows the table has, beside those of tbl_cluster.h. */
 enum err tbl_counters_count(struct txn *, uint64_t *n);
 
 /*

@@ -10,34 +10,27 @@
 #define STORE_BDB_TXN_H
 
 #include "store/base/err.h"
+#include "store/base/slice.h"
 #include "store/bdb/env.h"
 
 struct __db_txn; /* the library's DB_TXN */
+struct buf;
 struct defaults;
 
 enum txn_kind {
-	TXN_READ, /* on a master a snapshot; on a replica see below */
+	TXN_READ, /* a snapshot, which never waits for a writer */
 	TXN_WRITE,
 	TXN_WRITE_HELD, /* its commit outlives all processes, but perhaps not
 			   the machine; a body may choose it, see struct txn */
-	TXN_WRITE_LATER /* its commit need not be on disk: it may be lost */
+	TXN_WRITE_LATER, /* its commit need not be on disk: it may be lost */
+	TXN_WRITE_LOCAL /* like TXN_WRITE_HELD, and never replicated */
 };
 
-/*
- * On a master a read has a snapshot, which never waits for a writer and never
- * deadlocks with one.
- *
- * On a replica the library has no snapshots, since replication makes no
- * versions of pages, and handle is NULL.  Each call then locks the page that it
- * reads, for as long as it reads it.  Replication locks all pages of a
- * transaction while it applies it.  So a call sees all of a transaction or
- * nothing, and later calls see what is at least as new as what earlier ones
- * saw.
- */
 struct txn {
 	enum txn_kind kind; /* the body of a write may change it to another */
 	struct env *env;
-	struct __db_txn *handle; /* NULL: a read without a snapshot */
+	struct __db_txn *handle;
+	struct buf *writes; /* the write set; NULL: it is not replicated */
 	unsigned int tries;      /* how often it was tried before */
 	uint64_t
 	    end; /* for a read: events below it are committed; 0: unknown */
@@ -59,13 +52,37 @@ typedef enum err txn_body_f(struct txn *, void *arg);
  * has open.  After a deadlock it is tried again, up to a bound, with growing
  * random pauses.
  *
- * ERR_BUSY: deadlocked too often.  ERR_STALE: the tables are being replaced.
- * ERR_RECOVERY: the store must be recovered.  ERR_NOT_ACKED: it is committed
- * here, but a quorum has not confirmed it.  Else the result of body.
+ * ERR_BUSY: deadlocked too often.  ERR_RECOVERY: the store must be recovered.
+ * In a cluster, a write also has the errors of txn_propose_f.  Else the result
+ * of body.
  */
 enum err txn_run_once(struct env *, enum txn_kind, txn_body_f *, void *arg);
 
-/* The same for a caller who holds the tables, with kind, env and end set. */
+/* The same for a caller that has set kind, env and end. */
 enum err txn_repeat(struct txn *, txn_body_f *, void *arg);
+
+/* An entry of the cluster's Raft log.  All zero: none. */
+struct log_point {
+	uint64_t index, term;
+};
+
+/*
+ * Commit a write set in the cluster, while its transaction is still open.  An
+ * empty one adds no entry: it confirms that the transaction read current data.
+ *
+ * ERR_DEADLOCK: the tables lack an entry; run the transaction again.
+ * ERR_NOT_MASTER: nothing was written.  ERR_NOT_ACKED: the outcome is unknown.
+ */
+struct txn_proposal {
+	struct slice rows;
+	struct log_point entry; /* in: the last that the tables hold; out: new */
+};
+typedef enum err txn_propose_f(void *arg, struct txn_proposal *);
+
+/*
+ * From now on, propose each write of this process before it is committed.  No
+ * transaction may be running.
+ */
+void txn_replicate(struct env *, txn_propose_f *, void *arg);
 
 #endif

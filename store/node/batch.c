@@ -10,19 +10,6 @@
 #include "store/streams/rows.h"
 #include "store/subscriptions/change.h"
 
-/*
- * Whether an answer could be taken back by a failover.  A repeat that succeeds
- * and a refusal both depend on earlier events.  If a quorum has not confirmed
- * those yet, one more commit is made, which confirms them too.
- */
-static bool
-rests_on_unacked(const struct batch *b)
-{
-	struct role *role = store_role(b->store);
-
-	return role_has_peers(role) && role_acked(role) < b->end;
-}
-
 /* A change_stream_f. */
 static void
 announce_stream(void *arg, struct slice stream)
@@ -87,9 +74,8 @@ batch_apply(struct txn *tx, void *arg)
 	b->end = rows.next.position;
 	tx->kind =
 	    b->end == b->begin && may_be_lost(b) ? TXN_WRITE_HELD : TXN_WRITE;
-	if (b->end == b->begin && !b->is_word && !rests_on_unacked(b))
+	if (b->end == b->begin)
 		return ERR_OK;
-	if (b->end != b->begin)
-		announce(b);
+	announce(b);
 	return rows_end(&rows);
 }

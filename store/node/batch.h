@@ -20,7 +20,6 @@ struct batch {
 	struct indexing *indexing; /* NULL: no events are written */
 	const struct change **changes;
 	size_t n;
-	bool is_word; /* has a commit of its own even if no event is written */
 	uint64_t begin, end; /* the next position before and after it */
 };
 

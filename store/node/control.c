@@ -8,6 +8,8 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/socket.h>
+#include <sys/stat.h>
+#include <sys/un.h>
 #include <unistd.h>
 
 #include "store/base/alloc.h"
@@ -25,6 +27,7 @@ static const struct {
     {ERR_DENIED, "denied"},
     {ERR_DISK_FULL, "disk full"},
     {ERR_INVALID, "invalid"},
+    {ERR_NO_MASTER, "no master"},
     {ERR_NO_MEMORY, "no memory"},
     {ERR_TAKEN, "taken"},
     {ERR_NOT_MASTER, "not master"},
@@ -64,16 +67,42 @@ struct control_hold {
 	struct control_reader reader;
 };
 
-enum err
-control_address(const char *dir, struct sockaddr_un *address, int *folder)
+/*
+ * A socket's address in a data folder, however long its path is.  The address
+ * leads through the descriptor that is returned, which the caller closes after
+ * bind(2) or connect(2).  -1: errno says why.
+ */
+static int
+find_socket(const char *dir, const char *name, struct sockaddr_un *address)
 {
+	int folder = open(dir, O_PATH | O_DIRECTORY | O_CLOEXEC);
+
 	*address = (struct sockaddr_un){.sun_family = AF_UNIX};
-	*folder = open(dir, O_PATH | O_DIRECTORY | O_CLOEXEC);
-	if (*folder < 0)
-		return ERR_IO;
 	snprintf(address->sun_path, sizeof(address->sun_path),
-	    "/proc/self/fd/%d/" CONTROL_SOCKET, *folder);
-	return ERR_OK;
+	    "/proc/self/fd/%d/%s", folder, name);
+	return folder;
+}
+
+/* Only this user may open it, so its mode is set before it has a name. */
+int
+control_listen(const char *dir, const char *name)
+{
+	struct sockaddr_un address;
+	int folder, fd, error;
+
+	if ((folder = find_socket(dir, name, &address)) < 0)
+		return -errno;
+	fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0);
+	if (fd < 0 || fchmod(fd, 0600) != 0 ||
+	    (unlinkat(folder, name, 0) != 0 && errno != ENOENT) ||
+	    bind(fd, (struct sockaddr *)&address, sizeof(address)) != 0 ||
+	    listen(fd, SOMAXCONN) != 0) {
+		error = errno;
+		close(fd);
+		fd = -error;
+	}
+	close(folder);
+	return fd;
 }
 
 /* Take what has come, waiting for it. */
@@ -151,16 +180,15 @@ control_write(int fd, json_t *line)
 	return send_all(fd, text, n);
 }
 
-/* A descriptor, or minus the errno. */
-static int
-open_connection(const char *dir)
+int
+control_connect(const char *dir, const char *name, bool never_blocks)
 {
 	struct sockaddr_un address;
 	int folder, fd, error;
 
-	if (control_address(dir, &address, &folder) != ERR_OK)
+	if ((folder = find_socket(dir, name, &address)) < 0)
 		return -errno;
-	fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0);
+	fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | (never_blocks ? SOCK_NONBLOCK : 0), 0);
 	error = errno;
 	if (fd >= 0 &&
 	    connect(fd, (struct sockaddr *)&address, sizeof(address)) != 0) {
@@ -238,7 +266,7 @@ refuse_connection(struct control_call *c, int error)
 enum err
 control_ask(struct control_call *c)
 {
-	struct control_reader r = {.fd = open_connection(c->dir)};
+	struct control_reader r = {.fd = control_connect(c->dir, CONTROL_SOCKET, false)};
 	enum err e;
 
 	c->result = NULL;
@@ -285,7 +313,7 @@ control_hold(struct control_hold **out, const char *dir, const char *what,
 	struct control_hold *h = xcalloc(1, sizeof(*h));
 	enum err e;
 
-	h->reader.fd = open_connection(dir);
+	h->reader.fd = control_connect(dir, CONTROL_SOCKET, false);
 	if (h->reader.fd < 0)
 		e = refuse_connection(&c, -h->reader.fd);
 	else if (control_write(h->reader.fd, json_pack("{s:s, s:s}", "command",

@@ -24,7 +24,6 @@
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
-#include <sys/un.h>
 
 #include "store/base/err.h"
 
@@ -74,12 +73,11 @@ void control_release(struct control_hold **);
 /* For both sides. */
 
 /*
- * The socket's address in a data folder, however long its path is.  The
- * address leads through *folder, which the caller closes after bind(2) or
- * connect(2).  ERR_IO: errno says why.
+ * Listen at a Unix socket of this name in a data folder, in place of what a
+ * dead agent left; or connect to it.  Return a descriptor, or minus the errno.
  */
-enum err control_address(
-    const char *dir, struct sockaddr_un *address, int *folder);
+int control_listen(const char *dir, const char *name);
+int control_connect(const char *dir, const char *name, bool never_blocks);
 
 /* What comes in on a socket, line by line.  Starts as {.fd = fd}. */
 struct control_reader {

@@ -8,19 +8,15 @@
 #include "store/node/store.h"
 #include "store/streams/stream.h"
 
-/* How often a reader looks whether what it read is on the disk ... */
-#define DURABLE_LOOK_MS 1
-
-/* ... and, in the master's name, whether a quorum confirmed it. */
-#define ACKED_LOOK_MS   1
+#define DURABLE_LOOK_MS 1 /* whether what was read is on the disk */
 #define ARRIVAL_LOOK_MS 1 /* for what the master has sent */
 
 /*
  * The library shows a commit to snapshots as soon as its record is in the log's
  * buffer (5.3.28: __log_put sets visible_lsn), before it is on the disk. If the
  * process that was flushing has died, it never gets there.  So what was read is
- * not told to anybody before its writer knows that it stays.  In a cluster
- * run_as_master() sees to that.
+ * not told to anybody before its writer knows that it stays.  In a cluster it is
+ * on the disks of a majority before the transaction commits.
  */
 static enum err
 await_durable(struct store *st, const struct txn *tx, int64_t deadline)
@@ -45,6 +41,7 @@ run_txn(struct store *st, enum txn_kind kind, txn_body_f *body, void *arg)
 {
 	int64_t deadline = store_deadline(st);
 	struct role *role = store_role(st);
+	const bool is_replicated = kind != TXN_READ && role_has_peers(role);
 	struct txn tx = {.kind = kind};
 	struct env *env;
 	enum err e;
@@ -62,9 +59,7 @@ run_txn(struct store *st, enum txn_kind kind, txn_body_f *body, void *arg)
 		 * writers waiting, since the library's latches let readers pass
 		 * first.
 		 */
-		tx.end = kind == TXN_READ && role_is_master(role, NULL)
-			     ? role_acked(role)
-			     : 0;
+		tx.end = kind == TXN_READ ? role_acked(role) : 0;
 		/* Within the library a write to a full disk fails halfway. */
 		if (kind != TXN_READ && env_disk_is_full(env))
 			e = ERR_DISK_FULL;
@@ -77,11 +72,14 @@ run_txn(struct store *st, enum txn_kind kind, txn_body_f *body, void *arg)
 		if ((e == ERR_NO_MEMORY || e == ERR_IO) &&
 		    env_disk_is_full(env))
 			e = ERR_DISK_FULL;
-		if ((e == ERR_OK || e == ERR_NOT_ACKED) && kind != TXN_READ &&
+		if (e == ERR_OK && kind != TXN_READ && !is_replicated &&
 		    !(env_is_sound(env) && store_vouched(st)))
 			e = ERR_RECOVERY;
 		store_exit(st, e);
-		if (e != ERR_RECOVERY && e != ERR_STALE)
+		/* The cluster may have committed it, and chosen a new master. */
+		if (e == ERR_RECOVERY && is_replicated)
+			return ERR_NOT_ACKED;
+		if (e != ERR_RECOVERY)
 			return e;
 	}
 }
@@ -98,31 +96,6 @@ run_write(struct store *st, run_body_f *body, void *arg)
 	return run_txn(st, TXN_WRITE, body, arg);
 }
 
-/*
- * What a read in the master's name runs, and the end of what it can have seen.
- */
-struct master_read {
-	run_body_f *body;
-	void *arg;
-	uint64_t end;
-};
-
-/*
- * The end is read after the body.  Without a snapshot, the body may have seen
- * what was committed while it ran.
- */
-static enum err
-read_with_end(struct txn *tx, void *arg)
-{
-	struct master_read *r = arg;
-	enum err came = r->body(tx, r->arg), e;
-
-	if (came == ERR_DEADLOCK || came == ERR_RECOVERY || came == ERR_STALE)
-		return came;
-	e = stream_next(tx, &r->end);
-	return e == ERR_OK ? came : e;
-}
-
 static enum err
 why_not_master(struct role *role)
 {
@@ -135,9 +108,7 @@ why_not_master(struct role *role)
 enum err
 run_as_master(struct store *st, run_body_f *body, void *arg)
 {
-	struct master_read r = {.body = body, .arg = arg};
 	struct role *role = store_role(st);
-	int64_t deadline = store_deadline(st);
 	uint64_t began, now;
 	enum err e;
 
@@ -145,12 +116,8 @@ run_as_master(struct store *st, run_body_f *body, void *arg)
 		return run_read(st, body, arg);
 	if (!role_is_master(role, &began))
 		return why_not_master(role);
-	e = run_read(st, read_with_end, &r);
-	while (role_acked(role) < r.end && role_is_master(role, &now) &&
-	       now == began && clock_mono_ms() < deadline)
-		clock_sleep_ms(ACKED_LOOK_MS);
-	if (role_acked(role) < r.end || !store_vouched(st) ||
-	    !role_is_master(role, &now) || now != began)
+	e = run_read(st, body, arg);
+	if (!role_is_master(role, &now) || now != began)
 		return why_not_master(role);
 	return e;
 }

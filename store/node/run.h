@@ -22,17 +22,17 @@ typedef enum err run_body_f(struct txn *, void *arg);
  * pause, up to a bound; waits for a store that is being recovered and then
  * repeats, up to the store's patience. ERR_BUSY: deadlocked too often.
  * ERR_UNAVAILABLE: the store did not come back in time.  ERR_NOT_MASTER: a
- * write on a replica.  ERR_NOT_ACKED: it is committed here, and a quorum has
- * not confirmed it. ERR_DISK_FULL, ERR_NO_MEMORY, ERR_IO, ERR_CORRUPT: logged.
+ * write on a replica.  ERR_NOT_ACKED: the cluster may or may not have
+ * committed it.  ERR_DISK_FULL, ERR_NO_MEMORY, ERR_IO, ERR_CORRUPT: logged.
  * Else what body returned.
  */
 enum err run_read(struct store *, run_body_f *body, void *arg);
 enum err run_write(struct store *, run_body_f *body, void *arg);
 
 /*
- * The same for a read in the master's name: what it saw is on a quorum of
- * nodes, so that no failover takes it back, and the node was still the master
- * when it was complete.  ERR_NOT_MASTER, ERR_NO_MASTER: it is not.
+ * The same for a read in the master's name: the node was master from its start
+ * to its end, so it saw everything that was acknowledged.  ERR_NOT_MASTER,
+ * ERR_NO_MASTER: it was not.
  */
 enum err run_as_master(struct store *, run_body_f *body, void *arg);
 

@@ -17,9 +17,9 @@
 #include "store/base/log.h"
 #include "store/base/mutex.h"
 #include "store/bdb/env.h"
-#include "store/bdb/tbl_counters.h"
-#include "store/bdb/group.h"
 #include "store/bdb/regions.h"
+#include "store/bdb/txn.h"
+#include "store/node/agent_link.h"
 #include "store/node/custody.h"
 #include "store/node/role.h"
 #include "store/node/store.h"
@@ -29,18 +29,15 @@
 
 #define RETRY_MS        20  /* between two tries to get in */
 #define RETRY_FAILED_MS 250 /* after an environment that would not open */
-#define ANSWER_MS       100 /* then the connections to other nodes are ended */
 #define LOST_MS         150 /* inside, after the agent dismissed us */
 #define LOOK_LOST_MS    50
-#define HANGS_MS        250  /* more, after the agent dismissed us */
 #define LAST_WORD_MS    50   /* to answer who waits for an append */
-#define ABANDON_MS      500  /* for the library's own threads to end */
 #define DRAIN_MS        1000 /* for threads inside to come out */
 #define REST_MS         1000 /* for those of other processes */
 #define LOOK_REST_MS    2
 #define NUDGE_EVERY_MS  2    /* until the resident thread has ended */
 #define RECOVERY_MS     2000 /* for the agent to begin anew */
-#define LOOK_AGAIN_MS   10   /* in a cluster, whether something has changed */
+#define LOOK_AGAIN_MS   10   /* whether the agent has begun anew */
 
 struct store {
 	struct store_options options;
@@ -49,13 +46,9 @@ struct store {
 	struct role *role;
 	struct tally *tally;
 	struct writer *writer;
-	struct group_options group; /* its conf is NULL: alone */
+	struct agent_link *agent_link;
 	pthread_t resident;
-	uint64_t members; /* of the group, when env was opened */
-	bool is_adopted;  /* env is the agent's */
-	bool is_forsaken; /* the agent vouches for env, and stands still */
-	bool was_master;  /* the node, when it last had a role */
-	atomic_bool is_abandoning; /* env */
+	bool is_adopted; /* env is the agent's */
 	atomic_bool inside;
 	atomic_llong lost_since; /* in clock_mono_ms(); 0: it is not */
 	atomic_bool is_lost;     /* for good: this process is about to end */
@@ -63,10 +56,7 @@ struct store {
 	/* Held for reading by whoever works inside; env changes under it. */
 	pthread_rwlock_t gate;
 	struct env *env;
-	struct group_line *line; /* to the master; goes with env */
-	atomic_bool shut;        /* nobody may come through the gate ... */
-	atomic_bool stale;       /* ... because the tables must be opened, */
-	atomic_bool dead;        /* and before that be closed */
+	atomic_bool shut; /* nobody may come through the gate */
 
 	struct mutex mutex; /* of the condition */
 	pthread_cond_t opened;
@@ -109,10 +99,10 @@ store_role(struct store *st)
 	return st->role;
 }
 
-struct group_line *
-store_master_line(struct store *st)
+struct agent_link *
+store_agent_link(struct store *st)
 {
-	return st->line;
+	return st->agent_link;
 }
 
 bool
@@ -182,10 +172,6 @@ store_exit(struct store *st, enum err e)
 {
 	if (e == ERR_RECOVERY && !atomic_exchange(&st->shut, true))
 		custody_report(st->custody, env_panicked(st->env));
-	if (e == ERR_STALE && !atomic_exchange(&st->shut, true)) {
-		atomic_store(&st->dead, true);
-		atomic_store(&st->stale, true);
-	}
 	pthread_rwlock_unlock(&st->gate);
 }
 
@@ -247,28 +233,15 @@ end_process(struct store *st)
 
 /*
  * Let nobody work on the environment any more; returns when all have come out.
- * A worker's threads do not go on waiting for the master's answer: that may
- * take longer than the agent lets it stay.  A thread that hangs on a lock of a
- * process that died cannot be saved, and the agent would end this process
- * soon.
+ * A thread that hangs on a lock of a process that died cannot be saved, and the
+ * agent would end this process soon.
  */
 static void
 shut_gate(struct store *st)
 {
-	int64_t ms = DRAIN_MS;
-
 	atomic_store(&st->shut, true);
-	if (st->group.conf != NULL) {
-		if (drain(st, ANSWER_MS))
-			return;
-		if (!st->is_adopted) /* see sockets_hang_up() */
-			group_hang_up(&st->group);
-		if (!custody_vouched(st->custody))
-			ms = HANGS_MS;
-	}
-	if (drain(st, ms))
-		return;
-	end_process(st);
+	if (!drain(st, DRAIN_MS))
+		end_process(st);
 }
 
 /*
@@ -321,64 +294,27 @@ go_inside(struct store *st)
 	const struct conf *conf = st->options.conf;
 	struct env_options o = {.dir = conf->data,
 	    .cache_bytes = (size_t)conf->cache_mb << 20,
-	    .sync = conf->durability == CONF_DISK,
-	    .group = st->group.conf == NULL ? NULL : &st->group};
+	    .sync = conf->durability == CONF_DISK};
 	enum err e;
 
-	if (o.group != NULL && !role_is_calm(st->role))
-		return ERR_UNAVAILABLE;
 	if ((e = custody_enter(st->custody, st->options.program)) != ERR_OK)
 		return e;
+	if (role_has_older_agent(st->role)) {
+		custody_leave(st->custody);
+		return ERR_UNAVAILABLE;
+	}
 	atomic_store(&st->inside, true);
-	st->is_forsaken = false;
-	st->members = role_members(st->role);
 	if ((e = env_open(&st->env, &o)) != ERR_OK) {
-		if (e == ERR_STALE || lacks_regions(st))
+		if (lacks_regions(st))
 			await_recovery(st);
 		leave_custody(st);
 		return e;
 	}
-	if (o.group != NULL)
-		st->line = group_line_new(st->env, GROUP_MASTER);
+	if (role_has_peers(st->role))
+		txn_replicate(st->env, agent_link_propose, st->agent_link);
 	/* Who committed last may have died before telling of it. */
 	wakeup_bump_all(st->wakeup);
 	return ERR_OK;
-}
-
-/*
- * Open the tables, if it is time for it; ERR_OK if it is not.  On an error the
- * environment has to be left.
- */
-static enum err
-reopen_tables(struct store *st, bool create)
-{
-	uint64_t end;
-	enum err e;
-
-	shut_gate(st);
-	if (atomic_exchange(&st->dead, false))
-		env_close_tables(st->env);
-	if ((e = env_open_tables(st->env, create)) != ERR_OK)
-		return e == ERR_UNAVAILABLE ? ERR_OK : e;
-	if ((e = tbl_counters_check(st->env, &end)) == ERR_CORRUPT)
-		return e;
-	atomic_store(&st->stale, false);
-	open_gate(st);
-	return ERR_OK;
-}
-
-/*
- * Whether the agent makes no progress.  If it cannot be ended either, this
- * process has to leave: its connections would have the other nodes believe for
- * ever that this one gets on.
- */
-static bool
-is_forsaken(struct store *st)
-{
-	if (!custody_agent_stands_still(st->custody))
-		return false;
-	log_warn("store", "the agent is not making progress");
-	return st->is_forsaken = true;
 }
 
 static bool
@@ -387,54 +323,10 @@ may_stay(struct store *st)
 	return !atomic_load(&st->stopping) && custody_vouched(st->custody);
 }
 
-/*
- * Act on what this node has become.  Requests that wait for an answer of a
- * former master need not: it is safe to ask the next one.  So this process
- * hangs up on the former one.  It keeps its connections to the others if it
- * can, or the next master's first commits would find nobody to confirm them.
- */
-static void
-heed_role(struct store *st, struct role_view *last)
-{
-	struct role_view now;
-
-	role_look(st->role, &now);
-	env_use_snapshots(st->env, now.kind == ROLE_MASTER);
-	if (now.kind != ROLE_NONE)
-		st->was_master = now.kind == ROLE_MASTER;
-	if (last->kind == ROLE_REPLICA && now.tenure != last->tenure)
-		group_hang_up_on(st->env, last->url);
-	*last = now;
-}
-
-/*
- * In a cluster: open the tables, and open them anew whenever replication has
- * replaced them, until this process has to leave.
- */
-static enum err
-follow(struct store *st)
-{
-	struct role_view role = {.kind = ROLE_NONE};
-	enum err e = ERR_OK;
-
-	atomic_store(&st->stale, true);
-	while (e == ERR_OK && may_stay(st) && !env_panicked(st->env) &&
-	       !is_forsaken(st) &&
-	       (role_members(st->role) & ~st->members) == 0) {
-		heed_role(st, &role);
-		/* To close a table while locked out takes 5 s. */
-		if (atomic_load(&st->stale) && role_is_calm(st->role))
-			e = reopen_tables(st, false);
-		clock_sleep_ms(LOOK_AGAIN_MS);
-	}
-	return e;
-}
-
 static bool
 is_dismissed(struct store *st)
 {
-	return !custody_vouched(st->custody) || env_panicked(st->env) ||
-	       st->is_forsaken;
+	return !custody_vouched(st->custody) || env_panicked(st->env);
 }
 
 /* Whether the agent is there, and closes the environment as well. */
@@ -442,40 +334,7 @@ static bool
 may_close(struct store *st)
 {
 	return role_is_closing(st->role) && !env_panicked(st->env) &&
-	       !st->is_forsaken && custody_agent_alive(st->custody);
-}
-
-/*
- * Wait while replication locks everybody out: the environment cannot be closed
- * well then, see env_close().
- */
-static void
-await_calm(struct store *st)
-{
-	int64_t deadline = clock_mono_ms() + DRAIN_MS;
-
-	while (st->group.conf != NULL && !role_is_calm(st->role) &&
-	       !is_dismissed(st) && clock_mono_ms() < deadline)
-		clock_sleep_ms(LOOK_AGAIN_MS);
-}
-
-/*
- * The library waits for its own threads when it gives an environment up, and
- * one of them may hang on a lock of a process that died.  The agent would end
- * this process soon.
- */
-static void *
-watch_abandoning(void *arg)
-{
-	struct store *st = arg;
-	int64_t deadline = clock_mono_ms() + ABANDON_MS;
-
-	while (atomic_load(&st->is_abandoning)) {
-		if (clock_mono_ms() >= deadline)
-			end_process(st);
-		clock_sleep_ms(LOOK_REST_MS);
-	}
-	return NULL;
+	       custody_agent_alive(st->custody);
 }
 
 /*
@@ -486,48 +345,27 @@ static void
 abandon(struct store *st)
 {
 	int64_t deadline = clock_mono_ms() + REST_MS;
-	bool is_watched;
-	pthread_t watch;
 
 	while (!env_panicked(st->env) && custody_others_work(st->custody) &&
 	       clock_mono_ms() < deadline)
 		clock_sleep_ms(LOOK_REST_MS);
 	log_info("store", "detaching so that the agent can recover the store");
-	atomic_store(&st->is_abandoning, true);
-	is_watched = pthread_create(&watch, NULL, watch_abandoning, st) == 0;
 	env_abandon(&st->env);
-	st->line = NULL; /* gone with it */
-	atomic_store(&st->is_abandoning, false);
-	if (is_watched)
-		pthread_join(watch, NULL);
 }
 
 /* Be inside until the agent dismisses us or the process stops. */
 static void
 stay_inside(struct store *st)
 {
-	if (st->group.conf != NULL) {
-		/* Only the agent can help, by a recovery. */
-		if (follow(st) != ERR_OK && !env_panicked(st->env))
-			await_recovery(st);
-	} else {
-		open_gate(st);
-		while (may_stay(st))
-			custody_await_dismissal(st->custody);
-	}
-	/* Others still confirm what a master has written. */
-	if (is_dismissed(st) && st->group.conf != NULL && !st->was_master)
-		group_hang_up(&st->group);
+	open_gate(st);
+	while (may_stay(st))
+		custody_await_dismissal(st->custody);
 	shut_gate(st);
 	custody_rest(st->custody);
-	await_calm(st);
-	if (is_dismissed(st) && !may_close(st)) {
+	if (is_dismissed(st) && !may_close(st))
 		abandon(st);
-	} else {
-		group_line_free(&st->line);
-		if (env_close(&st->env) == ERR_STALE)
-			await_recovery(st);
-	}
+	else
+		env_close(&st->env);
 	leave_custody(st);
 }
 
@@ -566,6 +404,7 @@ on_nudge(int sig)
 static void
 free_store(struct store *st)
 {
+	agent_link_free(&st->agent_link);
 	wakeup_close(&st->wakeup);
 	role_close(&st->role);
 	tally_close(&st->tally);
@@ -586,7 +425,7 @@ make_store(struct store **out, const struct store_options *o)
 	enum err e;
 
 	st->options = *o;
-	st->group.conf = o->conf->cluster;
+	st->agent_link = agent_link_new(dir);
 	sigaction(SIGUSR2, &nudge, NULL);
 	/* A write beyond the limit on a file's size fails, and kills nobody. */
 	signal(SIGXFSZ, SIG_IGN);
@@ -636,26 +475,16 @@ store_adopt(struct store **out, const struct store_options *o, struct env *env)
 	(*out)->is_adopted = true;
 	(*out)->env = env;
 	(*out)->writer = writer_new(*out);
+	open_gate(*out);
 	return ERR_OK;
 }
 
-enum err
-store_open_tables(struct store *st, bool create)
-{
-	enum err e;
-
-	assert(st->is_adopted);
-	e = reopen_tables(st, create);
-	if (e == ERR_OK && atomic_load(&st->shut))
-		return ERR_UNAVAILABLE;
-	return e;
-}
-
-void
-store_shut(struct store *st)
+bool
+store_shut(struct store *st, int64_t ms)
 {
 	assert(st->is_adopted);
 	atomic_store(&st->shut, true);
+	return drain(st, ms);
 }
 
 /*

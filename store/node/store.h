@@ -14,9 +14,9 @@
 
 #include "store/base/err.h"
 
+struct agent_link;
 struct conf;
 struct env;
-struct group_line;
 struct role;
 struct store;
 struct tally;
@@ -44,23 +44,17 @@ struct store_options {
 enum err store_open(struct store **, const struct store_options *);
 
 /*
- * For the agent, which is inside by itself: the store is what env has, from
- * store_open_tables() on.  env stays the caller's.
+ * For the agent, which is inside by itself: the store is what env has.
+ * env stays the caller's.
  */
 enum err store_adopt(
     struct store **, const struct store_options *, struct env *);
 
 /*
- * For a store that was adopted: open the tables, and create them if a master
- * lacks them.  ERR_UNAVAILABLE: a replica has not received them yet.
- * ERR_CORRUPT: they are another version's, as the log says.
+ * For a store that was adopted: let nobody in any more.  Returns whether those
+ * inside came out within ms.
  */
-enum err store_open_tables(struct store *, bool create);
-
-/*
- * For a store that was adopted: let nobody in any more.  Who is inside goes on.
- */
-void store_shut(struct store *);
+bool store_shut(struct store *, int64_t ms);
 
 /* Finish the appends in hand, leave and free. */
 void store_close(struct store **);
@@ -93,10 +87,7 @@ struct role *store_role(struct store *);
  */
 enum err store_enter(struct store *, int64_t deadline, struct env **);
 
-/*
- * ERR_RECOVERY: the environment is broken; ERR_STALE: the tables must be
- * opened again; let nobody in before that is done.
- */
+/* ERR_RECOVERY: the environment is broken; let nobody in until it is mended. */
 void store_exit(struct store *, enum err);
 
 /* Whether the agent that this environment was opened under still lives. */
@@ -119,7 +110,7 @@ void store_stop_if_lost(struct store *);
 
 struct writer *store_writer(struct store *);
 
-/* The line to the master; NULL: the node is alone, or is not inside. */
-struct group_line *store_master_line(struct store *);
+/* This process's connections to its agent, in a cluster. */
+struct agent_link *store_agent_link(struct store *);
 
 #endif

@@ -30,13 +30,6 @@
 #define YIELDS   5
 #define YIELD_US 100
 
-/*
- * If a quorum did not confirm a commit in time: how long the writer waits for
- * it to do so, and how often it looks.
- */
-#define QUORUM_MS      1000
-#define QUORUM_LOOK_MS 2
-
 struct job {
 	const struct change *change;
 	struct job *next;
@@ -115,63 +108,6 @@ take_lot(struct writer *w, struct lot *lot)
 	return lot->n > 0;
 }
 
-/*
- * Wait until a quorum has confirmed what was committed in this tenure.  A
- * replica may be slow, or may just be connecting.  The agent makes commits
- * again and again until a quorum confirms one, and with it all that came
- * before.
- */
-static enum err
-await_quorum(const struct batch *b, uint64_t tenure)
-{
-	struct role *role = store_role(b->store);
-	int64_t deadline = clock_mono_ms() + QUORUM_MS;
-	uint64_t now;
-
-	while (role_acked(role) < b->end) {
-		if (!role_is_master(role, &now) || now != tenure ||
-		    clock_mono_ms() >= deadline)
-			return ERR_NOT_ACKED;
-		role_note_unconfirmed(role);
-		clock_sleep_ms(QUORUM_LOOK_MS);
-	}
-	return ERR_OK;
-}
-
-/*
- * Whether a batch has tasks that change something.  That has no position, by
- * which a quorum could be known to have it.
- */
-static bool
-has_task(const struct batch *b, bool counts_taking)
-{
-	const struct task *t;
-	size_t i;
-
-	for (i = 0; i < b->n; i++)
-		for (t = b->changes[i]->tasks; t != NULL; t = t->next)
-			if (t->kind != TASK_SETTLE &&
-			    (counts_taking || t->kind != TASK_TAKE))
-				return true;
-	return false;
-}
-
-/* A quorum has not confirmed the commit in time. */
-static enum err
-await_others(const struct batch *b, uint64_t tenure)
-{
-	int64_t deadline = clock_mono_ms() + QUORUM_MS;
-	enum err e = ERR_NOT_ACKED;
-	uint64_t now;
-
-	if (!has_task(b, true))
-		return await_quorum(b, tenure);
-	while (e == ERR_NOT_ACKED && clock_mono_ms() < deadline &&
-	       role_is_master(store_role(b->store), &now) && now == tenure)
-		e = writer_confirm(b->store);
-	return e;
-}
-
 /* What the records of a change take. */
 static size_t
 record_bytes(const struct change *c)
@@ -217,31 +153,22 @@ write_jobs(struct writer *w, struct job **jobs, size_t n)
 	    .changes = changes,
 	    .n = n};
 	struct role *role = store_role(w->store);
-	bool has_peers = role_has_peers(role);
 	int64_t since_us = clock_mono_us();
-	uint64_t tenure;
 	size_t i;
 	enum err e;
 
-	if (!role_is_master(role, &tenure) && has_peers)
+	if (role_has_peers(role) && !role_is_master(role, NULL))
 		return ERR_NOT_MASTER;
 	for (i = 0; i < n; i++)
 		changes[i] = jobs[i]->change;
-	b.is_word = has_peers && has_task(&b, false);
 	e = run_write(w->store, batch_apply, &b);
 	store_stop_if_lost(w->store);
-	if (e == ERR_OK) {
-		indexing_confirm(w->indexing);
-		/* A node that is alone may have been recovered meanwhile. */
-		if (!has_peers)
-			role_is_master(role, &tenure);
-		role_raise_acked(role, tenure, b.end);
-	}
-	if (e == ERR_NOT_ACKED)
-		e = await_others(&b, tenure);
-	if (e == ERR_OK)
-		count_written(&b, since_us);
-	return e;
+	if (e != ERR_OK)
+		return e;
+	indexing_confirm(w->indexing);
+	role_raise_acked(role, b.end);
+	count_written(&b, since_us);
+	return ERR_OK;
 }
 
 /*
@@ -474,17 +401,12 @@ has_nothing_under_way(const struct writer *w)
 	return w->is_idle && w->first == NULL && !w->has_leader;
 }
 
-/*
- * Whether the caller may carry out its append itself.  Never in a cluster,
- * where the caller may be one of replication's own threads.
- */
+/* Whether the caller may carry out its append itself. */
 static bool
 may_lead(struct writer *w)
 {
 	bool may;
 
-	if (role_has_peers(store_role(w->store)))
-		return false;
 	mutex_lock(&w->loop.mutex);
 	may = has_nothing_under_way(w);
 	if (may)
@@ -553,20 +475,4 @@ writer_write_later(
 		return ERR_OK;
 	free(j);
 	return ERR_BUSY;
-}
-
-enum err
-writer_confirm(struct store *st)
-{
-	struct batch none = {.store = st, .is_word = true};
-	struct role *role = store_role(st);
-	uint64_t tenure;
-	enum err e;
-
-	if (!role_is_master(role, &tenure))
-		return ERR_NOT_MASTER;
-	e = run_write(st, batch_apply, &none);
-	if (e == ERR_OK)
-		role_raise_acked(role, tenure, none.end);
-	return e;
 }

@@ -33,7 +33,7 @@ void writer_free(struct writer **);
  * back in time; the events may or may not have been written, and it is safe
  * to repeat.  ERR_DISK_FULL, ERR_NO_MEMORY, ERR_IO, ERR_CORRUPT.
  * In a cluster also ERR_NOT_MASTER: nothing was written; and ERR_NOT_ACKED:
- * it was, but no quorum confirmed it: repeat it with the same ids.
+ * the outcome is unknown, so repeat it with the same ids.
  */
 enum err writer_write(struct writer *, const struct change *);
 
@@ -52,11 +52,5 @@ bool writer_is_busy(struct writer *);
 typedef void writer_done_f(void *arg, enum err);
 enum err writer_write_later(
     struct writer *, const struct change *, writer_done_f *done, void *arg);
-
-/*
- * For the agent of a master, in a thread of its own: have a quorum confirm
- * what is in the store, by one more commit.  ERR_NOT_ACKED: it did not.
- */
-enum err writer_confirm(struct store *);
 
 #endif

@@ -104,8 +104,7 @@ struct work {
 	char reason[400]; /* why an increment does not fit */
 
 	/* What visits to the store read, and from which environment. */
-	struct env *env;
-	int64_t since;
+	uint64_t opening; /* see env_opening(); 0 at first */
 	struct env_pages pages;
 	struct sha256_ctx sum; /* of the file that is being copied */
 };
@@ -135,8 +134,7 @@ end_file(struct work *w, const char *path, int error)
 
 /*
  * Open the store, read a little, and leave it.  This fails if the store was
- * recovered, or got another master, since the visit before: what was read then
- * does not fit any more.
+ * recovered since the visit before: what was read then does not fit any more.
  */
 typedef enum err visit_f(struct work *, struct env *);
 
@@ -151,14 +149,11 @@ visit_store(struct work *w, visit_f *read)
 		return FAIL(w, ERR_UNAVAILABLE,
 		    "The store is not open: it is being recovered, or this "
 		    "node does not have it yet.");
-	if (w->env == NULL) {
-		w->env = env;
-		w->since = env_since(env);
-	}
-	e = env == w->env && env_since(env) == w->since ? read(w, env)
-							: ERR_UNAVAILABLE;
+	if (w->opening == 0)
+		w->opening = env_opening(env);
+	e = env_opening(env) == w->opening ? read(w, env) : ERR_UNAVAILABLE;
 	b->leave(b->arg, e);
-	if (e == ERR_UNAVAILABLE || e == ERR_RECOVERY || e == ERR_STALE)
+	if (e == ERR_UNAVAILABLE || e == ERR_RECOVERY)
 		return fail_stopped(w);
 	return e == ERR_OK
 		   ? e

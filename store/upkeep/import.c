@@ -15,7 +15,6 @@
 #include "store/node/run.h"
 #include "store/node/store.h"
 #include "store/node/wakeup.h"
-#include "store/node/writer.h"
 #include "store/streams/rows.h"
 #include "store/subscriptions/moving.h"
 #include "store/upkeep/event_line.h"
@@ -23,8 +22,7 @@
 #include "store/upkeep/import_batch.h"
 
 #define TELL_AFTER   4 /* pauses */
-#define QUORUM_TRIES 20
-#define QUORUM_MS    500
+#define PAUSE_MS    500
 #define INDEX_TRIES  600
 #define MOST_SHOWN   300 /* of a line */
 #define READ_BYTES   65536
@@ -47,7 +45,7 @@ may_wait(int i, const char *what)
 		return false;
 	if (i == TELL_AFTER)
 		log_warn("import", "waiting until %s", what);
-	clock_sleep_ms(QUORUM_MS);
+	clock_sleep_ms(PAUSE_MS);
 	return true;
 }
 
@@ -61,6 +59,10 @@ fail_writing(struct store *st, enum err e, char why[IMPORT_WHY_SIZE])
 		snprintf(why, IMPORT_WHY_SIZE,
 		    "This node is a replica; import on the master, %s.",
 		    view.url);
+	else if (e == ERR_NOT_ACKED)
+		snprintf(why, IMPORT_WHY_SIZE,
+		    "The cluster did not confirm the last events; run the "
+		    "import again.");
 	else
 		snprintf(why, IMPORT_WHY_SIZE, "Nothing more was written: %s.",
 		    err_text(e));
@@ -75,23 +77,6 @@ import_begin(struct store *st, char why[IMPORT_WHY_SIZE])
 	return e == ERR_OK ? e : fail_writing(st, e, why);
 }
 
-/*
- * Wait until a quorum has confirmed the batch, which is committed on this node.
- * Any later commit that it confirms will do.
- */
-static enum err
-await_quorum(struct store *st)
-{
-	enum err e = ERR_NOT_ACKED;
-	int i;
-
-	for (i = 0; i < QUORUM_TRIES && e == ERR_NOT_ACKED &&
-		    may_wait(i, "a majority of the nodes have the data");
-	     i++)
-		e = writer_confirm(st);
-	return e;
-}
-
 enum err
 import_write(struct store *st, struct import_batch *b,
     struct import_counts *counts, char why[IMPORT_WHY_SIZE])
@@ -99,19 +84,13 @@ import_write(struct store *st, struct import_batch *b,
 	struct import_counts now;
 	const char *fault;
 	struct role *role = store_role(st);
-	uint64_t tenure;
 	enum err e;
 
-	if (!role_is_master(role, &tenure) && role_has_peers(role))
+	if (!role_is_master(role, NULL) && role_has_peers(role))
 		return fail_writing(st, ERR_NOT_MASTER, why);
 	e = import_batch_write(b, st, &now, &fault);
-	/* A node that is alone may have been recovered meanwhile. */
-	if (e == ERR_OK && !role_has_peers(role))
-		role_is_master(role, &tenure);
 	if (e == ERR_OK)
-		role_raise_acked(role, tenure, now.end);
-	if (e == ERR_NOT_ACKED)
-		e = await_quorum(st);
+		role_raise_acked(role, now.end);
 	wakeup_bump_all(store_wakeup(st));
 	if (e != ERR_OK)
 		return fail_writing(st, e, why);
@@ -143,8 +122,6 @@ import_group(struct store *st, struct slice line, char why[IMPORT_WHY_SIZE])
 		if ((e = run_write(st, restore_group, &line)) != ERR_BEHIND ||
 		    !may_wait(i, "the index that a group reads is complete"))
 			break;
-	if (e == ERR_NOT_ACKED)
-		e = await_quorum(st);
 	if (e == ERR_INVALID || e == ERR_NO_EVENT)
 		snprintf(why, IMPORT_WHY_SIZE,
 		    "A consumer group cannot be created because %s: %.*s",

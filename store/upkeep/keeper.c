@@ -29,8 +29,7 @@
 
 struct keeper {
 	struct env *env;
-	keeper_need_f *need;
-	void *arg;
+	uint64_t backup_bytes;
 	struct loop keeping, preparing;
 	pthread_mutex_t removal; /* held while files go; guards holds */
 	unsigned int holds;      /* how many want all log files to stay */
@@ -52,12 +51,10 @@ keeper_next_kbytes(uint32_t kbytes, uint64_t pages)
 static enum err
 remove_logs(struct keeper *k)
 {
-	struct env_log_need need = {.from_file = UINT32_MAX};
+	struct env_log_need need = {.backup_bytes = k->backup_bytes};
 	unsigned int removed = 0;
 	enum err e;
 
-	if (k->need != NULL)
-		k->need(k->arg, &need);
 	pthread_mutex_lock(&k->removal);
 	need.is_held = k->holds > 0;
 	e = env_remove_logs(k->env, &need, &removed);
@@ -75,8 +72,7 @@ look(struct keeper *k, uint32_t kbytes, bool removes)
 
 	if (e == ERR_OK && removes)
 		e = remove_logs(k);
-	/* Stale: replication replaces the tables just now. */
-	if (e != ERR_OK && e != ERR_RECOVERY && e != ERR_STALE)
+	if (e != ERR_OK && e != ERR_RECOVERY)
 		log_warn("keeper", "checkpoint: %s", err_text(e));
 	return e;
 }
@@ -116,13 +112,12 @@ prepare_on(void *arg)
 }
 
 struct keeper *
-keeper_start(struct env *env, keeper_need_f *need, void *arg)
+keeper_start(struct env *env, uint64_t backup_bytes)
 {
 	struct keeper *k = xcalloc(1, sizeof(*k));
 
 	k->env = env;
-	k->need = need;
-	k->arg = arg;
+	k->backup_bytes = backup_bytes;
 	pthread_mutex_init(&k->removal, NULL);
 	loop_start(&k->keeping, keep_on, k, "keeper");
 	loop_start(&k->preparing, prepare_on, k, "keeper");

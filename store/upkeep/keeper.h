@@ -10,14 +10,10 @@
 #include <stdint.h>
 
 struct env;
-struct env_log_need;
 struct keeper;
 
-/* Says which log files others need.  Called by the keeper's thread. */
-typedef void keeper_need_f(void *arg, struct env_log_need *);
-
-/* Start the threads.  need may be NULL: no others need log files. */
-struct keeper *keeper_start(struct env *, keeper_need_f *need, void *arg);
+/* Start the threads.  backup_bytes of log are kept for incremental backups. */
+struct keeper *keeper_start(struct env *, uint64_t backup_bytes);
 
 /*
  * Keep all log files until each hold is released.  If the disk has no room,

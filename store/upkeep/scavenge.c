@@ -584,3 +584,17 @@ scavenge_run(struct env *env, struct scavenge *s)
 	free(p);
 	return e;
 }
+
+enum err
+scavenge_compact(struct env *env, struct scavenge *s)
+{
+	struct pass *p = xcalloc(1, sizeof(*p));
+	enum err e;
+
+	p->s = s;
+	p->env = env;
+	s->compact = true;
+	e = give_pages_back(p);
+	free(p);
+	return e;
+}

@@ -58,4 +58,7 @@ struct scavenge {
  */
 enum err scavenge_run(struct env *, struct scavenge *);
 
+/* Only the second phase of a pass, which changes no row.  The same errors. */
+enum err scavenge_compact(struct env *, struct scavenge *);
+
 #endif

@@ -1,0 +1,24 @@
+/*
+ * cluster_node - what the agent's threads in a cluster share.
+ *
+ * It is never freed.  Those threads use the tables through the store's gate.
+ */
+#ifndef CLUSTER_AGENT_CLUSTER_NODE_H
+#define CLUSTER_AGENT_CLUSTER_NODE_H
+
+#include <stdatomic.h>
+#include <stdint.h>
+
+struct cluster_node {
+	const struct conf *conf;
+	struct store *store;
+	struct keeper *keeper;
+	struct peers *peers;
+	/* NULL until the node is a member and has the cluster's store. */
+	struct consensus *_Atomic consensus;
+	_Atomic int32_t priority;
+	atomic_bool wants_rebuild;
+	atomic_bool has_failed; /* the agent has to restart */
+};
+
+#endif

@@ -1,0 +1,422 @@
+#include "config.h"
+
+#include <string.h>
+
+#include "cluster-agent/applier.h"
+#include "cluster-agent/cluster.h"
+#include "cluster-agent/cluster_node.h"
+#include "cluster-agent/coordinator.h"
+#include "cluster-agent/founding.h"
+#include "cluster-agent/joining.h"
+#include "cluster-agent/master_file.h"
+#include "cluster-agent/membership.h"
+#include "cluster-agent/own_status.h"
+#include "cluster-agent/peers.h"
+#include "cluster-agent/store_copy.h"
+#include "cluster-agent/transport.h"
+#include "store/base/alloc.h"
+#include "store/base/clock.h"
+#include "store/base/conf.h"
+#include "store/base/conf_cluster.h"
+#include "store/base/log.h"
+#include "store/base/loop.h"
+#include "store/bdb/env_room.h"
+#include "store/node/channel.h"
+#include "store/node/custody.h"
+#include "store/node/role.h"
+#include "store/node/store.h"
+
+#define LOOK_MS       25
+#define TEND_MS       100  /* between two looks at the Raft log */
+#define MAJORITY_MS   2000 /* for the rest to come, before a majority founds */
+#define LEADERLESS_MS 2000 /* then a node that lags serves reads all the same */
+#define COMPLAIN_MS   1000 /* a reason to wait that lasts so long is logged */
+#define COPY_AGAIN_MS 1000
+#define DIAL_MS       4000
+#define FILE_AGAIN_MS 1000
+#define ANSWER_MS     100 /* for the command that asked for a rebuild */
+
+struct coordinator {
+	struct cluster_node *node;
+	const struct conf_cluster *conf;
+	struct custody *custody;
+	struct loop loop, tending;
+	atomic_ullong looks;
+	_Atomic uint64_t needed; /* the first entry that a member may lack */
+
+	struct joining joining;
+	struct survey survey;
+	int64_t looked_ms;
+	enum founding_step step;
+	int64_t step_ms; /* since when it is the same */
+	bool has_complained, has_admitted, is_removed;
+	int64_t member_ms, copy_due_ms;
+	uint64_t applied_before_copy;
+	struct role_view told; /* in the master file */
+	int64_t file_due_ms;   /* 0: that is written */
+};
+
+static enum err
+take_survey(struct coordinator *c)
+{
+	struct joining *j = &c->joining;
+	enum err e = ERR_OK;
+
+	atomic_fetch_add(&c->looks, 1);
+	c->looked_ms = clock_mono_ms();
+	if (c->node->consensus != NULL)
+		e = txn_run_once(j->env, TXN_READ, cluster_row_read, &j->row);
+	if (e != ERR_OK)
+		return e;
+	own_status_announce(c->node, j, &c->survey, env_disk_is_full(j->env));
+	survey_fini(&c->survey);
+	peers_survey(c->node->peers, &c->survey);
+	return ERR_OK;
+}
+
+static void
+write_master_file(struct coordinator *c)
+{
+	const int64_t now = clock_mono_ms();
+	struct role_view role;
+
+	role_look(store_role(c->node->store), &role);
+	if (role.kind != c->told.kind || strcmp(role.url, c->told.url) != 0) {
+		log_info("cluster", "%s, master: %s", role_text(role.kind),
+		    role.url[0] == '\0' ? "unknown" : role.url);
+		c->told = role;
+		c->file_due_ms = now;
+	}
+	if (c->file_due_ms != 0 && now >= c->file_due_ms)
+		c->file_due_ms =
+		    master_file_write(c->joining.dir, role.kind, role.url) == ERR_OK
+			? 0
+			: now + FILE_AGAIN_MS;
+}
+
+/* A store_copy_go_on_f.  A member may get its entries from a new leader. */
+static bool
+may_copy_on(void *arg)
+{
+	struct coordinator *c = arg;
+	struct consensus *consensus = c->node->consensus;
+
+	if (clock_mono_ms() - c->looked_ms < LOOK_MS)
+		return true;
+	write_master_file(c);
+	return loop_rest(&c->loop, 0) && take_survey(c) == ERR_OK &&
+	       (consensus == NULL ||
+		   consensus_look(consensus).applied == c->applied_before_copy);
+}
+
+/* ERR_RECOVERY: the copy is there, and the agent has to restart. */
+static enum err
+fetch_store(struct coordinator *c, const Pb__NodeStatus *leader)
+{
+	struct channel channel;
+	enum err e;
+
+	if (leader == NULL || clock_mono_ms() < c->copy_due_ms)
+		return ERR_OK;
+	if ((e = peers_dial(c->node->peers, leader->id, &channel,
+		 clock_mono_ms() + DIAL_MS)) != ERR_OK)
+		return ERR_OK;
+	log_info("copy", "copying the store from %s", leader->listen);
+	e = store_copy_fetch(c->joining.dir, &channel, may_copy_on, c);
+	channel_close(&channel);
+	c->copy_due_ms = clock_mono_ms() + COPY_AGAIN_MS;
+	return e == ERR_OK ? ERR_RECOVERY : ERR_OK;
+}
+
+static void
+explain_wait(const struct coordinator *c, const Pb__NodeStatus *leader)
+{
+	const char *dir = c->joining.dir;
+
+	if (c->step == FOUNDING_OWN_EVENTS)
+		log_error("cluster",
+		    "%s holds events that the cluster at %s may not have, so "
+		    "this node does not join, and changes nothing; to join, stop "
+		    "it, run `mv %s %s.old`, and start it again; to save the "
+		    "events, run the old folder without a \"cluster\" section "
+		    "and use `rillctl export`",
+		    dir, leader->listen, dir, dir);
+	else if (c->step == FOUNDING_NOT_ADMITTED)
+		log_info("cluster",
+		    "waiting to be admitted; run `rillctl add-node %s` on a "
+		    "member, such as the one at %s",
+		    c->joining.listen, leader->listen);
+	else if (c->step == FOUNDING_NO_LEADER)
+		log_info("cluster",
+		    "waiting for the cluster to elect a master; if most of its "
+		    "nodes are lost for good, run `rillctl rebuild-cluster`");
+	else if (c->joining.store.kind == PB__STORE_VERSION__KIND__REPMGR)
+		log_info("cluster", "waiting for the other nodes: a majority "
+				    "must be upgraded before this one serves");
+	else
+		log_info("cluster", "waiting for the other nodes");
+}
+
+/* One look of a node that is no member. */
+static enum err
+seek_cluster(struct coordinator *c)
+{
+	struct joining *j = &c->joining;
+	const Pb__NodeStatus *leader;
+	const enum founding_step step = founding_decide(&c->survey, c->conf, &leader);
+	const int64_t now = clock_mono_ms();
+	enum err e;
+
+	if (atomic_exchange(&c->node->wants_rebuild, false))
+		return joining_found(j, 0);
+	if (step != c->step) {
+		c->step = step;
+		c->step_ms = now;
+		c->has_complained = false;
+	}
+	if (step == FOUNDING_FOUND ||
+	    (step == FOUNDING_FOUND_SOON && now - c->step_ms >= MAJORITY_MS))
+		return joining_found(j, founding_voters_needed(&c->survey, c->conf));
+	if (step == FOUNDING_JOIN && !joining_needs_copy(j, leader->cluster))
+		return joining_join(j, leader->cluster);
+	if (step == FOUNDING_JOIN)
+		return (e = joining_expect(j, leader->cluster)) == ERR_OK
+			   ? fetch_store(c, leader)
+			   : e;
+	if (!c->has_complained && now - c->step_ms >= COMPLAIN_MS) {
+		explain_wait(c, leader);
+		c->has_complained = true;
+	}
+	return ERR_OK;
+}
+
+/* A consensus_flush_f. */
+static bool
+flush_tables(void *env)
+{
+	return env_flush(env) == ERR_OK;
+}
+
+static void *
+tend_on(void *arg)
+{
+	struct coordinator *c = arg;
+
+	while (loop_rest(&c->tending, TEND_MS))
+		consensus_tend_log(
+		    c->node->consensus, c->needed, flush_tables, c->joining.env);
+	return NULL;
+}
+
+static enum err
+start_consensus(struct coordinator *c)
+{
+	struct cluster_node *node = c->node;
+	struct joining *j = &c->joining;
+	struct consensus *consensus;
+	enum err e = consensus_start(&consensus,
+	    &(struct consensus_options){.conf = node->conf,
+		.peers = node->peers,
+		.role = store_role(node->store),
+		.state = &j->state,
+		.log = j->log,
+		.cluster = j->row.cluster,
+		.applied = j->row.applied});
+
+	if (e != ERR_OK)
+		return e;
+	role_raise_acked(store_role(node->store), j->row.position);
+	node->consensus = consensus;
+	c->member_ms = clock_mono_ms();
+	loop_start(&c->tending, tend_on, c, "cluster");
+	return transport_spawn(applier_run, node) ? ERR_OK : ERR_IO;
+}
+
+/* Keep in touch with all members, and keep the entries that they lack. */
+static void
+note_members(struct coordinator *c)
+{
+	const Pb__Cluster *cluster = survey_self(&c->survey)->cluster;
+	const Pb__NodeStatus *node;
+	uint64_t needed = UINT64_MAX, last;
+	size_t i, k;
+
+	for (i = 0; i < cluster->n_members; i++) {
+		peers_want(c->node->peers, cluster->members[i]->listen);
+		for (k = 0, last = 0; k < c->survey.n; k++)
+			if ((node = c->survey.nodes[k].status)->id == cluster->members[i]->id &&
+			    node->cluster != NULL)
+				last = node->applied;
+		needed = last < needed ? last : needed;
+	}
+	c->needed = needed;
+}
+
+/* ERR_RECOVERY: it has left the cluster, and the agent has to restart. */
+static enum err
+consider_leaving(struct coordinator *c)
+{
+	struct consensus *consensus = c->node->consensus;
+	const Pb__NodeStatus *other;
+	enum err e;
+
+	if (atomic_load(&c->node->wants_rebuild)) {
+		consensus_halt(consensus);
+		e = joining_depart(&c->joining, PB__CLUSTER__DEPARTURE__REBUILDING);
+		clock_sleep_ms(ANSWER_MS);
+	} else if ((other = founding_find_successor(&c->survey)) != NULL) {
+		log_warn("cluster", "the cluster was rebuilt, as %s says; leaving "
+		    "the old one", other->listen);
+		consensus_halt(consensus);
+		e = joining_depart(&c->joining, PB__CLUSTER__DEPARTURE__LEFT);
+	} else if ((other = founding_find_rival(&c->survey, c->conf)) != NULL &&
+		   consensus_halt_if_unused(consensus)) {
+		log_info("cluster", "giving up this unused cluster for that of %s",
+		    other->listen);
+		e = joining_give_up(&c->joining);
+	} else {
+		return ERR_OK;
+	}
+	return e == ERR_OK ? ERR_RECOVERY : e;
+}
+
+/* A leader sends nothing to a node that it has removed. */
+static void
+note_removal(struct coordinator *c, const Pb__NodeStatus *leader)
+{
+	const Pb__NodeStatus *self = survey_self(&c->survey);
+	const bool was_removed = c->is_removed;
+
+	if (leader == NULL ||
+	    leader->cluster->members_index < self->cluster->members_index)
+		return;
+	c->is_removed = survey_member(leader->cluster, self->id) == NULL;
+	if (c->is_removed && !was_removed)
+		log_warn("cluster",
+		    "this node was removed from the cluster; `rillctl add-node "
+		    "%s` on a member adds it again",
+		    self->listen);
+}
+
+/*
+ * Workers come in when the tables are current, or when they will not be soon.
+ * The node is listed as a replica only when it also has its vote.
+ */
+static enum err
+serve_clients(struct coordinator *c, const struct consensus_view *v)
+{
+	const Pb__NodeStatus *self = survey_self(&c->survey);
+	const Pb__ClusterMember *m = survey_member(self->cluster, self->id);
+	struct consensus_advice advice = own_status_advice(&c->survey);
+	const bool has_store = m != NULL && self->cluster->voters_needed == 0 &&
+			       !c->is_removed;
+	enum err e = ERR_OK;
+
+	if (c->is_removed && c->has_admitted)
+		return ERR_RECOVERY; /* or its store would go stale unnoticed */
+	if (!c->has_admitted && has_store &&
+	    (v->is_caught_up || (!v->needs_copy &&
+		clock_mono_ms() - c->member_ms >= LEADERLESS_MS))) {
+		e = custody_admit(c->custody);
+		c->has_admitted = true;
+	}
+	advice.serves = c->has_admitted && has_store &&
+			(m->is_voter || !m->may_vote || !self->votes ||
+			    membership_is_full(self->cluster));
+	consensus_advise(c->node->consensus, &advice);
+	return e;
+}
+
+/* One look of a member. */
+static enum err
+attend_cluster(struct coordinator *c)
+{
+	const Pb__NodeStatus *self = survey_self(&c->survey);
+	const Pb__NodeStatus *leader = survey_leader(&c->survey, self->cluster->id);
+	const struct consensus_view v = consensus_look(c->node->consensus);
+	struct member_change change;
+	enum err e;
+
+	note_members(c);
+	note_removal(c, leader);
+	if (leader != NULL)
+		role_set_master_position(store_role(c->node->store), leader->position);
+	if ((e = consider_leaving(c)) != ERR_OK || (e = serve_clients(c, &v)) != ERR_OK)
+		return e;
+	if (v.is_leader && membership_plan(&c->survey, c->conf, &change))
+		membership_change(c->node, &c->survey, &change);
+	c->applied_before_copy = v.applied;
+	return v.needs_copy ? fetch_store(c, leader) : ERR_OK;
+}
+
+static enum err
+look_once(struct coordinator *c)
+{
+	enum err e = ERR_OK;
+
+	if (c->joining.log != NULL && c->node->consensus == NULL)
+		e = start_consensus(c);
+	if (e != ERR_OK || (e = take_survey(c)) != ERR_OK)
+		return e;
+	e = c->node->consensus == NULL ? seek_cluster(c) : attend_cluster(c);
+	write_master_file(c);
+	return e;
+}
+
+static void *
+coordinate(void *arg)
+{
+	struct coordinator *c = arg;
+	enum err e;
+
+	do
+		e = look_once(c);
+	while (e == ERR_OK && loop_rest(&c->loop, LOOK_MS));
+	if (e != ERR_OK && e != ERR_RECOVERY)
+		log_error("cluster", "cannot go on: %s", err_text(e));
+	if (e != ERR_OK)
+		atomic_store(&c->node->has_failed, true);
+	return NULL;
+}
+
+enum err
+coordinator_new(struct coordinator **out, struct cluster_node *node,
+    const struct cluster_options *o)
+{
+	struct coordinator *c = xcalloc(1, sizeof(*c));
+	enum err e;
+
+	*out = c;
+	c->node = node;
+	c->conf = node->conf->cluster;
+	c->custody = o->custody;
+	c->joining = (struct joining){.dir = node->conf->data,
+	    .listen = c->conf->nodes[c->conf->self].listen,
+	    .env = o->env};
+	if ((e = joining_open(&c->joining, o->was_copied)) == ERR_OK &&
+	    (c->joining.log == NULL || (e = start_consensus(c)) == ERR_OK))
+		e = take_survey(c);
+	if (e != ERR_OK)
+		log_error("cluster", "cannot take part: %s", err_text(e));
+	return e;
+}
+
+void
+coordinator_start(struct coordinator *c)
+{
+	loop_start(&c->loop, coordinate, c, "cluster");
+}
+
+void
+coordinator_stop(struct coordinator *c)
+{
+	loop_stop(&c->loop);
+	if (c->node->consensus != NULL)
+		loop_stop(&c->tending);
+}
+
+uint64_t
+coordinator_progress(struct coordinator *c)
+{
+	return atomic_load(&c->looks);
+}

@@ -1,0 +1,242 @@
+#include "config.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "cluster-agent/founding.h"
+#include "store/base/conf_cluster.h"
+
+#define LONE   PB__STORE_VERSION__KIND__LONE
+#define REPMGR PB__STORE_VERSION__KIND__REPMGR
+#define RAFT   PB__STORE_VERSION__KIND__RAFT
+
+#define COMPARE(a, b) (((a) > (b)) - ((a) < (b)))
+
+void
+founding_print_id(char out[FOUNDING_ID_SIZE], uint64_t cluster)
+{
+	snprintf(out, FOUNDING_ID_SIZE, "%016" PRIx64, cluster);
+}
+
+/* A store without events or groups has no id. */
+static bool
+is_blank(const Pb__StoreVersion *v)
+{
+	return v->id[0] == '\0';
+}
+
+static bool
+is_of_cluster(const Pb__StoreVersion *v, const Pb__Cluster *c)
+{
+	char id[FOUNDING_ID_SIZE];
+
+	founding_print_id(id, c->id);
+	return v->kind == RAFT && strcmp(v->id, id) == 0;
+}
+
+int
+founding_compare(const Pb__StoreVersion *a, const Pb__StoreVersion *b)
+{
+	if (is_blank(a) || is_blank(b))
+		return is_blank(b) - is_blank(a);
+	if (a->kind != b->kind || a->kind == LONE)
+		return COMPARE(a->kind, b->kind);
+	if (a->term != b->term)
+		return COMPARE(a->term, b->term);
+	if (a->position != b->position)
+		return COMPARE(a->position, b->position);
+	return COMPARE(a->commit, b->commit);
+}
+
+static bool
+is_better_node(const Pb__NodeStatus *a, const Pb__NodeStatus *b)
+{
+	const int by_store = founding_compare(a->store, b->store);
+
+	if (by_store != 0)
+		return by_store > 0;
+	if (!a->votes != !b->votes)
+		return a->votes;
+	if (a->order != b->order)
+		return a->order < b->order;
+	return strcmp(a->listen, b->listen) < 0;
+}
+
+const Pb__NodeStatus *
+founding_best(const struct survey *s)
+{
+	const Pb__NodeStatus *best = survey_self(s);
+	size_t i;
+
+	for (i = 1; i < s->nheard; i++)
+		if (is_better_node(s->nodes[i].status, best))
+			best = s->nodes[i].status;
+	return best;
+}
+
+static bool
+has_same_lineage(const Pb__StoreVersion *a, const Pb__StoreVersion *b)
+{
+	return a->kind == b->kind && strcmp(a->id, b->id) == 0;
+}
+
+bool
+founding_is_equal(const Pb__StoreVersion *a, const Pb__StoreVersion *b)
+{
+	if (is_blank(a) || is_blank(b))
+		return is_blank(a) && is_blank(b);
+	return has_same_lineage(a, b) && a->term == b->term &&
+	       a->position == b->position && a->commit == b->commit &&
+	       a->commit != 0;
+}
+
+bool
+founding_may_replace(const Pb__StoreVersion *v, const Pb__Cluster *c)
+{
+	if (is_blank(v) || is_of_cluster(v, c) || founding_is_equal(v, c->origin))
+		return true;
+	if (v->kind == LONE || !has_same_lineage(v, c->origin))
+		return false;
+	/* The best store of a majority has all that was acknowledged. */
+	return (v->kind == REPMGR && !c->is_rebuilt) ||
+	       founding_compare(v, c->origin) <= 0;
+}
+
+/* With seeds, every node that is heard counts. */
+static bool
+is_expected(const Pb__NodeStatus *node, const struct conf_cluster *conf)
+{
+	return conf->nseeds > 0 || conf_cluster_find(conf, node->listen) != NULL;
+}
+
+struct census {
+	size_t nodes, voters;
+	size_t upgraded; /* nodes that have an old cluster's whole store */
+	bool has_repmgr, has_cluster;
+};
+
+static struct census
+take_census(const struct survey *s, const struct conf_cluster *conf)
+{
+	struct census c = {0};
+	const Pb__NodeStatus *node;
+	size_t i;
+
+	for (i = 0; i < s->nheard; i++) {
+		node = s->nodes[i].status;
+		c.has_cluster |= node->cluster != NULL || node->was_member;
+		if (!is_expected(node, conf))
+			continue;
+		c.nodes++;
+		c.voters += node->votes != 0;
+		c.has_repmgr |= node->store->kind == REPMGR;
+		c.upgraded += node->store->kind == REPMGR && node->store->term > 0;
+	}
+	return c;
+}
+
+/* The leader that has admitted this node, or else any. */
+static const Pb__NodeStatus *
+choose_leader(const struct survey *s)
+{
+	const Pb__NodeStatus *node;
+	size_t i;
+
+	for (i = 1; i < s->nheard; i++) {
+		node = s->nodes[i].status;
+		if (node->is_leader &&
+		    survey_member(node->cluster, survey_self(s)->id) != NULL)
+			return node;
+	}
+	return survey_leader(s, 0);
+}
+
+enum founding_step
+founding_decide(const struct survey *s, const struct conf_cluster *conf,
+    const Pb__NodeStatus **leader)
+{
+	const Pb__NodeStatus *self = survey_self(s);
+	const struct census c = take_census(s, conf);
+	const bool has_all = c.nodes >= conf->size;
+
+	if ((*leader = choose_leader(s)) != NULL) {
+		if (!founding_may_replace(self->store, (*leader)->cluster))
+			return FOUNDING_OWN_EVENTS;
+		return survey_member((*leader)->cluster, self->id) != NULL
+			   ? FOUNDING_JOIN
+			   : FOUNDING_NOT_ADMITTED;
+	}
+	if (c.has_cluster)
+		return FOUNDING_NO_LEADER;
+	if (!has_all && (c.has_repmgr ? c.upgraded : c.voters) <= conf->size / 2)
+		return FOUNDING_TOO_FEW;
+	if (founding_best(s) != self)
+		return FOUNDING_NOT_BEST;
+	return has_all ? FOUNDING_FOUND : FOUNDING_FOUND_SOON;
+}
+
+unsigned int
+founding_voters_needed(const struct survey *s, const struct conf_cluster *conf)
+{
+	const struct census c = take_census(s, conf);
+	const size_t voters =
+	    c.nodes >= conf->size && c.voters < conf->size ? c.voters : conf->size;
+
+	return (unsigned int)(voters / 2 + 1);
+}
+
+/* Of two clusters that both could go, the same one wins for both. */
+static bool
+prevails(const Pb__NodeStatus *leader, const Pb__Cluster *ours)
+{
+	const Pb__Cluster *theirs = leader->cluster;
+	const int by_store = founding_compare(theirs->origin, ours->origin);
+
+	if (!founding_may_replace(ours->origin, theirs))
+		return false;
+	if (is_blank(ours->origin) && leader->position > 0)
+		return true;
+	if ((theirs->voters_needed == 0) != (ours->voters_needed == 0))
+		return theirs->voters_needed == 0;
+	return by_store != 0 ? by_store > 0 : theirs->id < ours->id;
+}
+
+const Pb__NodeStatus *
+founding_find_rival(const struct survey *s, const struct conf_cluster *conf)
+{
+	const Pb__NodeStatus *self = survey_self(s), *node;
+	const bool is_empty = is_blank(self->cluster->origin) && self->position == 0;
+	size_t i;
+
+	if (self->cluster->voters_needed == 0 && !is_empty)
+		return NULL;
+	for (i = 1; i < s->nheard; i++) {
+		node = s->nodes[i].status;
+		if (!is_expected(node, conf))
+			continue;
+		if (node->is_leader && node->cluster->id != self->cluster->id &&
+		    prevails(node, self->cluster))
+			return node;
+		/* A node with events has come after the empty ones. */
+		if (node->cluster == NULL && !node->was_member && is_empty &&
+		    !founding_may_replace(node->store, self->cluster))
+			return node;
+	}
+	return NULL;
+}
+
+const Pb__NodeStatus *
+founding_find_successor(const struct survey *s)
+{
+	const Pb__NodeStatus *node;
+	size_t i;
+
+	for (i = 1; i < s->nheard; i++) {
+		node = s->nodes[i].status;
+		if (node->cluster != NULL && node->cluster->voters_needed == 0 &&
+		    is_of_cluster(node->cluster->origin, survey_self(s)->cluster))
+			return node;
+	}
+	return NULL;
+}

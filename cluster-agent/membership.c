@@ -1,0 +1,135 @@
+#include "config.h"
+
+#include <string.h>
+
+#include "cluster-agent/cluster_node.h"
+#include "cluster-agent/consensus.h"
+#include "cluster-agent/founding.h"
+#include "cluster-agent/membership.h"
+#include "store/base/conf_cluster.h"
+#include "store/base/log.h"
+
+static size_t
+count_voters(const Pb__Cluster *c, bool counts_future)
+{
+	size_t i, n = 0;
+
+	for (i = 0; i < c->n_members; i++)
+		n += c->members[i]->is_voter ||
+		     (counts_future && c->members[i]->may_vote);
+	return n;
+}
+
+bool
+membership_is_full(const Pb__Cluster *c)
+{
+	return count_voters(c, false) >= CONF_MAX_NODES;
+}
+
+struct member_change
+membership_add(const Pb__NodeStatus *node, bool may_vote)
+{
+	struct member_change change = {.member = PB__CLUSTER_MEMBER__INIT};
+
+	change.member.id = node->id;
+	change.member.listen = node->listen;
+	change.member.may_vote = may_vote;
+	return change;
+}
+
+static bool
+plan_removal(const struct survey *s, struct member_change *change)
+{
+	const Pb__Cluster *c = survey_self(s)->cluster;
+	const Pb__NodeStatus *there = survey_find_at(s, change->member.listen);
+
+	change->is_removed = true;
+	return there != NULL && survey_member(c, there->id) != NULL &&
+	       survey_has_majority(s, c, change->member.id);
+}
+
+static bool
+plan_member(const struct survey *s, const Pb__ClusterMember *m,
+    struct member_change *change)
+{
+	const Pb__Cluster *c = survey_self(s)->cluster;
+	const Pb__NodeStatus *node = survey_find(s, m->id);
+
+	*change = (struct member_change){.member = *m};
+	if (node == NULL)
+		return plan_removal(s, change);
+	if (strcmp(node->listen, m->listen) != 0) {
+		change->member.listen = node->listen;
+		return true;
+	}
+	change->member.is_voter = m->may_vote && node->votes;
+	if (m->is_voter)
+		return !change->member.is_voter && survey_has_majority(s, c, m->id);
+	return change->member.is_voter && node->is_caught_up &&
+	       !node->is_disk_full && !membership_is_full(c);
+}
+
+static bool
+plan_admission(const Pb__Cluster *c, const struct conf_cluster *conf,
+    const Pb__NodeStatus *node, struct member_change *change)
+{
+	const Pb__ClusterMember *former = survey_member_at(c, node->listen);
+
+	if (node->cluster != NULL || survey_member(c, node->id) != NULL ||
+	    c->n_members == SURVEY_MAX_MEMBERS ||
+	    !founding_may_replace(node->store, c))
+		return false;
+	*change = membership_add(node, former == NULL || former->may_vote);
+	return former != NULL || conf_cluster_find(conf, node->listen) != NULL ||
+	       (conf->nseeds > 0 && node->votes &&
+		   count_voters(c, true) < conf->size);
+}
+
+bool
+membership_plan(const struct survey *s, const struct conf_cluster *conf,
+    struct member_change *change)
+{
+	const Pb__Cluster *c = survey_self(s)->cluster;
+	size_t i;
+
+	for (i = 1; i < s->nheard; i++)
+		if (plan_admission(c, conf, s->nodes[i].status, change))
+			return true;
+	for (i = 0; i < c->n_members; i++)
+		if (plan_member(s, c->members[i], change))
+			return true;
+	return false;
+}
+
+static const char *
+describe_change(const Pb__Cluster *c, const struct member_change *change)
+{
+	const Pb__ClusterMember *now = survey_member(c, change->member.id);
+
+	if (change->is_removed)
+		return "removing";
+	if (now == NULL)
+		return "adding";
+	if (!now->is_voter == !change->member.is_voter)
+		return "updating";
+	return now->is_voter ? "taking the vote from" : "giving a vote to";
+}
+
+bool
+membership_change(struct cluster_node *node, const struct survey *s,
+    const struct member_change *change)
+{
+	const Pb__NodeStatus *self = survey_self(s);
+	const Pb__ClusterMember *m = &change->member;
+
+	if (m->id == self->id && (change->is_removed || !m->is_voter)) {
+		consensus_resign(node->consensus);
+		return false;
+	}
+	if (consensus_change_member(node->consensus, self->cluster->members_index,
+		m, change->is_removed) != ERR_OK)
+		return false;
+	log_info("cluster", "%s the member at %s",
+	    describe_change(self->cluster, change), m->listen);
+	return true;
+}

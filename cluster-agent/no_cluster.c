@@ -1,0 +1,73 @@
+/*
+ * cluster.h for a build without libraft.  There never is a struct cluster.
+ */
+#include "config.h"
+
+#include <stdlib.h>
+
+#include "cluster-agent/cluster.h"
+#include "store/base/log.h"
+
+#define REMEDY                                                            \
+	"this build of Rill has no libraft; install libraft-dev 0.22 or " \
+	"later (on Debian 12 from bookworm-backports, which "             \
+	"./autogen.sh --install-deps=run does), and build it again"
+
+enum err
+cluster_new(struct cluster **out, const struct conf *conf)
+{
+	(void)conf;
+	*out = NULL;
+	log_error("cluster", "rill.json has a \"cluster\" section, but " REMEDY);
+	return ERR_INVALID;
+}
+
+enum err
+cluster_leave(const char *dir, struct env *env)
+{
+	(void)env;
+	log_error("cluster",
+	    "%s is a cluster member's, and its Raft log may have acknowledged "
+	    "events, but " REMEDY,
+	    dir);
+	return ERR_INVALID;
+}
+
+enum err
+cluster_start(struct cluster *c, const struct cluster_options *o)
+{
+	(void)c, (void)o;
+	abort();
+}
+
+struct store *
+cluster_store(struct cluster *c)
+{
+	(void)c;
+	abort();
+}
+
+enum err
+cluster_command(struct cluster *c, struct cluster_call *call)
+{
+	(void)c, (void)call;
+	abort();
+}
+
+bool
+cluster_has_failed(struct cluster *c)
+{
+	return c != NULL;
+}
+
+void
+cluster_hand_over(struct cluster *c)
+{
+	(void)c;
+}
+
+void
+cluster_stop(struct cluster *c)
+{
+	(void)c;
+}

@@ -1,0 +1,33 @@
+/*
+ * tls - authentication and encryption between the nodes of a cluster.
+ *
+ * TLS 1.3, either with a key derived from a shared secret, or with certificates
+ * on both sides.  Any certificate that the configured CA has signed is a
+ * node's; names are not compared.
+ */
+#ifndef CLUSTER_AGENT_TLS_H
+#define CLUSTER_AGENT_TLS_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "store/base/err.h"
+
+struct channel;
+struct conf_cluster;
+struct tls;
+
+/*
+ * Read the files that the settings name.  *out is NULL if they name none, and
+ * is never freed.  ERR_INVALID: logged.
+ */
+enum err tls_load(struct tls **out, const struct conf_cluster *);
+
+/*
+ * Shake hands on a new channel, which is encrypted from then on.  Returns NULL,
+ * or a static phrase that says why it failed.
+ */
+const char *tls_handshake(
+    struct tls *, struct channel *, bool is_server, int64_t deadline);
+
+#endif

@@ -1,0 +1,41 @@
+/*
+ * write_set - the puts and deletes of one transaction, in their order.
+ *
+ * This is what a cluster replicates.  Replicas apply the rows and know none of
+ * the rules that made them.  Each row is
+ *
+ *   table 1 | is a delete 1 | key length 4 | value length 4 | key | value
+ */
+#ifndef STORE_BDB_WRITE_SET_H
+#define STORE_BDB_WRITE_SET_H
+
+#include <stdbool.h>
+
+#include "store/base/buf.h"
+#include "store/bdb/tables.h"
+#include "store/bdb/txn.h"
+
+struct written_row {
+	enum table table;
+	bool is_delete;
+	struct slice key, value; /* borrowed from the write set */
+};
+
+/* Add a row.  The buf remembers if memory runs out. */
+void write_set_put(
+    struct buf *, enum table, struct slice key, struct slice value);
+void write_set_delete(struct buf *, enum table, struct slice key);
+
+/*
+ * Take the first row off *rest.  False: there is none, or it is malformed; only
+ * in the first case is *rest empty.
+ */
+bool write_set_next(struct slice *rest, struct written_row *);
+
+/*
+ * Write the rows to the tables.  ERR_CORRUPT: they are malformed, or name a
+ * table that this version lacks.  Else as tbl_put().
+ */
+enum err write_set_apply(struct txn *, struct slice rows);
+
+#endif
