@@ -10,25 +10,8 @@
 #include "fcgi/server/poll.h"
 #include "fcgi/server/request.h"
 #include "fcgi/server/server.h"
-#include "store/node/role.h"
 #include "store/node/run.h"
-#include "store/node/store.h"
 #include "store/streams/reading.h"
-
-/*
- * A node that neither follows a master nor is one may have events at a position
- * where the cluster has others: those that it wrote when it was cut off.
- */
-static bool
-is_part_of_all(struct store *st)
-{
-	struct role_view v;
-
-	if (!role_has_peers(store_role(st)))
-		return true;
-	role_look(store_role(st), &v);
-	return v.kind != ROLE_NONE;
-}
 
 /*
  * Whether to read now.  If not, the request waits or the reply is complete, as
@@ -44,8 +27,7 @@ has_come_to(struct request *r, const struct options *o)
 
 	poll_look(r, slice_str("$all"));
 	e = run_read_end(r->server->store, &end);
-	if (e == ERR_OK && end > (uint64_t)o->min_position &&
-	    is_part_of_all(r->server->store))
+	if (e == ERR_OK && end > (uint64_t)o->min_position)
 		return true;
 	if (e != ERR_OK)
 		reply_error(&r->reply, e);

@@ -423,8 +423,7 @@ tell_messages(struct consumer *c, struct request *r, const struct task *t)
 		c->voice->print(&r->reply.body, c->form, e);
 	}
 	c->sent = n;
-	/* An older master only tells by as many as were asked for. */
-	c->has_more = n > 0 && (t->goes_on || n == t->n) && c->nheld < c->most;
+	c->has_more = n > 0 && t->goes_on && c->nheld < c->most;
 	if (n > 0)
 		c->in_vain = 0;
 	else if (r->wait.due == DUE_MOVED)

@@ -94,14 +94,8 @@ read_events(struct request *r, struct following *f, struct reading *rd)
 static struct reading
 reading_of(struct request *r, const struct following *f)
 {
-	struct role *role = store_role(r->server->store);
-
-	/* What is kept is asked for before events are read: see role_kept(). */
-	return (struct reading){.source = {.name = f->stream,
-				    .who = r->who,
-				    .filter = f->filter,
-				    .holds_back = role_has_peers(role),
-				    .below = role_kept(role)},
+	return (struct reading){
+	    .source = {.name = f->stream, .who = r->who, .filter = f->filter},
 	    .from = f->after < INT64_MAX ? f->after + 1 : f->after,
 	    .at_end = f->after == FOLLOWING_END,
 	    .n = f->most,
@@ -129,11 +123,8 @@ look_up_source(struct txn *tx, void *source)
 static bool
 lies_beyond(struct request *r, const struct following *f)
 {
-	struct source s = {.name = f->stream,
-	    .who = r->who,
-	    .filter = f->filter,
-	    .holds_back = true,
-	    .below = UINT64_MAX};
+	struct source s = {
+	    .name = f->stream, .who = r->who, .filter = f->filter};
 
 	return run_read(r->server->store, look_up_source, &s) == ERR_OK &&
 	       is_beyond(f, &s);
@@ -161,7 +152,6 @@ following_read(struct request *r, struct following *f)
 	f->by_position = rd.source.is_all;
 	f->after = rd.walk.next - 1;
 	f->is_all = f->after >= rd.source.stream.last;
-	f->is_held = rd.source.is_cut || f->may_be_lost;
 	return true;
 }
 

@@ -2,8 +2,7 @@
  * following - the events of a feed that come behind a number.
  *
  * For readers that remember how far they are: in a stream the number is that of
- * the event, in $all it is the position.  What a failover may still take back
- * is not shown yet, so nobody sees another event under the same number later.
+ * the event, in $all it is the position.
  */
 #ifndef FCGI_RESOURCES_FOLLOWING_H
 #define FCGI_RESOURCES_FOLLOWING_H
@@ -32,7 +31,6 @@ struct following {
 	bool by_position;  /* the reader's places are positions */
 	bool is_all;       /* no more events are there now */
 	bool is_missing;   /* the stream is not there, or soft-deleted */
-	bool is_held;      /* but some that may still be taken back */
 	bool starts_over;  /* the place was lost: it begins with the first */
 	bool may_be_lost;  /* which is not known yet: see below */
 	int64_t beyond;    /* the place behind all that are there */

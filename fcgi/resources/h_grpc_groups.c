@@ -104,7 +104,7 @@ create_group(struct request *r)
 static void
 update_group(struct request *r)
 {
-	set_up(r, &(struct task){.kind = TASK_CHANGE, .acl = TASK_ACL_KEPT});
+	set_up(r, &(struct task){.kind = TASK_CHANGE});
 }
 
 static void

@@ -102,7 +102,7 @@ follow_feed(struct sending *s)
 		c->from = f.after + 1;
 	c->at_end = false;
 	s->is_all = f.starts_over || f.is_all;
-	s->is_held = f.is_held;
+	s->may_be_lost = f.may_be_lost;
 	return true;
 }
 

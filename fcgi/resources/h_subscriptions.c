@@ -104,8 +104,7 @@ read_settings(struct request *r, struct task *task)
 	else if (e != ERR_OK)
 		reply_error(&r->reply, e);
 	buf_fini(&json);
-	if (t.has_acl && s->acl_len == 0)
-		task->acl = TASK_ACL_REMOVED;
+	task->removes_acl = t.has_acl && s->acl_len == 0;
 	return e == ERR_OK && check_acl(r, s) && check_filter(r, s);
 }
 

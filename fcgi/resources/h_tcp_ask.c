@@ -46,23 +46,6 @@ find_event(struct txn *tx, void *reading)
 	    tx, s, rd->at_end ? s->stream.last : rd->from, rd->page);
 }
 
-/*
- * Clients catch up by reading forward, and pass over each number that they have
- * seen.  So they are shown no event whose number a failover may give to
- * another.
- */
-static bool
-hold_back(struct request *r, struct tcp_read *t)
-{
-	struct role *role = store_role(r->server->store);
-	struct source *s = &t->reading.source;
-
-	s->holds_back =
-	    role_has_peers(role) && !t->needs_master && !t->reading.is_back;
-	s->below = role_kept(role);
-	return !s->holds_back || relayed_knows_kept(r);
-}
-
 /* False: the reply says why the client cannot be told what came of it. */
 static bool
 run_reading(struct request *r, struct tcp_read *t)
@@ -73,8 +56,7 @@ run_reading(struct request *r, struct tcp_read *t)
 	    .options = &o, .body = find_event, .arg = &t->reading};
 	enum err e;
 
-	if (!hold_back(r, t) ||
-	    !(t->request.command == TCP_READ_EVENT
+	if (!(t->request.command == TCP_READ_EVENT
 		    ? consistent_read(r, &read)
 		    : consistent_read_fitting(r, &read, PAGE_BYTES)))
 		return false;
@@ -305,7 +287,7 @@ manage_group(struct request *r, const struct relay *m)
 	if (m->command == TCP_GROUP_CREATE)
 		t.kind = TASK_MAKE;
 	else if (m->command == TCP_GROUP_UPDATE)
-		t = (struct task){.kind = TASK_CHANGE, .acl = TASK_ACL_KEPT};
+		t.kind = TASK_CHANGE;
 	e = change_group(r, g, &t);
 	if (r->reply.status < 500)
 		answer_for_group(r, m, e);

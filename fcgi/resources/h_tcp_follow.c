@@ -99,7 +99,7 @@ read_news(struct sending *s)
 	c->at_end = false;
 	run->is_missing = f.is_missing;
 	s->is_all = f.starts_over || f.is_all;
-	s->is_held = f.is_held;
+	s->may_be_lost = f.may_be_lost;
 	return true;
 }
 
@@ -237,7 +237,7 @@ follow_feed(struct request *r)
 	struct run run = {
 	    .sending = {.request = r, .read = read_news, .print = print_news}};
 
-	if (r->reading == NULL && !(begin_call(r) && relayed_knows_kept(r)))
+	if (r->reading == NULL && !begin_call(r))
 		return;
 	run.call = r->reading;
 	if (sending_read(&run.sending) && sending_has_place(r, PARKING_LIVE)) {

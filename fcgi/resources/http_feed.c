@@ -9,7 +9,6 @@
 #include "fcgi/resources/options.h"
 #include "fcgi/server/request.h"
 #include "fcgi/server/server.h"
-#include "store/base/clock.h"
 #include "store/base/conf.h"
 #include "store/base/filter.h"
 #include "store/base/index_name.h"
@@ -19,10 +18,6 @@
 
 #define EVENTS 256               /* of a batch */
 #define BYTES  ((size_t)4 << 20) /* of them */
-
-/* What a failover may take back is sure to stay in a moment, or never. */
-#define HELD_MS    2
-#define MOST_LOOKS 25
 
 /* For an id without its source, the sources of so many events are tried. */
 #define MOST_SEEN 4096
@@ -188,32 +183,19 @@ shows_any(struct page *pg)
 }
 
 /*
- * After a look that found nothing to show.  A filter may pass over any number
- * of events: then the answer's link leads on.
- */
-static bool
-is_worth_another(const struct following *f, int *looks)
-{
-	if (!f->is_all)
-		return !filter_chooses(f->filter);
-	return f->is_held && --*looks > 0;
-}
-
-/*
  * Read on until there is something to show: to an answer without events the
- * client would come back from the same place.  False: the reply says why not.
+ * client would come back from the same place.  But a filter may pass over any
+ * number of events: then the answer's link leads on.  False: the reply says why
+ * not.
  */
 static bool
 read_shown(struct request *r, struct following *f)
 {
-	int looks = MOST_LOOKS;
-
 	do {
-		if (f->is_held)
-			clock_sleep_ms(HELD_MS);
 		if (!following_read(r, f))
 			return false;
-	} while (!shows_any(r->page) && is_worth_another(f, &looks));
+	} while (
+	    !shows_any(r->page) && !f->is_all && !filter_chooses(f->filter));
 	return true;
 }
 

@@ -226,7 +226,7 @@ read_on(struct sending *sending)
 		return false;
 	r->pieces.next = f->following.after;
 	sending->is_all = f->following.is_all;
-	sending->is_held = f->following.is_held;
+	sending->may_be_lost = f->following.may_be_lost;
 	return true;
 }
 

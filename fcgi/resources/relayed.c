@@ -33,16 +33,6 @@ relayed_message(struct request *r, const struct relay *m,
 	return message;
 }
 
-bool
-relayed_knows_kept(struct request *r)
-{
-	struct role *role = store_role(r->server->store);
-
-	return !role_has_peers(role) || role_kept(role) > 0 ||
-	       reply_refuse_why(&r->reply, 503, "Server Is Not Ready",
-		   "This node has not heard from a master yet.");
-}
-
 static bool
 find_master(const struct request *r, struct role_view *v)
 {

@@ -24,12 +24,6 @@ bool relayed_read(struct request *, struct relay *);
 void *relayed_message(
     struct request *, const struct relay *, const ProtobufCMessageDescriptor *);
 
-/*
- * Whether this node knows which events no failover takes back.  False: it has
- * not heard from a master since it started, and the reply says so.
- */
-bool relayed_knows_kept(struct request *);
-
 /* Whether another node is known to be the master. */
 bool relayed_is_replica(const struct request *);
 

@@ -37,8 +37,8 @@ wait_on(struct sending *s)
 	w->rests_until = poll_rest(live->in_vain);
 	w->deadline =
 	    live->beat_ms < live->end_ms ? live->beat_ms : live->end_ms;
-	if (s->is_held && again < w->deadline)
-		w->deadline = again; /* nobody tells when it is sure to stay */
+	if (s->may_be_lost && again < w->deadline)
+		w->deadline = again; /* only time tells whether it is */
 	r->poll.waited++;
 	request_step(r, REQUEST_WAITING);
 }
@@ -51,7 +51,7 @@ sending_read(struct sending *s)
 
 	if (!s->read(s))
 		return false;
-	if (page_count(r->page) == 0 && (was_woken || s->is_held))
+	if (page_count(r->page) == 0 && (was_woken || s->may_be_lost))
 		r->live.in_vain++;
 	else
 		r->live.in_vain = 0;

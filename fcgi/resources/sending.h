@@ -27,11 +27,11 @@ struct sending {
 
 	/*
 	 * Read what comes next to the request's page, and say whether that is
-	 * all there is now, but for events that may be taken back and are held.
-	 * False: the reply says why not.
+	 * all there is now, and whether the reader's place may be lost: see
+	 * following.h.  False: the reply says why not.
 	 */
 	bool (*read)(struct sending *);
-	bool is_all, is_held;
+	bool is_all, may_be_lost;
 
 	/* Print it to the reply's body, which may stay empty. */
 	void (*print)(struct sending *);

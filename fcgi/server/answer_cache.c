@@ -10,7 +10,6 @@
 #include "fcgi/server/server.h"
 #include "store/base/alloc.h"
 #include "store/base/mutex.h"
-#include "store/node/role.h"
 #include "store/node/run.h"
 #include "store/node/store.h"
 #include "store/node/tally.h"
@@ -257,8 +256,7 @@ repeat_for(struct request *r, struct slice stream)
 bool
 answer_cache_repeat(struct request *r)
 {
-	r->basis = (struct answer_basis){
-	    .kept = role_kept(store_role(r->server->store))};
+	r->basis = (struct answer_basis){0};
 	return is_plain(r) && repeat_for(r, r->uri.segments[1]);
 }
 
@@ -307,25 +305,6 @@ put_into_slot(struct answer_cache *a, struct slot *s, struct kept *k)
 	}
 }
 
-bool
-answer_cache_page_stays(struct request *r)
-{
-	uint64_t kept = r->basis.kept;
-	const struct entry *e;
-	size_t i, n = page_count(r->page);
-
-	/* A node that is alone shows only what is on its disk. */
-	if (!role_has_peers(store_role(r->server->store)))
-		return true;
-	for (i = 0; i < n; i++) {
-		e = page_entry(r->page, i);
-		if (e->event.position >= kept ||
-		    (e->link == LINK_RESOLVED && e->target.position >= kept))
-			return false;
-	}
-	return n > 0; /* an empty page may be of events that are taken back */
-}
-
 /*
  * Whether the page has links.  They lead to other streams, and nobody looks
  * whether those are written to.
@@ -346,9 +325,8 @@ may_be_kept(struct request *r, const struct stream *s)
 {
 	const struct reply *reply = &r->reply;
 
-	return s->is_public && answer_cache_page_stays(r) &&
-	       reply->status == 200 && !buf_failed(&reply->headers) &&
-	       !buf_failed(&reply->body) &&
+	return s->is_public && reply->status == 200 &&
+	       !buf_failed(&reply->headers) && !buf_failed(&reply->body) &&
 	       reply->headers.n + reply->body.n <= MOST_OF_ONE &&
 	       !shows_links(r);
 }

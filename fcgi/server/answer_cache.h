@@ -24,7 +24,6 @@ struct stream;
 
 /* What an answer depends on, as of before anything was read for it. */
 struct answer_basis {
-	uint64_t kept; /* events below this position stay: see role.h */
 	struct lasting stream, settings;
 	uint64_t key; /* hash of what identifies the request */
 };
@@ -40,12 +39,6 @@ bool answer_cache_repeat(struct request *);
  * body.
  */
 bool answer_cache_repeat_call(struct request *, struct slice stream);
-
-/*
- * Whether all events of the request's page, link targets included, are there
- * for good.  Others a cluster may take back, so no cache may have them.
- */
-bool answer_cache_page_stays(struct request *);
 
 /*
  * Keep the reply, which is complete, if it may be given again: for a handler,

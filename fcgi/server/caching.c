@@ -1,6 +1,5 @@
 #include "config.h"
 
-#include "fcgi/server/answer_cache.h"
 #include "fcgi/server/caching.h"
 #include "fcgi/server/request.h"
 #include "store/streams/stream.h"
@@ -46,10 +45,6 @@ add_max_age(struct request *r, const struct stream *s, int64_t seconds)
 void
 caching_forever(struct request *r, const struct stream *s)
 {
-	if (!answer_cache_page_stays(r)) {
-		caching_never(r);
-		return;
-	}
 	add_max_age(r, s, A_YEAR);
 	buf_add_str(&r->reply.headers, "\r\n");
 }
@@ -86,10 +81,6 @@ void
 caching_briefly(
     struct request *r, const struct stream *s, const struct etag *tag)
 {
-	if (!answer_cache_page_stays(r)) {
-		caching_never(r);
-		return;
-	}
 	if (s->settings.cache_control > 0) {
 		add_max_age(r, s, s->settings.cache_control);
 		buf_add_str(&r->reply.headers, VARY_TIME "\r\n");
@@ -126,8 +117,7 @@ caching_is_kept(struct request *r, const struct etag *tag)
 	struct buf text = {0};
 	bool is;
 
-	if (!request_has(r, HEADER_IF_NONE_MATCH) ||
-	    !answer_cache_page_stays(r))
+	if (!request_has(r, HEADER_IF_NONE_MATCH))
 		return false;
 	etag_print(&text, tag, r->wanted, true);
 	is = !buf_failed(&text) &&

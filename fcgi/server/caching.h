@@ -14,19 +14,13 @@
 struct request;
 struct stream;
 
-/*
- * Add Cache-Control and Vary for something that never changes.  If the page has
- * events that a cluster may still take back, as caching_never().
- */
+/* Add Cache-Control and Vary for something that never changes. */
 void caching_forever(struct request *, const struct stream *);
 
 /* Add them for something that has to be asked for each time. */
 void caching_never(struct request *);
 
-/*
- * Add them for something that changes, with this ETag.  If the page has events
- * that may be taken back, as caching_never().
- */
+/* Add them for something that changes, with this ETag. */
 void caching_briefly(
     struct request *, const struct stream *, const struct etag *);
 

@@ -19,7 +19,6 @@
 #include "store/base/alloc.h"
 #include "store/base/clock.h"
 #include "store/base/log.h"
-#include "store/bdb/sockets.h"
 
 #define ACCEPT_FAILED_MS 10
 
@@ -196,7 +195,7 @@ accept_one(struct connections *c)
 	    errno != ECONNABORTED)
 		/* No descriptor left for now. */
 		clock_sleep_ms(ACCEPT_FAILED_MS);
-	return fd < 0 ? fd : sockets_step_aside(fd);
+	return fd;
 }
 
 /* Take what epoll told of: a kept connection, or a new one if k is NULL. */

@@ -26,7 +26,6 @@
 #include "store/base/clock.h"
 #include "store/base/conf.h"
 #include "store/base/log.h"
-#include "store/bdb/sockets.h"
 #include "store/node/clients.h"
 #include "store/node/store.h"
 
@@ -123,8 +122,6 @@ count_room(const struct conf *c)
 	rlim_t others = c->threads + OTHER_FILES;
 	struct rlimit files;
 
-	if (c->cluster != NULL)
-		others += SOCKETS_FILES;
 	if (getrlimit(RLIMIT_NOFILE, &files) != 0)
 		return RLIM_INFINITY;
 	files.rlim_cur = files.rlim_max;

@@ -14,7 +14,6 @@
 #include "store/base/identity.h"
 #include "store/base/json.h"
 #include "store/base/json_string.h"
-#include "store/bdb/env.h"
 #include "store/bdb/txn.h"
 #include "store/node/run.h"
 #include "store/streams/stream.h"
@@ -201,10 +200,8 @@ account_lookup(struct txn *tx, struct slice login, struct account **out)
 	pg = page_new();
 	if ((e = stream_event(tx, &s, s.last, pg)) == ERR_OK)
 		e = account_parse(out, login, &page_entry(pg, 0)->event);
-	if (e == ERR_OK) {
+	if (e == ERR_OK)
 		(*out)->mark.stream_id = s.id;
-		(*out)->mark.since = env_since(tx->env);
-	}
 	page_free(&pg);
 	return e == ERR_NO_EVENT ? ERR_NO_STREAM : e;
 }
@@ -242,27 +239,38 @@ struct comparison {
 	int64_t max_age; /* of its stream */
 };
 
+/* A store that was replaced may have another event under the same number. */
+static enum err
+compare_event(struct txn *tx, const struct stream *s, int64_t created)
+{
+	struct page *pg = page_new();
+	enum err e = stream_event(tx, s, s->last, pg);
+
+	if (e == ERR_NO_EVENT ||
+	    (e == ERR_OK && page_entry(pg, 0)->event.created != created))
+		e = ERR_WRONG_VERSION;
+	page_free(&pg);
+	return e;
+}
+
 static enum err
 compare_mark(struct txn *tx, void *arg)
 {
 	struct comparison *c = arg;
-	struct event ev = {
-	    .number = c->mark->number, .created = c->mark->updated};
+	const struct account_mark *m = c->mark;
 	char name[NAME_MAX_ACCOUNT];
 	struct stream s;
 	enum err e = stream_lookup(tx, account_stream(name, c->login), &s);
-	bool same;
 
 	if (e != ERR_OK && e != ERR_NO_STREAM && e != ERR_DELETED)
 		return e;
 	c->max_age = s.settings.max_age;
 	if (e != ERR_OK || s.last < s.first)
-		same = ev.number == EVENT_NUMBER_NONE;
-	else
-		same = s.id == c->mark->stream_id && s.last == ev.number &&
-		       stream_shows(&s, &ev) &&
-		       c->mark->since == env_since(tx->env);
-	return same ? ERR_OK : ERR_WRONG_VERSION;
+		return m->number == EVENT_NUMBER_NONE ? ERR_OK
+						      : ERR_WRONG_VERSION;
+	if (s.id != m->stream_id || s.last != m->number)
+		return ERR_WRONG_VERSION;
+	return compare_event(tx, &s, m->updated);
 }
 
 enum err

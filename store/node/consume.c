@@ -3,9 +3,7 @@
 #include "store/base/clock.h"
 #include "store/base/page.h"
 #include "store/node/consume.h"
-#include "store/node/role.h"
 #include "store/node/run.h"
-#include "store/node/store.h"
 #include "store/node/submit.h"
 #include "store/subscriptions/seeking.h"
 
@@ -13,13 +11,11 @@
 static enum err
 seek(struct store *st, struct seeking *s, int64_t end)
 {
-	struct role *role = store_role(st);
 	int64_t before;
 	enum err e;
 
 	do {
 		before = s->to;
-		s->below = role_has_peers(role) ? role_kept(role) : UINT64_MAX;
 		e = run_read(st, seeking_run, s);
 	} while (e == ERR_OK && !s->is_done && s->to > before &&
 		 clock_mono_ms() < end);

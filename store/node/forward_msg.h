@@ -64,7 +64,8 @@ void forward_msg_encode_answer(struct buf *, const struct change *, enum err e);
 
 /*
  * Fill in what came of a change; *e gets what the master returned.
- * ERR_UNAVAILABLE: it is too old to know such.  ERR_CORRUPT: it is no answer.
+ * ERR_UNAVAILABLE: it did not understand the request.  ERR_CORRUPT: it is no
+ * answer.
  */
 enum err forward_msg_decode_answer(
     struct slice, const struct change *, enum err *e);

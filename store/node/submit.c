@@ -44,22 +44,6 @@ prepare(const struct change *c)
 }
 
 /*
- * Note what the master's answer implies: a quorum has what it speaks of.  So
- * who reads here what was just written finds it as lasting as at the master.
- */
-static void
-note_kept(struct role *role, const struct change *c)
-{
-	const struct append *a;
-
-	if (c->appends == NULL)
-		role_raise_kept(role, c->tasks->kept);
-	for (a = c->appends; a != NULL; a = a->next)
-		if (a->outcome == ERR_OK && a->has_position)
-			role_raise_kept(role, a->position + 1);
-}
-
-/*
  * Ask the master.  ERR_NO_MASTER: it was not asked.  ERR_NOT_ACKED: it may have
  * been, and did not answer in time.  The line belongs to the environment, so
  * that must not be closed meanwhile.
@@ -101,8 +85,6 @@ ask_master(struct store *st, const struct change *c, int64_t deadline)
 		e = came;
 	else if (e == ERR_CORRUPT)
 		e = ERR_NOT_ACKED; /* no answer: it may be written */
-	if (e == ERR_OK)
-		note_kept(store_role(st), c);
 	buf_fini(&request);
 	buf_fini(&answer);
 	return e;
@@ -128,7 +110,7 @@ try_once(struct store *st, const struct change *c, int64_t deadline)
 /* When a request came: below that position all was there already. */
 struct beginning {
 	int64_t ticks;
-	uint64_t kept;
+	uint64_t acked;
 };
 
 /* An event of the request, and its time. */
@@ -158,7 +140,7 @@ was_before(struct store *st, uint64_t position, const struct beginning *began)
 	int64_t deadline = store_deadline(st);
 	struct found f = {.position = position};
 
-	if (position < began->kept)
+	if (position < began->acked)
 		return true;
 	while (run_read(st, find_event, &f) == ERR_OK && !f.is_here &&
 	       clock_mono_ms() < deadline)
@@ -184,7 +166,7 @@ static enum err
 write_in_cluster(struct store *st, const struct change *c)
 {
 	const struct beginning began = {
-	    clock_now_ticks(), role_kept(store_role(st))};
+	    clock_now_ticks(), role_acked(store_role(st))};
 	/* Messages that were handed out come again when their time is up. */
 	const bool may_repeat = c->tasks == NULL || c->tasks->kind != TASK_TAKE;
 	int64_t deadline = store_deadline(st);
@@ -253,16 +235,6 @@ ask_for_status(struct store *st, const struct status_query *q, int64_t deadline)
 	return e;
 }
 
-static enum err
-ask_any_master(struct store *st, const struct status_query *q, int64_t deadline)
-{
-	struct status_query older = *q;
-	enum err e = ask_for_status(st, q, deadline);
-
-	older.leaves_out_filtered = true;
-	return e == ERR_CORRUPT ? ask_for_status(st, &older, deadline) : e;
-}
-
 enum err
 submit_query(struct store *st, struct status_query *q)
 {
@@ -278,7 +250,7 @@ submit_query(struct store *st, struct status_query *q)
 			e = run_as_master(st, status_read, q);
 		else
 			e = view.kind == ROLE_REPLICA
-				? ask_any_master(st, q, deadline)
+				? ask_for_status(st, q, deadline)
 				: ERR_NO_MASTER;
 		if (!is_nobodys(e) && e != ERR_NOT_ACKED)
 			return e;
@@ -297,7 +269,8 @@ submit_catch_up(struct store *st)
 	if (role_is_master(store_role(st), NULL))
 		return ERR_OK;
 	e = submit_change(st, &(struct change){.tasks = &t});
-	return e == ERR_OK || e == ERR_NO_EVENT ? run_await_end(st, t.kept) : e;
+	return e == ERR_OK || e == ERR_NO_EVENT ? run_await_end(st, t.acked)
+						: e;
 }
 
 /* Carry it out on this node only, and with the ids that it has. */
@@ -311,7 +284,7 @@ write_here(struct store *st, const struct change *c)
 			? ERR_INVALID
 			: writer_write(store_writer(st), c);
 	if (c->appends == NULL)
-		c->tasks->kept = role_kept(store_role(st));
+		c->tasks->acked = role_acked(store_role(st));
 	return e;
 }
 

@@ -17,7 +17,7 @@
 #define AT_GOES_ON  3
 #define AT_NEXT     4
 #define AT_REST     12
-#define AT_KEPT     20
+#define AT_ACKED    20
 
 /* Of a TASK_TAKE, in the place of parked: its mark, and below that due. */
 #define DUE_BITS     48
@@ -30,7 +30,6 @@
 #define STATUS_HEAD        2
 #define STATUS_ANSWER_HEAD 3
 #define STATUS_NUMBERS     9
-#define KNOWS_FILTERS      1
 
 /* All of it, or up to a number. */
 static bool
@@ -60,9 +59,9 @@ task_msg_encode(struct buf *b, const struct task *t)
 	size_t n = 0;
 
 	head[AT_KIND] = (unsigned char)t->kind;
-	head[AT_ANSWER] =
-	    (unsigned char)(t->kind == TASK_CHANGE ? (int)t->acl
-						   : (int)t->answer);
+	head[AT_ANSWER] = (unsigned char)t->answer;
+	if (t->kind == TASK_CHANGE)
+		head[AT_ANSWER] = t->removes_acl;
 	if (t->kind == TASK_TAKE)
 		head[AT_ANSWER] = t->wants_more;
 	be_put32(head + AT_COUNT, (uint32_t)t->n);
@@ -87,9 +86,7 @@ task_msg_encode(struct buf *b, const struct task *t)
 static int
 greatest_answer(int kind)
 {
-	if (kind == TASK_TAKE)
-		return 1;
-	return kind == TASK_CHANGE ? (int)TASK_ACL_KEPT : (int)TASK_LEAVE;
+	return kind == TASK_TAKE || kind == TASK_CHANGE ? 1 : (int)TASK_LEAVE;
 }
 
 static bool
@@ -106,7 +103,7 @@ take_head(struct task *t, struct slice *rest)
 		return false;
 	t->kind = (enum task_kind)p[AT_KIND];
 	if (t->kind == TASK_CHANGE)
-		t->acl = (enum task_acl)p[AT_ANSWER];
+		t->removes_acl = p[AT_ANSWER] == 1;
 	else
 		t->answer = (enum task_answer)p[AT_ANSWER];
 	t->n = be_get32(p + AT_COUNT);
@@ -221,7 +218,7 @@ task_msg_encode_answer(struct buf *b, const struct task *t, enum err e)
 	if (t->wants_more)
 		be_put64(head + AT_REST, (uint64_t)t->mark << DUE_BITS |
 					     ((uint64_t)t->due & DUE_FOR_EVER));
-	be_put64(head + AT_KEPT, t->kept);
+	be_put64(head + AT_ACKED, t->acked);
 	buf_add(b, head, sizeof(head));
 	for (i = 0; e == ERR_OK && t->page != NULL && i < page_count(t->page);
 	     i++)
@@ -282,7 +279,6 @@ take_messages(struct page *pg, struct slice raw)
 	return ERR_OK;
 }
 
-/* An older master says nothing: then nobody has what was handed out. */
 static void
 read_due(struct task *t, uint64_t raw)
 {
@@ -304,7 +300,7 @@ task_msg_decode_answer(struct slice m, struct task *t)
 	t->parked = (int64_t)be_get64(p + AT_REST);
 	if (t->wants_more)
 		read_due(t, (uint64_t)t->parked);
-	t->kept = be_get64(p + AT_KEPT);
+	t->acked = be_get64(p + AT_ACKED);
 	if (t->page == NULL)
 		return m.n == ANSWER_SIZE ? ERR_OK : ERR_CORRUPT;
 	return take_messages(t->page, slice_from(m, ANSWER_SIZE));
@@ -319,8 +315,6 @@ task_msg_encode_query(struct buf *b, const struct status_query *q)
 	msg_add_part(b, q->stream);
 	msg_add_part(b, q->name);
 	msg_add_who(b, q->who);
-	if (!q->leaves_out_filtered)
-		buf_add_char(b, KNOWS_FILTERS);
 }
 
 enum err
@@ -331,10 +325,8 @@ task_msg_decode_query(
 
 	if (!msg_take(&m, STATUS_HEAD, &head) ||
 	    !msg_take_part(&m, &q->stream) || !msg_take_part(&m, &q->name) ||
-	    !msg_take_who(&m, who) || m.n > 1 ||
-	    (m.n == 1 && m.p[0] != KNOWS_FILTERS))
+	    !msg_take_who(&m, who) || m.n > 0)
 		return ERR_CORRUPT;
-	q->leaves_out_filtered = m.n == 0;
 	q->who = *who;
 	return ERR_OK;
 }

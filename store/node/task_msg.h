@@ -6,24 +6,20 @@
  *   version 1 | FORWARD_TASK 1 | kind 1 | answer 1 | messages 4 | after 8 |
  *   parked 8 | stream | name | who | settings | ids
  *
- * where each of the last five is a part, see msg.h.  A change has its enum
- * task_acl for the answer, a replay the number that it stops at for after: an
- * older master knows neither, and passes over them.  A TASK_DISCARD, which has
- * that number too, it refuses.  A TASK_TAKE has the places that are passed
- * over: how many for after, and for parked where they end; and 1 for the answer
- * if it wants_more.  An answer that is TASK_LEAVE has due for parked; an
- * older master refuses it.  What came of it:
+ * where each of the last five is a part, see msg.h.  A change has 1 for the
+ * answer if it removes_acl.  A replay or a TASK_DISCARD has the number that it
+ * stops at for after.  A TASK_TAKE has the places that are passed over: how
+ * many for after, and for parked where they end; and 1 for the answer if it
+ * wants_more.  An answer that is TASK_LEAVE has due for parked.  What came of
+ * it:
  *
  *   version 1 | FORWARD_TASK 1 | outcome 1 | goes on 1 | next 8 | parked 8 |
- *   kept 8 | for each message: see task_msg.c
+ *   acked 8 | for each message: see task_msg.c
  *
  * A question for the status of groups, and the answer:
  *
- *   version 1 | FORWARD_STATUS 1 | stream | name | who | 1
+ *   version 1 | FORWARD_STATUS 1 | stream | name | who
  *   version 1 | FORWARD_STATUS 1 | outcome 1 | for each: see task_msg.c
- *
- * An older node does not send that 1, and is not told of groups with a filter;
- * an older master refuses it.
  */
 #ifndef STORE_NODE_TASK_MSG_H
 #define STORE_NODE_TASK_MSG_H
@@ -63,7 +59,7 @@ void task_msg_refuse_status(struct buf *, enum err e);
 
 /*
  * Call the query's function for each status; returns what came of the query.
- * ERR_UNAVAILABLE: the master is too old to have groups.
+ * ERR_UNAVAILABLE: the master did not understand it.
  */
 enum err task_msg_read_status(struct slice, const struct status_query *);
 

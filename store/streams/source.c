@@ -24,7 +24,7 @@ source_open(struct txn *tx, struct source *s)
 	enum err found;
 	size_t i = 0;
 
-	s->is_cut = s->was_denied = false;
+	s->was_denied = false;
 	if (s->filter == NULL)
 		s->filter = &everything;
 	s->stream.first = s->stream.oldest = 0;

@@ -39,9 +39,6 @@ struct source {
 	bool follows_links;          /* shows what they lead to */
 	bool is_ordinary; /* of $all: no links, nor what the server has for
 			     itself; a filter that names such has them */
-	bool holds_back; /* shows nothing from position below on, since that may
-			    be taken back */
-	uint64_t below;
 
 	const struct source_kind *kind;
 	bool is_all; /* places are positions */
@@ -50,9 +47,8 @@ struct source {
 				 is_public: so far, everybody would have been
 				 shown the same */
 	struct index_name index;
-	int64_t beyond;  /* the place behind them, and what below keeps back */
+	int64_t beyond;  /* the place behind them */
 	uint64_t end;    /* the position that ends what is shown */
-	bool is_cut;     /* below may keep something back */
 	bool was_denied; /* a link led to what the reader may not read */
 };
 

@@ -41,7 +41,7 @@ static enum err
 open_all(struct txn *tx, struct source *s, enum err found)
 {
 	struct stream *st = &s->stream;
-	uint64_t begin, next;
+	uint64_t begin;
 	enum err e;
 
 	s->is_all = true;
@@ -51,14 +51,7 @@ open_all(struct txn *tx, struct source *s, enum err found)
 	if ((e = stream_end(tx, &s->end)) != ERR_OK ||
 	    (e = source_since(tx, s->filter->since, &begin)) != ERR_OK)
 		return e;
-	next = s->end;
-	/* Who goes on may have seen events that are not known as acked here. */
-	if (s->holds_back && (e = stream_next(tx, &next)) != ERR_OK)
-		return e;
-	s->beyond = (int64_t)next;
-	s->is_cut = s->holds_back && s->below < s->end;
-	if (s->is_cut)
-		s->end = s->below;
+	s->beyond = (int64_t)s->end;
 	st->first = (int64_t)begin;
 	st->last = (int64_t)s->end - 1;
 	if (filter_chooses(s->filter))

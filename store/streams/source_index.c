@@ -120,8 +120,7 @@ open_index(struct txn *tx, struct source *s, enum err found)
 		return e;
 	if (reach.position < reach.end)
 		return ERR_BEHIND;
-	s->is_cut = s->holds_back && s->below < reach.end;
-	s->end = s->is_cut ? s->below : reach.end;
+	s->end = reach.end;
 	if ((e = find_last(tx, s)) != ERR_OK)
 		return e;
 	find_limits(st);
@@ -302,7 +301,7 @@ go_to(struct walk *w, uint64_t block)
 	return e;
 }
 
-/* On a replica, entries may have been taken back since the look-up. */
+/* If an entry has gone since the look-up, the transaction runs again. */
 static enum err
 show_number(struct walk *w, int64_t number)
 {

@@ -4,7 +4,6 @@
 
 #include "store/base/filter.h"
 #include "store/base/page.h"
-#include "store/bdb/tbl_events.h"
 #include "store/streams/access.h"
 #include "store/streams/source_kind.h"
 
@@ -31,45 +30,6 @@ is_stream(struct source *s, enum err found)
 	return true;
 }
 
-/* Whether an event is sure to stay: what has gone is older than the rest. */
-static enum err
-is_kept(struct txn *tx, const struct source *s, int64_t number, bool *is)
-{
-	uint64_t position = 0;
-	enum err e = stream_pass_gap(tx, &s->stream, &number, false);
-
-	if (e == ERR_OK)
-		e = tbl_events_position(tx, s->stream.id, number, &position);
-	*is = e == ERR_NO_EVENT || (e == ERR_OK && position < s->below);
-	return e == ERR_NO_EVENT ? ERR_OK : e;
-}
-
-/*
- * Leave out events that may be taken back.  Nearly always there are none, so
- * the newest is looked at first; else few reads find the last that stays, since
- * positions go up with numbers.
- */
-static enum err
-cut(struct txn *tx, struct source *s)
-{
-	int64_t low = -1, high = s->stream.last, middle = high;
-	enum err e;
-	bool is;
-
-	while (low < high) {
-		if ((e = is_kept(tx, s, middle, &is)) != ERR_OK)
-			return e;
-		if (is)
-			low = middle;
-		else
-			high = middle - 1;
-		middle = low + (high - low + 1) / 2;
-	}
-	s->is_cut = high < s->stream.last;
-	s->stream.last = high;
-	return ERR_OK;
-}
-
 static enum err
 open_stream(struct txn *tx, struct source *s, enum err found)
 {
@@ -81,9 +41,8 @@ open_stream(struct txn *tx, struct source *s, enum err found)
 	s->beyond = st->first > st->last ? st->first : st->last + 1;
 	if (s->filter->since > st->oldest)
 		st->oldest = s->filter->since;
-	if ((e = access_read(tx, s->who, st)) != ERR_OK || found != ERR_OK)
-		return e != ERR_OK ? e : found;
-	return s->holds_back ? cut(tx, s) : ERR_OK;
+	e = access_read(tx, s->who, st);
+	return e != ERR_OK ? e : found;
 }
 
 /* Written so that nothing overflows near the greatest number. */

@@ -22,10 +22,6 @@ seek_on(struct handling *h, struct seeking *s)
 	s->from = h->sub.next;
 	s->to = w.next;
 	s->is_done = is_found || w.next > h->origin.last;
-	if ((uint64_t)s->to > s->below) {
-		s->to = (int64_t)s->below;
-		s->is_done = true;
-	}
 	return ERR_OK;
 }
 

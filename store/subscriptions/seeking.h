@@ -19,7 +19,6 @@ struct txn;
 
 struct seeking {
 	struct slice stream, name; /* of the group */
-	uint64_t below; /* events from this position on may be taken back */
 
 	int64_t from, to; /* out: the filter takes none that stands there */
 	bool is_done;     /* out: to is where one stands that it takes, or the

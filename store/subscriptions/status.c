@@ -152,8 +152,7 @@ look_at(struct walk *w, const struct subscription_key *k,
 	const struct status_query *q = w->query;
 	enum err e;
 
-	if ((q->leaves_out_filtered && k->is_filtered) ||
-	    (q->stream.n > 0 &&
+	if ((q->stream.n > 0 &&
 		!slice_eq(q->stream, subscription_key_stream(k))) ||
 	    (q->name.n > 0 && !slice_eq(q->name, subscription_key_name(k))))
 		return ERR_OK;

@@ -58,7 +58,6 @@ typedef enum err status_each_f(void *arg, const struct status *);
 struct status_query {
 	struct slice stream, name;
 	const struct identity *who;
-	bool leaves_out_filtered; /* groups that an older node does not know */
 	void (*begin)(void *arg); /* called before, and again if what was read
 				     does not count: forget it */
 	status_each_f *each;

@@ -150,9 +150,9 @@ keep_acl(struct handling *h, const struct subscription_settings *before)
 {
 	struct subscription_settings *s = &h->sub.settings;
 
-	if (h->task->acl == TASK_ACL_REMOVED) {
+	if (h->task->removes_acl) {
 		s->acl_len = 0;
-	} else if (h->task->acl == TASK_ACL_KEPT || s->acl_len == 0) {
+	} else if (s->acl_len == 0) {
 		memcpy(s->acl, before->acl, before->acl_len);
 		s->acl_len = before->acl_len;
 	}

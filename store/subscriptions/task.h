@@ -56,13 +56,6 @@ enum task_answer {
 		       if it is out since the task that was answered with due */
 };
 
-/* What a change does with the acl that a group has. */
-enum task_acl {
-	TASK_ACL_GIVEN, /* it gets that of the settings, if they have one */
-	TASK_ACL_REMOVED,
-	TASK_ACL_KEPT /* whatever the settings have */
-};
-
 #define TASK_MOST_MESSAGES 100  /* to take at a time */
 #define TASK_MOST_IDS      4096 /* to answer for at a time */
 #define TASK_MOST_MS       INT32_MAX
@@ -74,8 +67,9 @@ struct task {
 	const struct identity *who;
 
 	struct subscription_settings settings; /* TASK_MAKE, TASK_CHANGE */
-	enum task_acl acl;                     /* TASK_CHANGE */
-	size_t n;                              /* TASK_TAKE: messages at most */
+	bool removes_acl;  /* TASK_CHANGE: else the acl stays if the settings
+			      have none */
+	size_t n;          /* TASK_TAKE: messages at most */
 	struct page *page; /* TASK_TAKE: gets them, in the order of delivery */
 	int64_t passed_from, passed_to; /* TASK_TAKE: see seeking.h */
 	size_t sharers, held; /* TASK_TAKE, by turns: consumers that share what
@@ -117,7 +111,7 @@ struct task {
 			    behind much that the group's filter leaves out */
 	bool wakes;     /* others may find messages now, or parked ones */
 
-	uint64_t kept; /* by another node: what the master's role_kept() was */
+	uint64_t acked; /* by another node: its role_acked() afterwards */
 
 	char parked_name[STREAM_MAX_NAME]; /* see task_parked_stream() */
 };

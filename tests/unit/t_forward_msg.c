@@ -337,9 +337,9 @@ each_append_of_a_list_has_its_answer(void **state)
 	buf_fini(&b);
 }
 
-/* It finds no request that it knows, and says so as it always did. */
+/* It finds no request that it knows, and answers as for an append. */
 static void
-a_master_that_knows_no_lists_or_groups_is_not_available(void **state)
+a_master_that_does_not_understand_is_not_available(void **state)
 {
 	const struct change none = {.appends = NULL};
 	struct append list[2] = {{.next = &list[1]}, {.n = 0}};
@@ -488,7 +488,7 @@ main(void)
 		a_deletion_is_no_part_of_a_list, sample_make, sample_free),
 	    cmocka_unit_test(each_append_of_a_list_has_its_answer),
 	    cmocka_unit_test(
-		a_master_that_knows_no_lists_or_groups_is_not_available),
+		a_master_that_does_not_understand_is_not_available),
 	    cmocka_unit_test(a_pulse_arrives_as_it_was_sent),
 	    cmocka_unit_test(a_later_version_of_a_pulse_has_more),
 	    cmocka_unit_test(a_master_says_that_its_position_is_acked),

@@ -1,5 +1,5 @@
 /*
- * Messages between nodes as version 0.2 and those since make them: clusters run
+ * Messages between nodes as version 0.4 and those since make them: clusters run
  * several versions while they are upgraded.
  */
 #include "config.h"
@@ -162,8 +162,8 @@ tasks_are_sent_as_ever(void **state)
 		"6f726465722d34320000000762696c6c696e67000000010000000020"
 		"0100c04e20000683e883e8280287d01483e814007b222472223a2261"
 		"6e6e227d00000000"},
-	    {{.kind = TASK_CHANGE, .acl = TASK_ACL_KEPT},
-		"02040102000000000000000000000000000000000000000000000008"
+	    {{.kind = TASK_CHANGE, .removes_acl = true},
+		"02040101000000000000000000000000000000000000000000000008"
 		"6f726465722d34320000000762696c6c696e67000000010000000020"
 		"0100c04e20000683e883e8280287d01483e814007b222472223a2261"
 		"6e6e227d00000000"},
@@ -265,7 +265,7 @@ tasks_are_answered_as_ever(void **state)
 	    .next_ms = 99,
 	    .parked = 6,
 	    .goes_on = true,
-	    .kept = 7};
+	    .acked = 7};
 	struct change c = {.tasks = &t};
 	struct buf b = {0};
 
@@ -322,11 +322,6 @@ the_status_of_groups_is_told_as_ever(void **state)
 
 	(void)state;
 	assert_int_equal(subscription_settings_read(&settings, &text), ERR_OK);
-	task_msg_encode_query(&b, &q);
-	expect_request(&b,
-	    "0205000000086f726465722d34320000000762696c6c696e67000000"
-	    "010201");
-	q.leaves_out_filtered = true; /* as nodes ask that know no filters */
 	task_msg_encode_query(&b, &q);
 	expect_request(&b,
 	    "0205000000086f726465722d34320000000762696c6c696e67000000"

@@ -24,31 +24,6 @@ fill(struct fixture *f)
 }
 
 static void
-what_may_be_taken_back_is_not_shown(void **state)
-{
-	struct fixture *f = *state;
-	struct source_walk up;
-	struct page *pg = page_new();
-	size_t i;
-
-	fill(f);
-	for (i = 0; i < COUNT(names); i++) {
-		struct source s = {.name = slice_str(names[i]),
-		    .who = identity_server(),
-		    .holds_back = true,
-		    .below = 5};
-
-		up = (struct source_walk){.n = 100};
-		assert_int_equal(fixture_walk(f, &s, &up, pg), ERR_OK);
-		assert_int_equal(page_count(pg), s.is_all ? 5 : 4);
-		assert_int_equal(up.next, page_count(pg));
-		assert_true(s.is_cut);
-		assert_int_equal(s.beyond, s.is_all ? 6 : s.is_own ? 5 : 4);
-	}
-	page_free(&pg);
-}
-
-static void
 a_walk_down_has_the_same_events(void **state)
 {
 	struct fixture *f = *state;
@@ -173,7 +148,6 @@ int
 main(void)
 {
 	const struct CMUnitTest tests[] = {
-	    FIXTURE_TEST(what_may_be_taken_back_is_not_shown),
 	    FIXTURE_TEST(a_walk_down_has_the_same_events),
 	    FIXTURE_TEST(a_walk_down_ends_before_the_first_number),
 	    FIXTURE_TEST(who_goes_on_passes_what_is_hidden),

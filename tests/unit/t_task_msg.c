@@ -16,7 +16,7 @@ sample(struct guid ids[2])
 	    .stream = slice_str("order-42"),
 	    .name = slice_str("billing"),
 	    .who = identity_server(),
-	    .acl = TASK_ACL_KEPT,
+	    .removes_acl = true,
 	    .after_ms = 7000,
 	    .parked = 9,
 	    .ids = ids,
@@ -46,7 +46,7 @@ a_task_arrives_as_it_was_sent(void **state)
 	assert_true(slice_is(got.stream, "order-42"));
 	assert_true(slice_is(got.name, "billing"));
 	assert_true(identity_is_server(got.who));
-	assert_int_equal(got.acl, TASK_ACL_KEPT);
+	assert_true(got.removes_acl);
 	assert_int_equal(got.after_ms, 7000);
 	assert_int_equal(got.parked, 9);
 	assert_int_equal(got.nids, 2);
@@ -168,7 +168,7 @@ static void
 messages_arrive_as_they_were_sent(void **state)
 {
 	struct task sent = {
-	    .kind = TASK_TAKE, .page = page_new(), .next_ms = 99, .kept = 7};
+	    .kind = TASK_TAKE, .page = page_new(), .next_ms = 99, .acked = 7};
 	struct task got = {.kind = TASK_TAKE, .page = page_new()};
 	const struct change answered = {.tasks = &sent},
 			    asked = {.tasks = &got};
@@ -186,7 +186,7 @@ messages_arrive_as_they_were_sent(void **state)
 	buf_fini(&b); /* the page has memory of its own */
 	assert_int_equal(came, ERR_OK);
 	assert_int_equal(got.next_ms, 99);
-	assert_int_equal(got.kept, 7);
+	assert_int_equal(got.acked, 7);
 	assert_int_equal(page_count(got.page), 3);
 	e = page_entry(got.page, 0);
 	assert_true(slice_is(e->stream, "s"));
