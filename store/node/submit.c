@@ -5,7 +5,7 @@
 #include "store/base/clock.h"
 #include "store/base/log.h"
 #include "store/base/page.h"
-#include "store/bdb/group.h"
+#include "store/node/agent_link.h"
 #include "store/node/forward_msg.h"
 #include "store/node/role.h"
 #include "store/node/run.h"
@@ -16,12 +16,6 @@
 #include "store/streams/stream.h"
 
 #define LOOK_AGAIN_MS 10
-
-/*
- * How long the master may take to answer; it may wait for its disk and a
- * quorum.
- */
-#define ANSWER_MS 3000
 
 /*
  * Make a change ready, which nobody has tried to carry out.  False: it cannot
@@ -45,24 +39,15 @@ prepare(const struct change *c)
 
 /*
  * Ask the master.  ERR_NO_MASTER: it was not asked.  ERR_NOT_ACKED: it may have
- * been, and did not answer in time.  The line belongs to the environment, so
- * that must not be closed meanwhile.
+ * been, and did not answer in time.
  */
 static enum err
-exchange(struct store *st, const struct buf *request, struct buf *answer,
-    int64_t deadline)
+exchange(struct store *st, const struct buf *request, struct buf *answer)
 {
-	struct env *env;
-	enum err e;
-
 	if (buf_failed(request))
 		return ERR_NO_MEMORY;
-	if ((e = store_enter(st, deadline, &env)) != ERR_OK)
-		return e;
-	e = group_line_ask(
-	    store_master_line(st), buf_slice(request), ANSWER_MS, answer);
-	store_exit(st, ERR_OK);
-	return e;
+	return agent_link_forward(
+	    store_agent_link(st), buf_slice(request), answer);
 }
 
 /* Whether nobody began what was asked, since there was no master to do it. */
@@ -73,13 +58,13 @@ is_nobodys(enum err e)
 }
 
 static enum err
-ask_master(struct store *st, const struct change *c, int64_t deadline)
+ask_master(struct store *st, const struct change *c)
 {
 	struct buf request = {0}, answer = {0};
 	enum err e, came;
 
 	forward_msg_encode(&request, c);
-	if ((e = exchange(st, &request, &answer, deadline)) == ERR_OK)
+	if ((e = exchange(st, &request, &answer)) == ERR_OK)
 		e = forward_msg_decode_answer(buf_slice(&answer), c, &came);
 	if (e == ERR_OK)
 		e = came;
@@ -91,7 +76,7 @@ ask_master(struct store *st, const struct change *c, int64_t deadline)
 }
 
 static enum err
-try_once(struct store *st, const struct change *c, int64_t deadline)
+try_once(struct store *st, const struct change *c)
 {
 	struct role_view view;
 
@@ -100,7 +85,7 @@ try_once(struct store *st, const struct change *c, int64_t deadline)
 	case ROLE_MASTER:
 		return writer_write(store_writer(st), c);
 	case ROLE_REPLICA:
-		return ask_master(st, c, deadline);
+		return ask_master(st, c);
 	case ROLE_NONE:
 		break;
 	}
@@ -177,7 +162,7 @@ write_in_cluster(struct store *st, const struct change *c)
 		if (store_is_lost(st))
 			return ERR_UNAVAILABLE;
 		was_judged = c->appends != NULL && c->appends->was_allowed;
-		e = try_once(st, c, deadline);
+		e = try_once(st, c);
 		if (e == ERR_OK && (in_doubt || was_judged))
 			find_repeats(st, c->appends, &began);
 		if (!is_nobodys(e) && (e != ERR_NOT_ACKED || !may_repeat))
@@ -222,13 +207,13 @@ submit_change_later(
 }
 
 static enum err
-ask_for_status(struct store *st, const struct status_query *q, int64_t deadline)
+ask_for_status(struct store *st, const struct status_query *q)
 {
 	struct buf request = {0}, answer = {0};
 	enum err e;
 
 	task_msg_encode_query(&request, q);
-	if ((e = exchange(st, &request, &answer, deadline)) == ERR_OK)
+	if ((e = exchange(st, &request, &answer)) == ERR_OK)
 		e = task_msg_read_status(buf_slice(&answer), q);
 	buf_fini(&request);
 	buf_fini(&answer);
@@ -249,9 +234,8 @@ submit_query(struct store *st, struct status_query *q)
 		if (view.kind == ROLE_MASTER)
 			e = run_as_master(st, status_read, q);
 		else
-			e = view.kind == ROLE_REPLICA
-				? ask_for_status(st, q, deadline)
-				: ERR_NO_MASTER;
+			e = view.kind == ROLE_REPLICA ? ask_for_status(st, q)
+						      : ERR_NO_MASTER;
 		if (!is_nobodys(e) && e != ERR_NOT_ACKED)
 			return e;
 		clock_sleep_ms(LOOK_AGAIN_MS);
