@@ -319,6 +319,25 @@ a_login_can_be_used_again(void **state)
 	has_types(&u, "$users", "$User,");
 }
 
+/* As when the store was replaced by one with another history. */
+static void
+another_event_under_the_same_number_is_a_change(void **state)
+{
+	struct users u = users_of(state);
+	struct account *a = NULL;
+	struct account_mark other;
+
+	create_ann(&u);
+	assert_int_equal(account_read(&a, u.store, slice_str("ann")), ERR_OK);
+	other = a->mark;
+	other.updated--;
+	assert_int_equal(
+	    account_is_current(u.store, a->login, &other), ERR_WRONG_VERSION);
+	assert_int_equal(
+	    account_is_current(u.store, a->login, &a->mark), ERR_OK);
+	account_free(&a);
+}
+
 /* Who wanted to change it read it before it was deleted. */
 static void
 a_change_does_not_bring_a_deleted_account_back(void **state)
@@ -577,6 +596,7 @@ main(void)
 	    STORE_TEST(who_knows_the_password_can_change_it),
 	    STORE_TEST(who_is_not_there_cannot_be_changed),
 	    STORE_TEST(a_login_can_be_used_again),
+	    STORE_TEST(another_event_under_the_same_number_is_a_change),
 	    STORE_TEST(a_change_does_not_bring_a_deleted_account_back),
 	    STORE_TEST(what_is_no_account_can_be_deleted_and_made_anew),
 	    STORE_TEST(of_several_who_make_it_at_once_one_does),
