@@ -19,8 +19,6 @@
 #include "store/base/identity.h"
 #include "store/base/log.h"
 #include "store/base/page.h"
-#include "store/node/role.h"
-#include "store/node/store.h"
 #include "store/node/submit.h"
 
 /* Of one call: appends in hand, and their bytes. */
@@ -30,9 +28,6 @@
 /* Of one call: appends of which not all parts have come. */
 #define MOST_OPEN       256
 #define MOST_OPEN_BYTES ((size_t)64 << 20)
-
-/* A replica passes appends on one by one: for so long, then it answers. */
-#define SUBMIT_MS 20
 
 /* In the order in which they came. */
 struct batch_list {
@@ -51,10 +46,6 @@ struct batching {
 	struct batch_list ready; /* complete, and not yet with the writer */
 	struct sum is_open, is_complete;
 	size_t submitted; /* that the writer has, or is through with */
-	uint64_t serial;  /* of the next append that is complete */
-	uint64_t
-	    hopeless;    /* appends below this serial do not wait, since ... */
-	enum err outage; /* ... one of them has waited, and this came of it */
 	_Atomic(struct batch_append *) done; /* the last one first */
 	int fd;
 	uint64_t untold; /* lists that were taken before fd told of them */
@@ -225,7 +216,6 @@ batching_complete(struct batching *b, struct batch_append *a)
 	b->is_open.bytes -= a->bytes;
 	b->is_complete.n++;
 	b->is_complete.bytes += a->bytes;
-	a->serial = b->serial++;
 	/* Without events it only asks whether the stream is as expected. */
 	if (a->body.n == 0 && a->append.kind == APPEND_EVENTS)
 		a->append.kind = APPEND_CONDITION;
@@ -279,86 +269,89 @@ batching_fd(const struct batching *b)
 }
 
 static bool
-is_outage(enum err e)
-{
-	return e == ERR_NO_MASTER || e == ERR_NOT_ACKED || e == ERR_UNAVAILABLE;
-}
-
-/*
- * Carry an append out, and wait for it.  When one has waited for a master in
- * vain, all that are in hand give up with it: one after the other they would
- * hold the thread for hours.
- */
-static enum err
-await_append(struct batching *b, struct batch_append *a)
-{
-	enum err e;
-
-	if (a->serial < b->hopeless)
-		return a->result == ERR_NOT_ACKED ? a->result : b->outage;
-	e = submit_change(b->server->store, &a->change);
-	if (is_outage(e)) {
-		b->hopeless = b->serial;
-		b->outage = e;
-	}
-	return e;
-}
-
-static bool
 has_time(struct batch_append *a)
 {
 	a->is_late = clock_mono_ms() > a->until_ms;
 	return !a->is_late;
 }
 
+/* False: it has its result already. */
+static bool
+begin_try(struct batch_append *a)
+{
+	a->was_tried = a->result == ERR_OK;
+	if (a->was_tried && !has_time(a))
+		a->result = ERR_UNAVAILABLE;
+	return a->result == ERR_OK;
+}
+
 static void
-submit_append(struct batching *b, struct batch_append *a, bool may_leave)
+leave_append(struct batching *b, struct batch_append *a)
 {
 	struct store *st = b->server->store;
-	enum err e = a->result;
+	enum err e;
 
-	b->submitted++;
-	a->was_tried = e == ERR_OK;
-	if (e == ERR_OK && !has_time(a))
-		e = ERR_UNAVAILABLE;
-	if (e == ERR_OK && !may_leave) {
-		e = await_append(b, a);
-	} else if (e == ERR_OK) {
-		e = submit_change_later(st, &a->change, on_done, a);
-		if (e == ERR_OK)
-			return;
-	}
-	on_done(a, e);
+	a->was_left = begin_try(a);
+	if (!a->was_left)
+		on_done(a, a->result);
+	else if ((e = submit_change_later(st, &a->change, on_done, a)) !=
+		 ERR_OK)
+		on_done(a, e);
+}
+
+/* Carry out those of a list that is_due() chooses, and wait for them. */
+static void
+await_appends(struct batching *b, struct batch_append *first,
+    bool (*is_due)(struct batch_append *))
+{
+	struct append *due[MOST_APPENDS];
+	struct batch_append *a;
+	size_t i = 0, n = 0;
+
+	for (a = first; a != NULL; a = a->next)
+		if (is_due(a))
+			due[n++] = &a->append;
+	submit_appends(b->server->store, due, n);
+	for (a = first; i < n; a = a->next)
+		if (&a->append == due[i])
+			a->result = due[i++]->outcome;
 }
 
 void
 batching_submit(struct batching *b)
 {
 	struct batch_append *a = b->ready.first;
-	int64_t end = clock_mono_ms() + SUBMIT_MS;
 	/* One that is alone is carried out by this thread: see writer.h. */
 	bool may_leave = submit_may_leave(b->server->store) &&
 			 (b->submitted > 0 || (a != NULL && a->next != NULL));
 
+	/* Those before them may have to be submitted again, and come first. */
+	if (!may_leave && b->submitted > 0)
+		return;
+	if (!may_leave)
+		await_appends(b, a, begin_try);
 	while ((a = b->ready.first) != NULL) {
 		remove_from(&b->ready, a);
-		submit_append(b, a, may_leave);
-		if (!may_leave && clock_mono_ms() >= end)
-			return;
+		b->submitted++;
+		if (may_leave)
+			leave_append(b, a);
+		else
+			on_done(a, a->result);
 	}
 }
 
 /*
- * A change that was left to the writer of a master who then lost his place, or
- * his replicas, is to be submitted again: that waits for the next master.
+ * An append that was left to the writer of a master that then lost its role, or
+ * its replicas, is to be submitted again: that waits for the next master.
  */
-static enum err
-settle_append(struct batching *b, struct batch_append *a)
+static bool
+begin_retry(struct batch_append *a)
 {
-	if (a->was_tried && role_has_peers(store_role(b->server->store)) &&
-	    (a->result == ERR_NOT_MASTER || a->result == ERR_NOT_ACKED))
-		return has_time(a) ? await_append(b, a) : ERR_NOT_ACKED;
-	return a->result;
+	if (!a->was_left ||
+	    (a->result != ERR_NOT_MASTER && a->result != ERR_NOT_ACKED))
+		return false;
+	a->result = ERR_NOT_ACKED;
+	return has_time(a);
 }
 
 /* A client hears only a word for what the server has failed at. */
@@ -374,12 +367,13 @@ log_failure(const struct batching *b, enum err e)
 void
 batching_answer(struct batching *b, struct request *r)
 {
-	struct batch_append *a, *next;
+	struct batch_append *a = take_done(b), *next;
 	enum err e;
 
-	for (a = take_done(b); a != NULL; a = next) {
+	await_appends(b, a, begin_retry);
+	for (; a != NULL; a = next) {
 		next = a->next;
-		if ((e = settle_append(b, a)) == ERR_OK)
+		if ((e = a->result) == ERR_OK)
 			write_await_here(r, &a->append);
 		else if (!a->is_late && (a->was_tried || e != ERR_NOT_MASTER))
 			log_failure(b, e);

@@ -35,11 +35,11 @@ struct batch_append {
 	int64_t transaction;
 
 	bool was_tried;
-	bool is_late; /* it was not tried, or not again, for that reason */
+	bool was_left; /* to the writer, and nobody waited for it */
+	bool is_late;  /* it was not tried, or not again, for that reason */
 	struct batch_append *next;
 	struct batching *batch;
-	size_t bytes;    /* of its messages */
-	uint64_t serial; /* among the call's complete appends */
+	size_t bytes; /* of its messages */
 	struct identity *who;
 	struct change change;
 	char stream[]; /* its name */
@@ -81,8 +81,8 @@ void batching_complete(struct batching *, struct batch_append *);
 bool batching_has_room(const struct batching *);
 
 /*
- * Give the writer what is complete.  A replica waits for each append, so it may
- * leave some for the next call; then there are answers.
+ * Give the writer what is complete.  A replica sends it to the master and
+ * waits; while earlier appends are unanswered, it leaves it for the next call.
  */
 void batching_submit(struct batching *);
 

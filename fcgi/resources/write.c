@@ -302,7 +302,7 @@ write_await_here(struct request *r, const struct append *a)
 	for (; a != NULL; a = a->next)
 		if (a->has_position && a->position >= end)
 			end = a->position + 1;
-	if (end > 0 && role_has_peers(store_role(st)))
+	if (role_has_peers(store_role(st)) && role_acked(store_role(st)) < end)
 		run_await_end(st, end); /* or it comes later */
 }
 

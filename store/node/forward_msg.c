@@ -138,6 +138,22 @@ forward_msg_encode(struct buf *b, const struct change *c)
 		encode_append(b, c->appends, c->appends->who);
 }
 
+size_t
+forward_msg_encode_batch(struct buf *b, struct append *const *all, size_t n)
+{
+	const unsigned char head[LIST_HEAD] = {MSG_VERSION, FORWARD_BATCH};
+	size_t i = 0, begin;
+
+	buf_add(b, head, sizeof(head));
+	do {
+		begin = begin_item(b);
+		encode_append(b, all[i], all[i]->who);
+		end_item(b, begin);
+	} while (
+	    ++i < n && i < FORWARD_BATCH_APPENDS && b->n < FORWARD_BATCH_BYTES);
+	return i;
+}
+
 static struct part *
 add_part(struct forward_request *f)
 {
@@ -274,6 +290,26 @@ decode_list(struct forward_request *f, struct slice list)
 }
 
 static enum err
+decode_batch(struct forward_request *f, struct slice whole)
+{
+	struct slice rest = slice_from(whole, LIST_HEAD), m;
+	size_t n = 0;
+	enum err e;
+
+	f->batch = xcalloc(FORWARD_BATCH_APPENDS, sizeof(struct append *));
+	do {
+		if (n == FORWARD_BATCH_APPENDS ||
+		    whole.n - rest.n >= FORWARD_BATCH_BYTES ||
+		    !msg_take_part(&rest, &m))
+			return ERR_CORRUPT;
+		if ((e = decode_append(f, m, &f->batch[n++])) != ERR_OK)
+			return e;
+	} while (rest.n > 0);
+	f->nbatch = n;
+	return ERR_OK;
+}
+
+static enum err
 decode_request(struct forward_request *f, struct slice m)
 {
 	struct part *p;
@@ -287,6 +323,8 @@ decode_request(struct forward_request *f, struct slice m)
 		return decode_task(f, m, &f->change.tasks);
 	if (msg_is(m, FORWARD_LIST))
 		return decode_list(f, slice_from(m, LIST_HEAD));
+	if (msg_is(m, FORWARD_BATCH))
+		return decode_batch(f, m);
 	return decode_append(f, m, &f->change.appends);
 }
 
@@ -322,6 +360,7 @@ forward_request_free(struct forward_request **fp)
 		free(p->events);
 		free(p);
 	}
+	free(f->batch);
 	free(f->bytes);
 	free(f);
 	*fp = NULL;
@@ -441,4 +480,29 @@ forward_msg_decode_answer(struct slice m, const struct change *c, enum err *e)
 	if (kind == FORWARD_LIST)
 		m = slice_from(m, LIST_ANSWER_HEAD);
 	return take_answers(m, c) ? ERR_OK : ERR_CORRUPT;
+}
+
+void
+forward_msg_encode_outcomes(struct buf *b, struct append *const *all, size_t n)
+{
+	const unsigned char head[LIST_HEAD] = {MSG_VERSION, FORWARD_BATCH};
+	size_t i;
+
+	buf_add(b, head, sizeof(head));
+	for (i = 0; i < n; i++)
+		encode_append_answer(b, all[i], all[i]->outcome);
+}
+
+enum err
+forward_msg_decode_outcomes(struct slice m, struct append *const *all, size_t n)
+{
+	size_t i;
+
+	if (!msg_is(m, FORWARD_BATCH))
+		return msg_is(m, FORWARD_MSG) ? ERR_UNAVAILABLE : ERR_CORRUPT;
+	m = slice_from(m, LIST_HEAD);
+	for (i = 0; i < n; i++)
+		if (!take_append_answer(&m, all[i]))
+			return ERR_CORRUPT;
+	return m.n == 0 ? ERR_OK : ERR_CORRUPT;
 }

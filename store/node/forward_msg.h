@@ -24,6 +24,12 @@
  *   version 1 | FORWARD_LIST 1 | for each: length 4, request
  *   version 1 | FORWARD_LIST 1 | outcome 1 | for each: answer
  *
+ * A batch of appends that are independent of each other: each says who, and is
+ * written or refused by itself, in this order.  And what came of them:
+ *
+ *   version 1 | FORWARD_BATCH 1 | for each: length 4, request
+ *   version 1 | FORWARD_BATCH 1 | for each: answer
+ *
  * Whatever a node does not know, it answers as an append.
  */
 #ifndef STORE_NODE_FORWARD_MSG_H
@@ -42,12 +48,21 @@
 
 void forward_msg_encode(struct buf *, const struct change *);
 
+/* A batch has so many appends at most, and ends once it has so many bytes. */
+#define FORWARD_BATCH_APPENDS 1024
+#define FORWARD_BATCH_BYTES   ((size_t)1 << 20)
+
+/* Returns how many of the n appends it has: the first at least. */
+size_t forward_msg_encode_batch(struct buf *, struct append *const *, size_t n);
+
 /* What came in a message, with memory of its own. */
 struct forward_request {
 	struct change change;
 	struct status_query query; /* without functions */
 	bool is_query;             /* else a change is asked for */
-	struct part *parts;        /* of the change */
+	struct append **batch;     /* or else these appends, */
+	size_t nbatch;             /* unless there are none */
+	struct part *parts;        /* of the change or the batch */
 	char *bytes;
 };
 
@@ -69,5 +84,11 @@ void forward_msg_encode_answer(struct buf *, const struct change *, enum err e);
  */
 enum err forward_msg_decode_answer(
     struct slice, const struct change *, enum err *e);
+
+/* The same for a batch, where each append's outcome says what came of it. */
+void forward_msg_encode_outcomes(
+    struct buf *, struct append *const *, size_t n);
+enum err forward_msg_decode_outcomes(
+    struct slice, struct append *const *, size_t n);
 
 #endif

@@ -23,6 +23,7 @@ struct identity;
 #define FORWARD_LIST   3
 #define FORWARD_TASK   4
 #define FORWARD_STATUS 5
+#define FORWARD_BATCH  6
 
 /* Whether a message is of this kind. */
 bool msg_is(struct slice, unsigned char kind);

@@ -1,9 +1,11 @@
 #include "config.h"
 
-#include <assert.h>
+#include <stdlib.h>
 
+#include "store/base/alloc.h"
 #include "store/base/clock.h"
 #include "store/base/log.h"
+#include "store/base/mutex.h"
 #include "store/base/page.h"
 #include "store/node/agent_link.h"
 #include "store/node/forward_msg.h"
@@ -184,6 +186,164 @@ submit_change(struct store *st, const struct change *c)
 		   : writer_write(store_writer(st), c);
 }
 
+/* Appends that the writer has, and that one thread waits for. */
+struct awaited {
+	struct mutex mutex;
+	pthread_cond_t none_left;
+	size_t left;
+};
+
+/* One of them. */
+struct handed {
+	struct change change;
+	struct awaited *all;
+};
+
+/* A writer_done_f. */
+static void
+note_done(void *arg, enum err e)
+{
+	const struct handed *h = arg;
+	struct awaited *all = h->all;
+
+	h->change.appends->outcome = e;
+	mutex_lock(&all->mutex);
+	if (--all->left == 0)
+		pthread_cond_signal(&all->none_left);
+	mutex_unlock(&all->mutex);
+}
+
+/* Hand all to this process's writer, and only then wait. */
+static void
+write_batch(struct store *st, struct append *const *appends, size_t n)
+{
+	struct handed *h = xcalloc(n, sizeof(*h));
+	struct awaited all = {.left = n};
+	size_t i;
+	enum err e;
+
+	mutex_init(&all.mutex);
+	clock_cond_init(&all.none_left);
+	for (i = 0; i < n; i++) {
+		h[i] = (struct handed){{.appends = appends[i]}, &all};
+		e = refusal_is_certain(appends[i])
+			? ERR_INVALID
+			: writer_write_later(
+			      store_writer(st), &h[i].change, note_done, &h[i]);
+		if (e != ERR_OK)
+			note_done(&h[i], e);
+	}
+	mutex_lock(&all.mutex);
+	while (all.left > 0)
+		mutex_wait(&all.mutex, &all.none_left);
+	mutex_unlock(&all.mutex);
+	pthread_cond_destroy(&all.none_left);
+	mutex_fini(&all.mutex);
+	free(h);
+}
+
+static void
+fail_all(enum err e, struct append *const *appends, size_t n)
+{
+	while (n > 0)
+		appends[--n]->outcome = e;
+}
+
+/* Send as many as fit into a message.  Returns how many have an outcome. */
+static size_t
+forward_batch(struct store *st, struct append *const *appends, size_t n)
+{
+	struct buf request = {0}, answer = {0};
+	enum err e;
+
+	n = forward_msg_encode_batch(&request, appends, n);
+	if ((e = exchange(st, &request, &answer)) == ERR_OK)
+		e = forward_msg_decode_outcomes(buf_slice(&answer), appends, n);
+	if (e != ERR_OK) /* without an answer they may be written */
+		fail_all(e == ERR_CORRUPT ? ERR_NOT_ACKED : e, appends, n);
+	buf_fini(&request);
+	buf_fini(&answer);
+	return n;
+}
+
+/* Try the first ones.  Returns how many have an outcome. */
+static size_t
+try_batch(struct store *st, struct append *const *appends, size_t n)
+{
+	struct role_view view;
+
+	role_look(store_role(st), &view);
+	if (view.kind == ROLE_REPLICA)
+		return forward_batch(st, appends, n);
+	if (view.kind == ROLE_MASTER || !role_has_peers(store_role(st)))
+		write_batch(st, appends, n);
+	else
+		fail_all(ERR_NO_MASTER, appends, n);
+	return n;
+}
+
+/* How many of the first need not be tried again. */
+static size_t
+count_settled(struct append *const *appends, size_t n)
+{
+	size_t i = 0;
+
+	while (i < n && !is_nobodys(appends[i]->outcome) &&
+	       appends[i]->outcome != ERR_NOT_ACKED)
+		i++;
+	return i;
+}
+
+/*
+ * As write_in_cluster().  To keep their order, all are tried again from the
+ * first that has to be.
+ */
+static void
+write_in_order(struct store *st, struct append *const *appends, size_t n)
+{
+	int64_t deadline = store_deadline(st);
+	size_t tried, settled, i;
+	enum err outage = ERR_NO_MASTER;
+
+	while (n > 0 && !store_is_lost(st)) {
+		tried = try_batch(st, appends, n);
+		settled = count_settled(appends, tried);
+		for (i = settled; i < tried; i++)
+			if (!is_nobodys(appends[i]->outcome))
+				outage = ERR_NOT_ACKED;
+		appends += settled;
+		n -= settled;
+		if (settled > 0)
+			deadline = store_deadline(st);
+		else if (clock_mono_ms() < deadline)
+			clock_sleep_ms(LOOK_AGAIN_MS);
+		else
+			break;
+	}
+	fail_all(store_is_lost(st) ? ERR_UNAVAILABLE : outage, appends, n);
+}
+
+void
+submit_appends(struct store *st, struct append *const *appends, size_t n)
+{
+	struct append **valid;
+	size_t i, nvalid = 0;
+
+	if (n == 1) /* this thread may write it: see writer.h */
+		appends[0]->outcome =
+		    submit_change(st, &(struct change){.appends = appends[0]});
+	if (n <= 1)
+		return;
+	valid = xcalloc(n, sizeof(struct append *));
+	for (i = 0; i < n; i++)
+		if (prepare(&(struct change){.appends = appends[i]}))
+			valid[nvalid++] = appends[i];
+		else
+			appends[i]->outcome = ERR_INVALID;
+	write_in_order(st, valid, nvalid);
+	free(valid);
+}
+
 bool
 submit_would_wait(struct store *st)
 {
@@ -272,6 +432,16 @@ write_here(struct store *st, const struct change *c)
 	return e;
 }
 
+static void
+serve_batch(struct store *st, struct forward_request *f, struct buf *answer)
+{
+	if (role_is_master(store_role(st), NULL))
+		write_batch(st, f->batch, f->nbatch);
+	else
+		fail_all(ERR_NOT_MASTER, f->batch, f->nbatch);
+	forward_msg_encode_outcomes(answer, f->batch, f->nbatch);
+}
+
 void
 submit_serve(struct store *st, struct slice request, struct buf *answer)
 {
@@ -290,6 +460,8 @@ submit_serve(struct store *st, struct slice request, struct buf *answer)
 			e = run_as_master(st, status_read, q);
 		if (e != ERR_OK)
 			task_msg_refuse_status(answer, e);
+	} else if (f->nbatch > 0) {
+		serve_batch(st, f, answer);
 	} else {
 		if (e == ERR_OK)
 			e = write_here(st, &f->change);

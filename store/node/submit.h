@@ -29,6 +29,15 @@ struct store;
  */
 enum err submit_change(struct store *, const struct change *);
 
+/*
+ * Write appends that are independent of each other, in this order, and wait for
+ * all.  They share commits, and a replica's messages to the master.  Each one's
+ * outcome is what submit_change() would return for it; but after a failover
+ * was_there may be set for events that this very call wrote.  If there is no
+ * master, they all wait for one at the same time.
+ */
+void submit_appends(struct store *, struct append *const *, size_t n);
+
 /* For a node that is alone: whether a change would have to wait for others. */
 bool submit_would_wait(struct store *);
 

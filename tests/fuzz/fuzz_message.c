@@ -20,6 +20,15 @@ expect_same(struct buf *made, struct slice message)
 	buf_fini(made);
 }
 
+static void
+check_append(const struct append *a)
+{
+	const char *why;
+
+	assert(name_check(a->stream, &why));
+	assert((a->kind == APPEND_EVENTS) == (a->n > 0));
+}
+
 /* A request that is taken is one that a node could have sent. */
 static void
 check_request(struct slice message)
@@ -27,15 +36,17 @@ check_request(struct slice message)
 	struct forward_request *f;
 	struct buf again = {0};
 	const struct append *a;
-	const char *why;
+	size_t i;
 
 	if (forward_msg_decode(&f, message) == ERR_OK) {
-		for (a = f->change.appends; a != NULL; a = a->next) {
-			assert(name_check(a->stream, &why));
-			assert((a->kind == APPEND_EVENTS) == (a->n > 0));
-		}
+		for (a = f->change.appends; a != NULL; a = a->next)
+			check_append(a);
+		for (i = 0; i < f->nbatch; i++)
+			check_append(f->batch[i]);
 		if (f->is_query)
 			task_msg_encode_query(&again, &f->query);
+		else if (f->nbatch > 0)
+			forward_msg_encode_batch(&again, f->batch, f->nbatch);
 		else
 			forward_msg_encode(&again, &f->change);
 		expect_same(&again, message);
@@ -68,6 +79,19 @@ check_answers(struct slice message)
 	check_answer(message, &(struct change){.tasks = &take});
 	check_answer(message, &(struct change){&a, &done});
 	page_free(&take.page);
+}
+
+static void
+check_outcomes(struct slice message)
+{
+	struct append a = {.kind = APPEND_EVENTS}, b = a, *batch[] = {&a, &b};
+	struct buf again = {0};
+
+	if (forward_msg_decode_outcomes(message, batch, 2) != ERR_OK)
+		return;
+	forward_msg_encode_outcomes(&again, batch, 2);
+	assert(!buf_failed(&again) && again.n == message.n);
+	buf_fini(&again);
 }
 
 static void
@@ -132,6 +156,7 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t n)
 
 	check_request(message);
 	check_answers(message);
+	check_outcomes(message);
 	check_status(message);
 	check_pulse(message);
 	check_identity(message);
