@@ -59,8 +59,8 @@ struct batching *batching_new(struct server *, const struct batch_voice *);
 void batching_free(struct batching **);
 
 /*
- * Take a message of the client, which is an append or a part of one.  False: it
- * does not keep to the protocol, and the reply says so.
+ * Take a message of the client, which is an append or a part of one.  False:
+ * the call has to end, and the reply says why.
  */
 bool batching_take(struct batching *, struct request *, struct slice message);
 

@@ -6,6 +6,7 @@
 #include "fcgi/formats/batched.h"
 #include "fcgi/formats/proposed.h"
 #include "fcgi/resources/batch_call.h"
+#include "fcgi/resources/options.h"
 #include "fcgi/resources/resource.h"
 #include "fcgi/server/request.h"
 #include "fcgi/server/server.h"
@@ -103,6 +104,9 @@ take_message(struct batching *b, struct request *r, struct slice message)
 	struct guid id;
 	size_t i;
 
+	/* The master may change while the call goes on. */
+	if (!options_for_write_call(r))
+		return false;
 	if (m == NULL || !read_id(m->correlation, &id))
 		return reply_refuse_why(&r->reply, 400, "Bad Request",
 		    "A message in this call is malformed.");

@@ -259,13 +259,13 @@ restart_subsystem(struct request *r)
 	"PersistentSubscriptions/"
 
 const struct resource h_grpc_groups_resources[] = {
-    {GROUPS "Create", CALL(RESOURCE_WAITS, create_group)},
-    {GROUPS "Update", CALL(RESOURCE_WAITS, update_group)},
-    {GROUPS "Delete", CALL(RESOURCE_WAITS, delete_group)},
+    {GROUPS "Create", WRITE_CALL(RESOURCE_WAITS, create_group)},
+    {GROUPS "Update", WRITE_CALL(RESOURCE_WAITS, update_group)},
+    {GROUPS "Delete", WRITE_CALL(RESOURCE_WAITS, delete_group)},
     {GROUPS "GetInfo", CALL(RESOURCE_WAITS, get_info)},
     {GROUPS "List", CALL(RESOURCE_WAITS, list_groups)},
-    {GROUPS "ReplayParked", CALL(RESOURCE_WAITS, replay_parked)},
-    {GROUPS "TruncateParked", CALL(RESOURCE_WAITS, truncate_parked)},
+    {GROUPS "ReplayParked", WRITE_CALL(RESOURCE_WAITS, replay_parked)},
+    {GROUPS "TruncateParked", WRITE_CALL(RESOURCE_WAITS, truncate_parked)},
     {GROUPS "RestartSubsystem", CALL(RESOURCE_WAITS, restart_subsystem)},
     {.path = NULL},
 };

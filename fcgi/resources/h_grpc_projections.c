@@ -287,12 +287,12 @@ restart_subsystem(struct request *r)
 #define PROJECTIONS "/event_store.client.projections.Projections/"
 
 const struct resource h_grpc_projections_resources[] = {
-    {PROJECTIONS "Create", CALL(RESOURCE_WAITS, create_projection)},
-    {PROJECTIONS "Update", CALL(RESOURCE_WAITS, update_projection)},
-    {PROJECTIONS "Delete", CALL(RESOURCE_WAITS, delete_projection)},
-    {PROJECTIONS "Disable", CALL(RESOURCE_WAITS, disable_projection)},
-    {PROJECTIONS "Enable", CALL(RESOURCE_WAITS, enable_projection)},
-    {PROJECTIONS "Reset", CALL(RESOURCE_WAITS, reset_projection)},
+    {PROJECTIONS "Create", WRITE_CALL(RESOURCE_WAITS, create_projection)},
+    {PROJECTIONS "Update", WRITE_CALL(RESOURCE_WAITS, update_projection)},
+    {PROJECTIONS "Delete", WRITE_CALL(RESOURCE_WAITS, delete_projection)},
+    {PROJECTIONS "Disable", WRITE_CALL(RESOURCE_WAITS, disable_projection)},
+    {PROJECTIONS "Enable", WRITE_CALL(RESOURCE_WAITS, enable_projection)},
+    {PROJECTIONS "Reset", WRITE_CALL(RESOURCE_WAITS, reset_projection)},
     {PROJECTIONS "State", CALL(RESOURCE_READS, tell_state)},
     {PROJECTIONS "Result", CALL(RESOURCE_READS, tell_result)},
     {PROJECTIONS "Statistics", CALL(RESOURCE_READS, tell_statistics)},

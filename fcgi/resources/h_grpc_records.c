@@ -380,7 +380,7 @@ append_session(struct request *r)
 #define STREAMS "/kurrentdb.protocol.v2.streams.StreamsService/"
 
 const struct resource h_grpc_records_resources[] = {
-    {STREAMS "AppendRecords", CALL(RESOURCE_APPENDS, append_records)},
-    {STREAMS "AppendSession", CALL(RESOURCE_APPENDS, append_session)},
+    {STREAMS "AppendRecords", WRITE_CALL(RESOURCE_APPENDS, append_records)},
+    {STREAMS "AppendSession", WRITE_CALL(RESOURCE_APPENDS, append_session)},
     {.path = NULL},
 };

@@ -282,13 +282,13 @@ tell_details(struct request *r)
 #define USERS "/event_store.client.users.Users/"
 
 const struct resource h_grpc_users_resources[] = {
-    {USERS "Create", CALL(RESOURCE_WAITS, create_account)},
-    {USERS "Update", CALL(RESOURCE_WAITS, update_account)},
-    {USERS "Delete", CALL(RESOURCE_WAITS, delete_account)},
-    {USERS "Enable", CALL(RESOURCE_WAITS, enable_account)},
-    {USERS "Disable", CALL(RESOURCE_WAITS, disable_account)},
+    {USERS "Create", WRITE_CALL(RESOURCE_WAITS, create_account)},
+    {USERS "Update", WRITE_CALL(RESOURCE_WAITS, update_account)},
+    {USERS "Delete", WRITE_CALL(RESOURCE_WAITS, delete_account)},
+    {USERS "Enable", WRITE_CALL(RESOURCE_WAITS, enable_account)},
+    {USERS "Disable", WRITE_CALL(RESOURCE_WAITS, disable_account)},
     {USERS "Details", CALL(RESOURCE_READS, tell_details)},
-    {USERS "ChangePassword", CALL(RESOURCE_WAITS, change_password)},
-    {USERS "ResetPassword", CALL(RESOURCE_WAITS, reset_password)},
+    {USERS "ChangePassword", WRITE_CALL(RESOURCE_WAITS, change_password)},
+    {USERS "ResetPassword", WRITE_CALL(RESOURCE_WAITS, reset_password)},
     {.path = NULL},
 };

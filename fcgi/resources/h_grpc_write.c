@@ -277,8 +277,8 @@ hard_delete(struct request *r)
 #define STREAMS "/event_store.client.streams.Streams/"
 
 const struct resource h_grpc_write_resources[] = {
-    {STREAMS "Append", CALL(RESOURCE_APPENDS, append_events)},
-    {STREAMS "Delete", CALL(RESOURCE_APPENDS, soft_delete)},
-    {STREAMS "Tombstone", CALL(RESOURCE_APPENDS, hard_delete)},
+    {STREAMS "Append", WRITE_CALL(RESOURCE_APPENDS, append_events)},
+    {STREAMS "Delete", WRITE_CALL(RESOURCE_APPENDS, soft_delete)},
+    {STREAMS "Tombstone", WRITE_CALL(RESOURCE_APPENDS, hard_delete)},
     {.path = NULL},
 };

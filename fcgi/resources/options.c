@@ -5,6 +5,7 @@
 #include "fcgi/formats/media.h"
 #include "fcgi/resources/options.h"
 #include "fcgi/resources/redirect.h"
+#include "fcgi/resources/relayed.h"
 #include "fcgi/server/request.h"
 #include "fcgi/server/server.h"
 #include "store/node/role.h"
@@ -295,16 +296,36 @@ options_for_all_poll(struct request *r, struct options *o)
 	return options_for_all(r, o) && read_poll(r, o);
 }
 
+static bool
+read_requires_leader(struct request *r, bool *required)
+{
+	return !request_has(r, HEADER_REQUIRES_LEADER) ||
+	       header_bool(
+		   request_header(r, HEADER_REQUIRES_LEADER), required) ||
+	       reply_refuse_why(&r->reply, 400, "Bad Request",
+		   "requires-leader must be true or false.");
+}
+
+bool
+options_for_write_call(struct request *r)
+{
+	bool required = false;
+
+	if (!read_requires_leader(r, &required))
+		return false;
+	if (!required || !relayed_is_replica(r))
+		return true;
+	redirect_to_master(r);
+	return false;
+}
+
 bool
 options_for_call(struct request *r, struct options *o)
 {
 	struct store *st = r->server->store;
 
-	if (request_has(r, HEADER_REQUIRES_LEADER) &&
-	    !header_bool(
-		request_header(r, HEADER_REQUIRES_LEADER), &o->require_master))
-		return reply_refuse_why(&r->reply, 400, "Bad Request",
-		    "requires-leader must be true or false.");
+	if (!read_requires_leader(r, &o->require_master))
+		return false;
 	if (!o->require_master || !role_has_peers(store_role(st)) ||
 	    role_is_master(store_role(st), NULL))
 		return true;

@@ -39,6 +39,13 @@ bool options_for_poll(struct request *, struct options *);
 bool options_for_call(struct request *, struct options *);
 
 /*
+ * Whether a gRPC call that writes may go on.  One that requires the master is
+ * sent there by a replica, so that its client moves.  While no master is known
+ * it goes on, and waits for one like any other write.
+ */
+bool options_for_write_call(struct request *);
+
+/*
  * For a write that met another version than it expects: whether If-Match names
  * one more, which is to be tried next.
  */

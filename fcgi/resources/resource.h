@@ -10,6 +10,7 @@
 #ifndef FCGI_RESOURCES_RESOURCE_H
 #define FCGI_RESOURCES_RESOURCE_H
 
+#include <stdbool.h>
 #include <stddef.h>
 
 struct media_list;
@@ -30,15 +31,16 @@ struct resource_method {
 	const struct media_list *gives; /* NULL: whatever Accept says */
 	resource_handler_f *handle;
 	enum resource_need need;
+	bool is_write_call; /* see options_for_write_call() */
 };
 
 /*
  * Rows of the tables.  The answer to an append says all by its status, so any
  * Accept will do.  ASK() is a GET that only the master answers.
  */
-#define RESOURCE_ROW(...)   \
-	{                   \
-		__VA_ARGS__ \
+#define RESOURCE_ROW(...)          \
+	{                          \
+		__VA_ARGS__, false \
 	}
 #define GET(gives, f)    RESOURCE_ROW("GET", NULL, gives, f, RESOURCE_READS)
 #define ASK(gives, f)    RESOURCE_ROW("GET", NULL, gives, f, RESOURCE_WAITS)
@@ -54,6 +56,15 @@ struct resource_method {
 	"POST, OPTIONS",                                                \
 	{                                                               \
 		RESOURCE_ROW("POST", &media_grpc, &media_grpc, f, need) \
+	}
+
+/* One that writes, and may require the leader for that. */
+#define WRITE_CALL(need, f)                                             \
+	"POST, OPTIONS",                                                \
+	{                                                               \
+		{                                                       \
+			"POST", &media_grpc, &media_grpc, f, need, true \
+		}                                                       \
 	}
 
 #define RESOURCE_MAX_METHODS 4

@@ -6,6 +6,7 @@
 #include "fcgi/auth/auth.h"
 #include "fcgi/formats/header.h"
 #include "fcgi/formats/media.h"
+#include "fcgi/resources/options.h"
 #include "fcgi/resources/resource.h"
 #include "fcgi/resources/services.h"
 #include "fcgi/server/answer_cache.h"
@@ -305,7 +306,8 @@ answer_request(struct request *r, const struct route *to)
 		refuse_method(r, res);
 	} else if (negotiate(r, to->method)) {
 		r->reply.allow = res->allow;
-		to->method->handle(r);
+		if (!to->method->is_write_call || options_for_write_call(r))
+			to->method->handle(r);
 	}
 }
 

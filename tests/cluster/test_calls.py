@@ -1,19 +1,36 @@
 """gRPC clients at the nodes of a cluster."""
 
+import re
+from concurrent.futures import ThreadPoolExecutor
+
 import grpc
 import pytest
 
 import record_calls
 from batches import Batch, error_of, part
-from calls import Client, event, events_of, pb, read_request
+from calls import Client, event, events_of, pb, read_request, trailers
 from node import START_SECONDS, wait_until
 
 LEADER = [("requires-leader", "true")]
 TIMES = 50
+MANY = 3000
+MANAGING = {
+    "persistent_subscriptions.PersistentSubscriptions":
+        "Create Update Delete ReplayParked TruncateParked",
+    "projections.Projections": "Create Update Delete Disable Enable Reset",
+    "users.Users": "Create Update Delete Enable Disable ChangePassword ResetPassword"}
 
 
 def connected(node):
     return Client(f"{node.host}:{node.port}", START_SECONDS)
+
+
+def leader_named_by(error):
+    assert (error.code(), error.details()) == (
+        grpc.StatusCode.NOT_FOUND, "Leader info available")
+    told = trailers(error)
+    assert told["exception"] == "not-leader"
+    return told["leader-endpoint-host"], int(told["leader-endpoint-port"])
 
 
 def test_a_client_reads_at_any_node_what_it_wrote_there(lab):
@@ -48,6 +65,52 @@ def test_who_requires_the_leader_reads_what_others_wrote_elsewhere(lab):
             writer.append("told", event(b"%d" % i))
             newest = reader.read("told", 1, start="end", back=True, headers=LEADER)
             assert events_of(newest) == [b"%d" % i]
+
+
+def test_a_write_that_requires_the_leader_is_refused_by_a_replica(lab):
+    writes = [
+        lambda client: client.append("led", event(), headers=LEADER),
+        lambda client: record_calls.append_records(
+            client, record_calls.record("led"), headers=LEADER),
+        lambda client: record_calls.append_session(
+            client, ("led", [record_calls.record()], 1), headers=LEADER),
+        lambda client: client.delete("led", version=2, headers=LEADER),
+        lambda client: client.delete("led", method="Tombstone", headers=LEADER)]
+    master = lab.master
+    with connected(master) as leader, connected(lab.followers[0]) as replica:
+        for write in writes:
+            with pytest.raises(grpc.RpcError) as caught:
+                write(replica)
+            assert leader_named_by(caught.value) == (master.host, master.port)
+            write(leader)  # which expects that the replica wrote nothing
+
+
+def test_each_call_that_manages_something_can_require_the_leader(lab):
+    master = lab.master
+    with connected(lab.followers[0]) as client:
+        for service, methods in MANAGING.items():
+            for method in methods.split():
+                with pytest.raises(grpc.RpcError) as caught:
+                    client.one(f"/event_store.client.{service}/{method}",
+                               pb.Nothing(), pb.Nothing, LEADER)
+                assert leader_named_by(caught.value) == (master.host, master.port)
+
+
+def test_a_write_that_does_not_require_the_leader_is_forwarded(lab):
+    with connected(lab.followers[0]) as client:
+        client.append("forwarded", event(b"0"), headers=[("requires-leader", "false")])
+        assert events_of(client.read("forwarded")) == [b"0"]
+
+
+def test_a_batch_that_requires_the_leader_ends_when_that_steps_down(lab):
+    old = lab.master
+    with connected(old) as client, Batch(client, LEADER) as batch:
+        assert batch.append("led", event(b"0")).appended.number == 0
+        old.rillctl("step-down")
+        wait_until(lambda: old.state() == "slave", START_SECONDS, "it is a replica")
+        batch.send(part("led", event(b"1")))
+        assert leader_named_by(batch.refusal()) == (lab.master.host, lab.master.port)
+        assert events_of(client.read("led", headers=LEADER)) == [b"0"]
 
 
 def test_gossip_tells_each_node_and_who_leads(lab):
@@ -114,6 +177,51 @@ def test_batches_are_written_at_any_node_also_when_the_master_changes(lab):
                    .appended.number == TIMES, START_SECONDS, "there is a master")
         assert events_of(client.read("batched")) == [
             b"%d" % i for i in range(TIMES)] + [b"last"]
+
+
+def test_each_append_of_a_forwarded_batch_has_its_own_result(lab):
+    with connected(lab.followers[0]) as client, Batch(client) as batch:
+        for i in range(TIMES):
+            batch.send(part("mixed", event(b"%d" % i), version=i - 1 if i else "no_stream"))
+            batch.send(part("mixed", event(), version=TIMES))
+            batch.send(part("$settings", event()))
+        answers = batch.end()
+        assert [each.appended.number for each in answers[::3]] == list(range(TIMES))
+        assert {error_of(each) for each in answers[1::3]} == {"WrongExpectedVersion"}
+        assert {error_of(each) for each in answers[2::3]} == {"AccessDenied"}
+        assert events_of(client.read("mixed")) == [b"%d" % i for i in range(TIMES)]
+
+
+def commits_of(node):
+    return int(re.search(r"^rill_commits_total (\d+)", node.request(
+        "GET", "/metrics").body.decode(), re.M)[1])
+
+
+def test_the_appends_of_a_forwarded_batch_share_commits(lab):
+    master = lab.master
+    before = commits_of(master)
+    with connected(lab.followers[0]) as client, Batch(client) as batch:
+        for _ in range(MANY):
+            batch.send(part("shared", event()))
+        assert [each.appended.number for each in batch.end()] == list(range(MANY))
+    assert 0 < commits_of(master) - before < MANY
+
+
+@pytest.mark.parametrize("at", ["master", "replica"])
+def test_a_batch_keeps_its_order_when_the_master_steps_down(lab, at):
+    old = lab.master
+    with connected(old if at == "master" else lab.followers[0]) as client, \
+            Batch(client) as batch, ThreadPoolExecutor() as pool:
+        numbers, sent = [], 0
+        stepping = pool.submit(old.rillctl, "step-down")
+        while not stepping.done() or old.state() != "slave":
+            for sent in range(sent + 1, sent + 1 + TIMES):
+                batch.send(part("ordered", event(b"%d" % (sent - 1))))
+            while len(numbers) < sent - TIMES:
+                numbers.append(batch.answer().appended.number)
+        numbers += [each.appended.number for each in batch.end()]
+        assert numbers == list(range(sent))
+        assert events_of(client.read("ordered")) == [b"%d" % i for i in range(sent)]
 
 
 @pytest.mark.parametrize("left", ["master", "replica"])
