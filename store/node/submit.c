@@ -393,9 +393,10 @@ submit_query(struct store *st, struct status_query *q)
 		role_look(store_role(st), &view);
 		if (view.kind == ROLE_MASTER)
 			e = run_as_master(st, status_read, q);
+		else if (view.kind == ROLE_REPLICA)
+			e = ask_for_status(st, q);
 		else
-			e = view.kind == ROLE_REPLICA ? ask_for_status(st, q)
-						      : ERR_NO_MASTER;
+			e = ERR_NO_MASTER;
 		if (!is_nobodys(e) && e != ERR_NOT_ACKED)
 			return e;
 		clock_sleep_ms(LOOK_AGAIN_MS);
@@ -413,8 +414,9 @@ submit_catch_up(struct store *st)
 	if (role_is_master(store_role(st), NULL))
 		return ERR_OK;
 	e = submit_change(st, &(struct change){.tasks = &t});
-	return e == ERR_OK || e == ERR_NO_EVENT ? run_await_end(st, t.acked)
-						: e;
+	if (e != ERR_OK && e != ERR_NO_EVENT)
+		return e;
+	return run_await_end(st, t.acked);
 }
 
 /* Carry it out on this node only, and with the ids that it has. */

@@ -27,6 +27,8 @@ TOLD_OTHERWISE = {
     ("store/ctl/ctl_reading.c", "ctl_reading_get", "text"): "ctl_reading_try()",
     ("store/node/submit.c", "ask_master", "request"): "exchange()",
     ("store/node/submit.c", "ask_master", "answer"): "exchange()",
+    ("store/node/submit.c", "forward_batch", "request"): "exchange()",
+    ("store/node/submit.c", "forward_batch", "answer"): "exchange()",
     ("store/node/submit.c", "ask_for_status", "request"): "exchange()",
     ("store/node/submit.c", "ask_for_status", "answer"): "exchange()",
     ("store/bdb/tbl_events.c", "tbl_events_each", "record"): "get_growing()",
