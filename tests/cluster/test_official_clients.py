@@ -55,11 +55,11 @@ def test_a_write_takes_the_client_to_the_new_master(lab, language, write):
                    "the master has served the client's reads")
 
 
-@pytest.mark.parametrize("language", ["python-kurrentdb", "java"])
-def test_a_client_that_prefers_no_node_writes_at_a_replica(lab, language):
+def test_a_client_that_prefers_no_node_writes_at_a_replica(lab):
+    """Not Python's, which always requires the leader."""
     node = lab.followers[0]
     with contextlib.ExitStack() as stack:
         client = Application(
-            language, f"esdb://{node.host}:{node.port}?tls=false&nodePreference=random")
+            "java", f"esdb://{node.host}:{node.port}?tls=false&nodePreference=random")
         stack.callback(client.end)
         assert client.append("stayed", events=events(2), expect="none") == {"number": 1}
