@@ -1,11 +1,13 @@
 #include "config.h"
 
-#include <assert.h>
+#include <stdlib.h>
 
+#include "store/base/alloc.h"
 #include "store/base/clock.h"
 #include "store/base/log.h"
+#include "store/base/mutex.h"
 #include "store/base/page.h"
-#include "store/bdb/group.h"
+#include "store/node/agent_link.h"
 #include "store/node/forward_msg.h"
 #include "store/node/role.h"
 #include "store/node/run.h"
@@ -16,12 +18,6 @@
 #include "store/streams/stream.h"
 
 #define LOOK_AGAIN_MS 10
-
-/*
- * How long the master may take to answer; it may wait for its disk and a
- * quorum.
- */
-#define ANSWER_MS 3000
 
 /*
  * Make a change ready, which nobody has tried to carry out.  False: it cannot
@@ -44,41 +40,16 @@ prepare(const struct change *c)
 }
 
 /*
- * Note what the master's answer implies: a quorum has what it speaks of.  So
- * who reads here what was just written finds it as lasting as at the master.
- */
-static void
-note_kept(struct role *role, const struct change *c)
-{
-	const struct append *a;
-
-	if (c->appends == NULL)
-		role_raise_kept(role, c->tasks->kept);
-	for (a = c->appends; a != NULL; a = a->next)
-		if (a->outcome == ERR_OK && a->has_position)
-			role_raise_kept(role, a->position + 1);
-}
-
-/*
  * Ask the master.  ERR_NO_MASTER: it was not asked.  ERR_NOT_ACKED: it may have
- * been, and did not answer in time.  The line belongs to the environment, so
- * that must not be closed meanwhile.
+ * been, and did not answer in time.
  */
 static enum err
-exchange(struct store *st, const struct buf *request, struct buf *answer,
-    int64_t deadline)
+exchange(struct store *st, const struct buf *request, struct buf *answer)
 {
-	struct env *env;
-	enum err e;
-
 	if (buf_failed(request))
 		return ERR_NO_MEMORY;
-	if ((e = store_enter(st, deadline, &env)) != ERR_OK)
-		return e;
-	e = group_line_ask(
-	    store_master_line(st), buf_slice(request), ANSWER_MS, answer);
-	store_exit(st, ERR_OK);
-	return e;
+	return agent_link_forward(
+	    store_agent_link(st), buf_slice(request), answer);
 }
 
 /* Whether nobody began what was asked, since there was no master to do it. */
@@ -89,27 +60,25 @@ is_nobodys(enum err e)
 }
 
 static enum err
-ask_master(struct store *st, const struct change *c, int64_t deadline)
+ask_master(struct store *st, const struct change *c)
 {
 	struct buf request = {0}, answer = {0};
 	enum err e, came;
 
 	forward_msg_encode(&request, c);
-	if ((e = exchange(st, &request, &answer, deadline)) == ERR_OK)
+	if ((e = exchange(st, &request, &answer)) == ERR_OK)
 		e = forward_msg_decode_answer(buf_slice(&answer), c, &came);
 	if (e == ERR_OK)
 		e = came;
 	else if (e == ERR_CORRUPT)
 		e = ERR_NOT_ACKED; /* no answer: it may be written */
-	if (e == ERR_OK)
-		note_kept(store_role(st), c);
 	buf_fini(&request);
 	buf_fini(&answer);
 	return e;
 }
 
 static enum err
-try_once(struct store *st, const struct change *c, int64_t deadline)
+try_once(struct store *st, const struct change *c)
 {
 	struct role_view view;
 
@@ -118,7 +87,7 @@ try_once(struct store *st, const struct change *c, int64_t deadline)
 	case ROLE_MASTER:
 		return writer_write(store_writer(st), c);
 	case ROLE_REPLICA:
-		return ask_master(st, c, deadline);
+		return ask_master(st, c);
 	case ROLE_NONE:
 		break;
 	}
@@ -128,7 +97,7 @@ try_once(struct store *st, const struct change *c, int64_t deadline)
 /* When a request came: below that position all was there already. */
 struct beginning {
 	int64_t ticks;
-	uint64_t kept;
+	uint64_t acked;
 };
 
 /* An event of the request, and its time. */
@@ -158,7 +127,7 @@ was_before(struct store *st, uint64_t position, const struct beginning *began)
 	int64_t deadline = store_deadline(st);
 	struct found f = {.position = position};
 
-	if (position < began->kept)
+	if (position < began->acked)
 		return true;
 	while (run_read(st, find_event, &f) == ERR_OK && !f.is_here &&
 	       clock_mono_ms() < deadline)
@@ -184,7 +153,7 @@ static enum err
 write_in_cluster(struct store *st, const struct change *c)
 {
 	const struct beginning began = {
-	    clock_now_ticks(), role_kept(store_role(st))};
+	    clock_now_ticks(), role_acked(store_role(st))};
 	/* Messages that were handed out come again when their time is up. */
 	const bool may_repeat = c->tasks == NULL || c->tasks->kind != TASK_TAKE;
 	int64_t deadline = store_deadline(st);
@@ -195,7 +164,7 @@ write_in_cluster(struct store *st, const struct change *c)
 		if (store_is_lost(st))
 			return ERR_UNAVAILABLE;
 		was_judged = c->appends != NULL && c->appends->was_allowed;
-		e = try_once(st, c, deadline);
+		e = try_once(st, c);
 		if (e == ERR_OK && (in_doubt || was_judged))
 			find_repeats(st, c->appends, &began);
 		if (!is_nobodys(e) && (e != ERR_NOT_ACKED || !may_repeat))
@@ -215,6 +184,164 @@ submit_change(struct store *st, const struct change *c)
 	return role_has_peers(store_role(st))
 		   ? write_in_cluster(st, c)
 		   : writer_write(store_writer(st), c);
+}
+
+/* Appends that the writer has, and that one thread waits for. */
+struct awaited {
+	struct mutex mutex;
+	pthread_cond_t none_left;
+	size_t left;
+};
+
+/* One of them. */
+struct handed {
+	struct change change;
+	struct awaited *all;
+};
+
+/* A writer_done_f. */
+static void
+note_done(void *arg, enum err e)
+{
+	const struct handed *h = arg;
+	struct awaited *all = h->all;
+
+	h->change.appends->outcome = e;
+	mutex_lock(&all->mutex);
+	if (--all->left == 0)
+		pthread_cond_signal(&all->none_left);
+	mutex_unlock(&all->mutex);
+}
+
+/* Hand all to this process's writer, and only then wait. */
+static void
+write_batch(struct store *st, struct append *const *appends, size_t n)
+{
+	struct handed *h = xcalloc(n, sizeof(*h));
+	struct awaited all = {.left = n};
+	size_t i;
+	enum err e;
+
+	mutex_init(&all.mutex);
+	clock_cond_init(&all.none_left);
+	for (i = 0; i < n; i++) {
+		h[i] = (struct handed){{.appends = appends[i]}, &all};
+		e = refusal_is_certain(appends[i])
+			? ERR_INVALID
+			: writer_write_later(
+			      store_writer(st), &h[i].change, note_done, &h[i]);
+		if (e != ERR_OK)
+			note_done(&h[i], e);
+	}
+	mutex_lock(&all.mutex);
+	while (all.left > 0)
+		mutex_wait(&all.mutex, &all.none_left);
+	mutex_unlock(&all.mutex);
+	pthread_cond_destroy(&all.none_left);
+	mutex_fini(&all.mutex);
+	free(h);
+}
+
+static void
+fail_all(enum err e, struct append *const *appends, size_t n)
+{
+	while (n > 0)
+		appends[--n]->outcome = e;
+}
+
+/* Send as many as fit into a message.  Returns how many have an outcome. */
+static size_t
+forward_batch(struct store *st, struct append *const *appends, size_t n)
+{
+	struct buf request = {0}, answer = {0};
+	enum err e;
+
+	n = forward_msg_encode_batch(&request, appends, n);
+	if ((e = exchange(st, &request, &answer)) == ERR_OK)
+		e = forward_msg_decode_outcomes(buf_slice(&answer), appends, n);
+	if (e != ERR_OK) /* without an answer they may be written */
+		fail_all(e == ERR_CORRUPT ? ERR_NOT_ACKED : e, appends, n);
+	buf_fini(&request);
+	buf_fini(&answer);
+	return n;
+}
+
+/* Try the first ones.  Returns how many have an outcome. */
+static size_t
+try_batch(struct store *st, struct append *const *appends, size_t n)
+{
+	struct role_view view;
+
+	role_look(store_role(st), &view);
+	if (view.kind == ROLE_REPLICA)
+		return forward_batch(st, appends, n);
+	if (view.kind == ROLE_MASTER || !role_has_peers(store_role(st)))
+		write_batch(st, appends, n);
+	else
+		fail_all(ERR_NO_MASTER, appends, n);
+	return n;
+}
+
+/* How many of the first need not be tried again. */
+static size_t
+count_settled(struct append *const *appends, size_t n)
+{
+	size_t i = 0;
+
+	while (i < n && !is_nobodys(appends[i]->outcome) &&
+	       appends[i]->outcome != ERR_NOT_ACKED)
+		i++;
+	return i;
+}
+
+/*
+ * As write_in_cluster().  To keep their order, all are tried again from the
+ * first that has to be.
+ */
+static void
+write_in_order(struct store *st, struct append *const *appends, size_t n)
+{
+	int64_t deadline = store_deadline(st);
+	size_t tried, settled, i;
+	enum err outage = ERR_NO_MASTER;
+
+	while (n > 0 && !store_is_lost(st)) {
+		tried = try_batch(st, appends, n);
+		settled = count_settled(appends, tried);
+		for (i = settled; i < tried; i++)
+			if (!is_nobodys(appends[i]->outcome))
+				outage = ERR_NOT_ACKED;
+		appends += settled;
+		n -= settled;
+		if (settled > 0)
+			deadline = store_deadline(st);
+		else if (clock_mono_ms() < deadline)
+			clock_sleep_ms(LOOK_AGAIN_MS);
+		else
+			break;
+	}
+	fail_all(store_is_lost(st) ? ERR_UNAVAILABLE : outage, appends, n);
+}
+
+void
+submit_appends(struct store *st, struct append *const *appends, size_t n)
+{
+	struct append **valid;
+	size_t i, nvalid = 0;
+
+	if (n == 1) /* this thread may write it: see writer.h */
+		appends[0]->outcome =
+		    submit_change(st, &(struct change){.appends = appends[0]});
+	if (n <= 1)
+		return;
+	valid = xcalloc(n, sizeof(struct append *));
+	for (i = 0; i < n; i++)
+		if (prepare(&(struct change){.appends = appends[i]}))
+			valid[nvalid++] = appends[i];
+		else
+			appends[i]->outcome = ERR_INVALID;
+	write_in_order(st, valid, nvalid);
+	free(valid);
 }
 
 bool
@@ -240,27 +367,17 @@ submit_change_later(
 }
 
 static enum err
-ask_for_status(struct store *st, const struct status_query *q, int64_t deadline)
+ask_for_status(struct store *st, const struct status_query *q)
 {
 	struct buf request = {0}, answer = {0};
 	enum err e;
 
 	task_msg_encode_query(&request, q);
-	if ((e = exchange(st, &request, &answer, deadline)) == ERR_OK)
+	if ((e = exchange(st, &request, &answer)) == ERR_OK)
 		e = task_msg_read_status(buf_slice(&answer), q);
 	buf_fini(&request);
 	buf_fini(&answer);
 	return e;
-}
-
-static enum err
-ask_any_master(struct store *st, const struct status_query *q, int64_t deadline)
-{
-	struct status_query older = *q;
-	enum err e = ask_for_status(st, q, deadline);
-
-	older.leaves_out_filtered = true;
-	return e == ERR_CORRUPT ? ask_for_status(st, &older, deadline) : e;
 }
 
 enum err
@@ -276,10 +393,10 @@ submit_query(struct store *st, struct status_query *q)
 		role_look(store_role(st), &view);
 		if (view.kind == ROLE_MASTER)
 			e = run_as_master(st, status_read, q);
+		else if (view.kind == ROLE_REPLICA)
+			e = ask_for_status(st, q);
 		else
-			e = view.kind == ROLE_REPLICA
-				? ask_any_master(st, q, deadline)
-				: ERR_NO_MASTER;
+			e = ERR_NO_MASTER;
 		if (!is_nobodys(e) && e != ERR_NOT_ACKED)
 			return e;
 		clock_sleep_ms(LOOK_AGAIN_MS);
@@ -297,7 +414,9 @@ submit_catch_up(struct store *st)
 	if (role_is_master(store_role(st), NULL))
 		return ERR_OK;
 	e = submit_change(st, &(struct change){.tasks = &t});
-	return e == ERR_OK || e == ERR_NO_EVENT ? run_await_end(st, t.kept) : e;
+	if (e != ERR_OK && e != ERR_NO_EVENT)
+		return e;
+	return run_await_end(st, t.acked);
 }
 
 /* Carry it out on this node only, and with the ids that it has. */
@@ -311,8 +430,18 @@ write_here(struct store *st, const struct change *c)
 			? ERR_INVALID
 			: writer_write(store_writer(st), c);
 	if (c->appends == NULL)
-		c->tasks->kept = role_kept(store_role(st));
+		c->tasks->acked = role_acked(store_role(st));
 	return e;
+}
+
+static void
+serve_batch(struct store *st, struct forward_request *f, struct buf *answer)
+{
+	if (role_is_master(store_role(st), NULL))
+		write_batch(st, f->batch, f->nbatch);
+	else
+		fail_all(ERR_NOT_MASTER, f->batch, f->nbatch);
+	forward_msg_encode_outcomes(answer, f->batch, f->nbatch);
 }
 
 void
@@ -333,6 +462,8 @@ submit_serve(struct store *st, struct slice request, struct buf *answer)
 			e = run_as_master(st, status_read, q);
 		if (e != ERR_OK)
 			task_msg_refuse_status(answer, e);
+	} else if (f->nbatch > 0) {
+		serve_batch(st, f, answer);
 	} else {
 		if (e == ERR_OK)
 			e = write_here(st, &f->change);
