@@ -3,8 +3,8 @@
  *
  * On a replica that is all of them.  On the master, writers commit their own
  * entries, and the applier only those that a writer has given up.  Each of its
- * transactions begins by reading what the tables hold, under the counters' lock,
- * so nothing is applied twice.
+ * transactions begins by reading what the tables hold, under the counters'
+ * lock, so nothing is applied twice.
  */
 #ifndef CLUSTER_AGENT_APPLIER_H
 #define CLUSTER_AGENT_APPLIER_H
@@ -16,7 +16,7 @@ struct env;
 struct raft_log;
 
 /*
- * The body of a thread, whose arg is a struct cluster_node with a consensus.  It
+ * The body of a thread, whose arg is a struct cluster_node with a consensus. It
  * ends when that halts, or sets has_failed.
  */
 void *applier_run(void *node);

@@ -47,7 +47,8 @@ cluster_new(struct cluster **out, const struct conf *conf)
 	return tls_load(&c->tls, conf->cluster);
 }
 
-/* A txn_propose_f for the agent's own writes: scavenging, and what is forwarded. */
+/* A txn_propose_f for the agent's own writes: scavenging, and what is
+ * forwarded. */
 static enum err
 propose_here(void *arg, struct txn_proposal *p)
 {
@@ -76,14 +77,17 @@ cluster_start(struct cluster *c, const struct cluster_options *o)
 	struct cluster_node *node = &c->node;
 	const struct conf_cluster *conf = node->conf->cluster;
 	const char *listen = conf->nodes[conf->self].listen;
-	const struct store_options store = {
-	    .program = "rill-agent", .conf = node->conf, .patience_ms = PATIENCE_MS};
+	const struct store_options store = {.program = "rill-agent",
+	    .conf = node->conf,
+	    .patience_ms = PATIENCE_MS};
 	enum err e;
 
 	if (c->tls == NULL)
 		log_warn("cluster",
-		    "anyone who can reach %s can read and write everything; set "
-		    "\"secret_file\" or certificates in the \"cluster\" section",
+		    "anyone who can reach %s can read and write everything; "
+		    "set "
+		    "\"secret_file\" or certificates in the \"cluster\" "
+		    "section",
 		    listen);
 	prepare_process();
 	txn_replicate(o->env, propose_here, node);
@@ -91,7 +95,8 @@ cluster_start(struct cluster *c, const struct cluster_options *o)
 	node->peers = peers_start(conf, c->tls);
 	if ((e = store_adopt(&node->store, &store, o->env)) != ERR_OK ||
 	    (e = coordinator_new(&c->coordinator, node, o)) != ERR_OK ||
-	    (e = transport_listen((struct listener){c->tls, requests_serve_peer, node},
+	    (e = transport_listen(
+		 (struct listener){c->tls, requests_serve_peer, node},
 		 listen)) != ERR_OK ||
 	    (e = transport_listen_locally(
 		 (struct listener){NULL, requests_serve_worker, node},
@@ -153,7 +158,8 @@ cluster_hand_over(struct cluster *c)
 	while (consensus_leads(consensus) && clock_mono_ms() < deadline)
 		clock_sleep_ms(LOOK_MS);
 	/* Its vote for the successor is still to be written, and sent. */
-	if (clock_mono_ms() < deadline && deadline - clock_mono_ms() < HAND_OVER_MS)
+	if (clock_mono_ms() < deadline &&
+	    deadline - clock_mono_ms() < HAND_OVER_MS)
 		clock_sleep_ms(5 * LOOK_MS);
 }
 

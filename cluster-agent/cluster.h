@@ -1,10 +1,10 @@
 /*
  * cluster - the agent's part in a cluster, as the custodian sees it.
  *
- * coordinator.h finds the other nodes and joins them, consensus.h runs Raft, and
- * applier.h writes what is committed to the tables.  All of them have threads
- * of their own: a worker that dies inside Berkeley DB can leave a lock on which a
- * call waits for ever, and the custodian must go on watching.
+ * coordinator.h finds the other nodes and joins them, consensus.h runs Raft,
+ * and applier.h writes what is committed to the tables.  All of them have
+ * threads of their own: a worker that dies inside Berkeley DB can leave a lock
+ * on which a call waits for ever, and the custodian must go on watching.
  *
  * A build without libraft has no_cluster.c in place of all that.
  */
@@ -55,8 +55,8 @@ struct cluster_call {
 enum err cluster_command(struct cluster *, struct cluster_call *);
 
 /*
- * For a node without a "cluster" section: if it was a member, apply all that its
- * Raft log has, and remove that.  Errors are logged.
+ * For a node without a "cluster" section: if it was a member, apply all that
+ * its Raft log has, and remove that.  Errors are logged.
  */
 enum err cluster_leave(const char *dir, struct env *);
 

@@ -16,7 +16,6 @@
 #include "store/base/clock.h"
 #include "store/base/conf.h"
 #include "store/base/conf_cluster.h"
-#include "store/base/json.h"
 #include "store/base/log.h"
 #include "store/node/control.h"
 
@@ -54,7 +53,8 @@ step_add(struct cluster_node *node, const struct survey *s, struct order *o)
 			return ERR_BUSY;
 		return REFUSE(o->call, ERR_INVALID,
 		    "No node answers as %s: start it first, with this address "
-		    "as its \"listen\".", o->added);
+		    "as its \"listen\".",
+		    o->added);
 	}
 	m = survey_member(c, added->id);
 	if (m != NULL && !m->may_vote == !o->may_vote)
@@ -63,13 +63,16 @@ step_add(struct cluster_node *node, const struct survey *s, struct order *o)
 				   : !founding_may_replace(added->store, c))
 		return REFUSE(o->call, ERR_INVALID,
 		    "%s has events of its own or is in another cluster; empty "
-		    "its data folder first.", o->added);
+		    "its data folder first.",
+		    o->added);
 	if (m == NULL && c->n_members == SURVEY_MAX_MEMBERS)
 		return REFUSE(o->call, ERR_INVALID,
-		    "A cluster can have at most %d members.", SURVEY_MAX_MEMBERS);
+		    "A cluster can have at most %d members.",
+		    SURVEY_MAX_MEMBERS);
 	if (m != NULL && !o->may_vote && !survey_has_majority(s, c, m->id))
 		return REFUSE(o->call, ERR_INVALID,
-		    "Without the vote of %s, no majority would be up.", o->added);
+		    "Without the vote of %s, no majority would be up.",
+		    o->added);
 	change = membership_add(added, o->may_vote);
 	change.member.is_voter = m != NULL && m->is_voter && o->may_vote;
 	membership_change(node, s, &change);
@@ -77,7 +80,8 @@ step_add(struct cluster_node *node, const struct survey *s, struct order *o)
 }
 
 static enum err
-check_removal(const struct cluster_node *node, const struct survey *s, struct order *o)
+check_removal(
+    const struct cluster_node *node, const struct survey *s, struct order *o)
 {
 	const Pb__Cluster *c = survey_self(s)->cluster;
 	const Pb__ClusterMember *m = survey_member_at(c, o->removed);
@@ -86,7 +90,8 @@ check_removal(const struct cluster_node *node, const struct survey *s, struct or
 	    ((m == NULL && !o->has_found_member) ||
 		conf_cluster_find(node->conf->cluster, o->removed) != NULL))
 		return REFUSE(o->call, ERR_INVALID,
-		    "Only a node that the \"cluster\" command shows as unlisted "
+		    "Only a node that the \"cluster\" command shows as "
+		    "unlisted "
 		    "can be removed.");
 	if (m == NULL && !o->has_found_member)
 		return REFUSE(o->call, ERR_INVALID,
@@ -110,7 +115,8 @@ step_order(struct cluster_node *node, const struct survey *s, struct order *o)
 	if (o->removed != NULL) {
 		if ((e = check_removal(node, s, o)) != ERR_OK)
 			return e;
-		if ((m = survey_member_at(survey_self(s)->cluster, o->removed)) != NULL)
+		if ((m = survey_member_at(
+			 survey_self(s)->cluster, o->removed)) != NULL)
 			o->may_vote = m->may_vote;
 	}
 	if (o->added != NULL && (e = step_add(node, s, o)) != ERR_OK)
@@ -125,21 +131,27 @@ step_order(struct cluster_node *node, const struct survey *s, struct order *o)
 static bool
 is_address(const char *text)
 {
-	return text != NULL && strlen(text) <= MAX_ADDRESS && conf_is_address(text);
+	return text != NULL && strlen(text) <= MAX_ADDRESS &&
+	       conf_is_address(text);
 }
 
 static enum err
 read_order(struct order *o, struct cluster_call *call)
 {
 	const json_t *votes = json_object_get(call->request, "votes");
-	const char *name = json_string_value(json_object_get(call->request, "command"));
-	const char *address = json_string_value(json_object_get(call->request, "address"));
-	const char *with = json_string_value(json_object_get(call->request, "with"));
+	const char *name =
+	    json_string_value(json_object_get(call->request, "command"));
+	const char *address =
+	    json_string_value(json_object_get(call->request, "address"));
+	const char *with =
+	    json_string_value(json_object_get(call->request, "with"));
 	const bool adds = strcmp(name, "add") == 0;
 	const bool replaces = strcmp(name, "replace") == 0;
 
 	*o = (struct order){.call = call,
-	    .added = adds ? address : replaces ? with : NULL,
+	    .added = adds       ? address
+		     : replaces ? with
+				: NULL,
 	    .removed = adds ? NULL : address,
 	    .may_vote = !json_is_false(votes),
 	    .is_forget = strcmp(name, "forget") == 0,
@@ -153,7 +165,8 @@ read_order(struct order *o, struct cluster_call *call)
 		return REFUSE(call, ERR_INVALID,
 		    "This command was given a member that it does not take.");
 	if (replaces && strcmp(address, with) == 0)
-		o->removed = NULL; /* the leader removes the old one by itself */
+		o->removed =
+		    NULL; /* the leader removes the old one by itself */
 	return ERR_OK;
 }
 
@@ -173,6 +186,17 @@ carry_out_order(struct cluster_node *node, struct order *o)
 	return e;
 }
 
+static bool
+is_ascii(struct slice text)
+{
+	size_t i;
+
+	for (i = 0; i < text.n; i++)
+		if (text.p[i] < ' ' || text.p[i] > '~')
+			return false;
+	return true;
+}
+
 /* ERR_NOT_MASTER: ask again. */
 static enum err
 ask_node(struct cluster_node *node, uint64_t id, struct cluster_call *call)
@@ -188,9 +212,10 @@ ask_node(struct cluster_node *node, uint64_t id, struct cluster_call *call)
 	    channel_receive(&c, &f, deadline) == ERR_OK) {
 		if (f.kind == FRAME_ANSWER)
 			e = ERR_OK;
-		else if (f.kind == FRAME_REFUSED && f.bytes.n < sizeof(call->why) &&
-			 json_utf8_valid(f.bytes))
-			e = REFUSE(call, ERR_INVALID, "%.*s", (int)f.bytes.n, f.bytes.p);
+		else if (f.kind == FRAME_REFUSED &&
+			 f.bytes.n < sizeof(call->why) && is_ascii(f.bytes))
+			e = REFUSE(call, ERR_INVALID, "%.*s", (int)f.bytes.n,
+			    f.bytes.p);
 	}
 	channel_close(&c);
 	free(text);
@@ -210,7 +235,8 @@ change_members(struct cluster_node *node, struct cluster_call *call)
 		return e;
 	if (consensus == NULL)
 		return REFUSE(call, ERR_NO_MASTER,
-		    "This node is not a member of a cluster yet; run the command "
+		    "This node is not a member of a cluster yet; run the "
+		    "command "
 		    "on one that is.");
 	do {
 		v = consensus_look(consensus);
@@ -234,10 +260,12 @@ check_rebuild(const struct survey *s, struct cluster_call *call)
 	if (leader != NULL && leader->cluster->voters_needed == 0)
 		return REFUSE(call, ERR_INVALID,
 		    "The cluster has a master, %.100s, so there is nothing to "
-		    "rebuild.", leader->url);
+		    "rebuild.",
+		    leader->url);
 	for (i = 0; i < s->nheard; i++) {
 		node = s->nodes[i].status;
-		if (node->cluster != NULL && node->cluster->voters_needed == 0 &&
+		if (node->cluster != NULL &&
+		    node->cluster->voters_needed == 0 &&
 		    survey_has_majority(s, node->cluster, 0))
 			return REFUSE(call, ERR_INVALID,
 			    "A majority of the nodes is up, and will elect a "
@@ -253,21 +281,24 @@ explain_choice(const struct survey *s, const Pb__NodeStatus *best)
 
 	if (s->nheard == 1)
 		snprintf(why, sizeof(why),
-		    "It is the only node that can be reached; its events end at "
-		    "position %" PRIu64 ".", best->position);
+		    "It is the only node that can be reached; its events end "
+		    "at "
+		    "position %" PRIu64 ".",
+		    best->position);
 	else
 		snprintf(why, sizeof(why),
 		    "None of the %zu nodes that can be reached is ahead of it: "
 		    "it has term %" PRIu64 ", and its events end at position "
 		    "%" PRIu64 ".",
 		    s->nheard, best->store->term, best->position);
-	return json_pack(
-	    "{s:s, s:s, s:s}", "listen", best->listen, "url", best->url, "why", why);
+	return json_pack("{s:s, s:s, s:s}", "listen", best->listen, "url",
+	    best->url, "why", why);
 }
 
 /* With is_chosen, another node has decided that it is this one. */
 static enum err
-rebuild_cluster(struct cluster_node *node, struct cluster_call *call, bool is_chosen)
+rebuild_cluster(
+    struct cluster_node *node, struct cluster_call *call, bool is_chosen)
 {
 	const Pb__NodeStatus *best;
 	struct survey s;
@@ -275,7 +306,8 @@ rebuild_cluster(struct cluster_node *node, struct cluster_call *call, bool is_ch
 
 	peers_survey(node->peers, &s);
 	best = is_chosen ? survey_self(&s) : founding_best(&s);
-	if ((e = check_rebuild(&s, call)) == ERR_OK && best != survey_self(&s) &&
+	if ((e = check_rebuild(&s, call)) == ERR_OK &&
+	    best != survey_self(&s) &&
 	    (e = ask_node(node, best->id, call)) == ERR_NOT_MASTER)
 		e = REFUSE(call, ERR_UNAVAILABLE,
 		    "%.100s has the best store, but did not answer; try again.",
@@ -295,7 +327,8 @@ hand_over(struct cluster_node *node, struct cluster_call *call)
 	struct consensus *consensus = node->consensus;
 
 	if (consensus == NULL || !consensus_leads(consensus))
-		return REFUSE(call, ERR_NOT_MASTER, "This node is not the master.");
+		return REFUSE(
+		    call, ERR_NOT_MASTER, "This node is not the master.");
 	while (consensus_leads(consensus)) {
 		if (clock_mono_ms() >= deadline)
 			return REFUSE(call, ERR_BUSY,
@@ -315,7 +348,8 @@ set_priority(struct cluster_node *node, struct cluster_call *call)
 	if (json_object_size(call->request) != 2 || !json_is_integer(value) ||
 	    n < INT32_MIN || n > INT32_MAX)
 		return REFUSE(call, ERR_INVALID,
-		    "This command takes one member, \"priority\", an integer of "
+		    "This command takes one member, \"priority\", an integer "
+		    "of "
 		    "32 bits.");
 	atomic_store(&node->priority, (int32_t)n);
 	log_info("cluster", "this node's priority is now %d", (int)n);
@@ -325,7 +359,8 @@ set_priority(struct cluster_node *node, struct cluster_call *call)
 static bool
 is_command(const struct cluster_call *call, const char *name)
 {
-	const char *given = json_string_value(json_object_get(call->request, "command"));
+	const char *given =
+	    json_string_value(json_object_get(call->request, "command"));
 
 	return given != NULL && strcmp(given, name) == 0;
 }
@@ -347,7 +382,8 @@ cluster_commands_run(struct cluster_node *node, struct cluster_call *call)
 }
 
 enum frame_kind
-cluster_commands_serve(struct cluster_node *node, struct slice request, struct buf *answer)
+cluster_commands_serve(
+    struct cluster_node *node, struct slice request, struct buf *answer)
 {
 	json_t *json = request.n > CONTROL_MAX_LINE
 			   ? NULL
@@ -359,7 +395,8 @@ cluster_commands_serve(struct cluster_node *node, struct slice request, struct b
 	if (is_command(&call, "rebuild"))
 		e = rebuild_cluster(node, &call, true);
 	else if ((is_command(&call, "add") || is_command(&call, "remove") ||
-		     is_command(&call, "replace") || is_command(&call, "forget")) &&
+		     is_command(&call, "replace") ||
+		     is_command(&call, "forget")) &&
 		 (e = read_order(&o, &call)) == ERR_OK)
 		e = carry_out_order(node, &o);
 	json_decref(call.result);

@@ -166,11 +166,13 @@ ask_cluster(struct control_client *cl, const json_t *request, void *arg)
 	enum err e;
 
 	if (c->cluster == NULL)
-		control_refuse(cl, ERR_INVALID, "This node is not in a cluster.");
+		control_refuse(
+		    cl, ERR_INVALID, "This node is not in a cluster.");
 	else if ((e = cluster_command(c->cluster, &call)) != ERR_OK)
 		control_refuse(cl, e, call.why);
 	else
-		control_result(cl, call.result == NULL ? json_object() : call.result);
+		control_result(
+		    cl, call.result == NULL ? json_object() : call.result);
 }
 
 static void
@@ -183,9 +185,9 @@ list_members(struct control_client *cl, const json_t *request, void *arg)
 	if (c->cluster != NULL)
 		ask_cluster(cl, request, arg);
 	else
-		control_result(cl,
-		    json_pack("{s:[{s:s, s:b, s:s}]}", "members", "url", c->conf->url,
-			"isSelf", 1, "role", "master"));
+		control_result(
+		    cl, json_pack("{s:[{s:s, s:b, s:s}]}", "members", "url",
+			    c->conf->url, "isSelf", 1, "role", "master"));
 }
 
 static void

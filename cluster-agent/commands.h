@@ -27,21 +27,19 @@
  *              only member, with "url", "isSelf" and "role".
  *   step_down  {}: another node has taken over as master.  Refused as "not
  *              master": this one is not; as "busy": no other is ready.
- *   priority   {}: {"priority": N} counts in elections until the agent restarts.
- *   add        {}: the running node at {"address": "HOST:PORT"} is a member.
- *              With {"votes": false} it is one that does not vote.
- *   remove     {}: the member at {"address": "HOST:PORT"} is none any more.
- *   forget     the same, but only for one that "nodes" does not name.
- *   replace    add {"with": "HOST:PORT"}, and remove {"address": "HOST:PORT"}.
- *              These four are refused as "invalid", or as "no master".
- *   rebuild    {"listen", "url", "why"}: this node, which has the best store of
- *              those that can be reached, founds the cluster anew.  Refused as
- *              "invalid": there is a master, or a majority.
- *   hold       {"what": "logs"}: no log file is removed, or {"what":
- *              "scavenging"}: nothing is scavenged, for as long as the
- *              client stays connected.  {"held": true} is told as progress
- *              when it is so.  Refused as "busy": too many hold something;
- *              as "taken": somebody else holds the logs.
+ *   priority   {}: {"priority": N} counts in elections until the agent
+ * restarts. add        {}: the running node at {"address": "HOST:PORT"} is a
+ * member. With {"votes": false} it is one that does not vote. remove     {}:
+ * the member at {"address": "HOST:PORT"} is none any more. forget     the same,
+ * but only for one that "nodes" does not name. replace    add {"with":
+ * "HOST:PORT"}, and remove {"address": "HOST:PORT"}. These four are refused as
+ * "invalid", or as "no master". rebuild    {"listen", "url", "why"}: this node,
+ * which has the best store of those that can be reached, founds the cluster
+ * anew.  Refused as "invalid": there is a master, or a majority. hold {"what":
+ * "logs"}: no log file is removed, or {"what": "scavenging"}: nothing is
+ * scavenged, for as long as the client stays connected.  {"held": true} is told
+ * as progress when it is so.  Refused as "busy": too many hold something; as
+ * "taken": somebody else holds the logs.
  */
 #ifndef CLUSTER_AGENT_COMMANDS_H
 #define CLUSTER_AGENT_COMMANDS_H

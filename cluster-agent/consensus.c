@@ -55,11 +55,13 @@ write_entries(struct consensus *c, const struct raft_update *u)
 
 	if (u->entries.index <= raft_log_last(c->log))
 		e = raft_log_truncate(c->log, u->entries.index);
-	for (; e == ERR_OK && entry < u->entries.batch + u->entries.n; entry++) {
-		e = raft_log_append(c->log,
-		    &(struct log_entry){entry->term, entry->type,
-			slice(entry->buf.base, entry->buf.len)});
-		raft_free(entry->batch); /* only libraft's own barrier has one */
+	for (; e == ERR_OK && entry < u->entries.batch + u->entries.n;
+	     entry++) {
+		e = raft_log_append(
+		    c->log, &(struct log_entry){entry->term, entry->type,
+				slice(entry->buf.base, entry->buf.len)});
+		raft_free(
+		    entry->batch); /* only libraft's own barrier has one */
 	}
 	pthread_cond_signal(&c->unflushed);
 	return e;
@@ -135,8 +137,8 @@ raft_node_step(struct consensus *c, struct raft_event *event)
 		return r;
 	}
 	note_state(c);
-	if (write_vote(c) != ERR_OK ||
-	    ((u.flags & RAFT_UPDATE_ENTRIES) && write_entries(c, &u) != ERR_OK)) {
+	if (write_vote(c) != ERR_OK || ((u.flags & RAFT_UPDATE_ENTRIES) &&
+					   write_entries(c, &u) != ERR_OK)) {
 		raft_node_fail(c);
 		return RAFT_IOERR;
 	}
@@ -214,7 +216,8 @@ raft_node_settle(struct consensus *c)
 	if (leadership_is_held(c) && c->leading.first_index == 0)
 		leadership_begin(c);
 	if (c->raft.election_timeout != c->timeout.ms)
-		raft_set_election_timeout(&c->raft, (unsigned int)c->timeout.ms);
+		raft_set_election_timeout(
+		    &c->raft, (unsigned int)c->timeout.ms);
 	publish_role(c);
 	if (c->is_halted || raft_node_applicable(c) > c->applied ||
 	    c->conf->cluster->acks == CONF_ACKS_ALL) {
@@ -224,7 +227,8 @@ raft_node_settle(struct consensus *c)
 	}
 }
 
-/* When libraft is to get its timeout.  For a follower that begins an election. */
+/* When libraft is to get its timeout.  For a follower that begins an election.
+ */
 static int64_t
 timeout_due_ms(struct consensus *c)
 {
@@ -333,7 +337,8 @@ static enum err
 list_entries(struct consensus *c, struct raft_event *start)
 {
 	const uint64_t first = raft_log_first(c->log);
-	const unsigned int n = (unsigned int)(raft_log_last(c->log) + 1 - first);
+	const unsigned int n =
+	    (unsigned int)(raft_log_last(c->log) + 1 - first);
 	struct raft_entry *entries = xcalloc(n + 1, sizeof(*entries));
 	struct log_entry entry;
 	struct buf data = {0};
@@ -348,7 +353,8 @@ list_entries(struct consensus *c, struct raft_event *start)
 		entries[i].term = entry.term;
 		entries[i].type = entry.type;
 		if (entry.type != RAFT_CHANGE ||
-		    (e = raft_log_read(c->log, first + i, &entry, &data)) != ERR_OK)
+		    (e = raft_log_read(c->log, first + i, &entry, &data)) !=
+			ERR_OK)
 			continue;
 		entries[i].buf.len = entry.data.n;
 		entries[i].buf.base =
@@ -463,7 +469,8 @@ consensus_halt_if_unused(struct consensus *c)
 	index = raft_log_last(c->log);
 	while (index > 0 && raft_log_head(c->log, index).type > RAFT_COMMAND)
 		index--;
-	is_unused = index == 0 || (index < raft_log_first(c->log) && index == 1);
+	is_unused =
+	    index == 0 || (index < raft_log_first(c->log) && index == 1);
 	c->is_halted = c->is_halted || is_unused;
 	raft_node_settle(c);
 	mutex_unlock(&c->mutex);
@@ -519,9 +526,9 @@ consensus_await_commit(struct consensus *c, uint64_t seen)
 	uint64_t last;
 
 	mutex_lock(&c->mutex);
-	while (!c->is_halted &&
-	       ((last = raft_node_applicable(c)) <= seen || last <= c->applied ||
-		   is_left_to_writer(c))) {
+	while (
+	    !c->is_halted && ((last = raft_node_applicable(c)) <= seen ||
+				 last <= c->applied || is_left_to_writer(c))) {
 		c->is_hurried = false;
 		c->applier_sleeps =
 		    clock_boot_ms() - c->leading.proposed_ms >= BUSY_MS;
@@ -575,7 +582,8 @@ consensus_hurry(struct consensus *c)
 	mutex_unlock(&c->mutex);
 }
 
-/* Returns the log's first entry.  All up to durable is in the tables on disk. */
+/* Returns the log's first entry.  All up to durable is in the tables on disk.
+ */
 static uint64_t
 compact_log(struct consensus *c, uint64_t keep_from, uint64_t durable)
 {
@@ -584,8 +592,10 @@ compact_log(struct consensus *c, uint64_t keep_from, uint64_t durable)
 
 	keep_from = raft_log_keep_from(
 	    c->log, keep_from < durable ? keep_from : durable, UINT64_MAX);
-	/* The lowest that libraft takes: a follower that has it needs no copy. */
-	m->index = keep_from > c->snapshot.index ? keep_from : c->snapshot.index + 1;
+	/* The lowest that libraft takes: a follower that has it needs no copy.
+	 */
+	m->index =
+	    keep_from > c->snapshot.index ? keep_from : c->snapshot.index + 1;
 	m->term = raft_node_term_of(c, m->index);
 	event.snapshot.trailing = (unsigned int)(m->index - keep_from + 1);
 	if (keep_from > raft_log_first(c->log) && m->index <= durable &&
@@ -600,7 +610,8 @@ void
 consensus_tend_log(
     struct consensus *c, uint64_t needed, consensus_flush_f *flush, void *arg)
 {
-	const uint64_t max_bytes = (uint64_t)c->conf->cluster->log_keep_mb << 20;
+	const uint64_t max_bytes = (uint64_t)c->conf->cluster->log_keep_mb
+				   << 20;
 	char *folder = xasprintf("%s/" RAFT_LOG_FOLDER, c->conf->data);
 	uint64_t first, keep_from, applied;
 	bool has_spare;

@@ -2,8 +2,8 @@
  * consensus - this node in Raft: libraft's core, driven by our own log,
  * connections and clock.
  *
- * It also keeps the file `role` up to date.  The node is *master* when it leads,
- * has applied all entries of earlier terms, and holds a lease (lease.h).
+ * It also keeps the file `role` up to date.  The node is *master* when it
+ * leads, has applied all entries of earlier terms, and holds a lease (lease.h).
  *
  * Any thread may call these functions, and none of them calls Berkeley DB.  It
  * is never freed: its threads run until the process ends.
@@ -61,7 +61,8 @@ struct consensus_view {
 	int64_t timeout_ms;
 	bool is_leader;
 	bool is_caught_up; /* it has applied what was committed a moment ago */
-	bool needs_copy;   /* the leader no longer has the entries that it lacks */
+	bool
+	    needs_copy; /* the leader no longer has the entries that it lacks */
 };
 struct consensus_view consensus_look(struct consensus *);
 
@@ -69,7 +70,8 @@ struct consensus_view consensus_look(struct consensus *);
 struct consensus_advice {
 	bool serves;       /* clients may be sent here */
 	bool is_disk_full; /* so take no entries, and campaign last */
-	bool is_outranked; /* so let the node with the higher priority campaign */
+	bool is_outranked; /* so let the node with the higher priority campaign
+			    */
 	/* The voters that could take over, the preferred one first. */
 	uint64_t successors[SURVEY_MAX_MEMBERS];
 	size_t nsuccessors;
@@ -105,7 +107,8 @@ bool consensus_leads(struct consensus *);
 uint64_t consensus_await_commit(struct consensus *, uint64_t seen);
 
 /* As raft_log_read(), with the consensus as arg.  ERR_UNAVAILABLE: halted. */
-enum err consensus_read(void *, uint64_t index, struct log_entry *, struct buf *);
+enum err consensus_read(
+    void *, uint64_t index, struct log_entry *, struct buf *);
 
 void consensus_note_applied(struct consensus *, uint64_t index);
 

@@ -33,7 +33,7 @@ struct control_client {
 
 struct control {
 	const struct control_command *commands;
-	void *arg;  /* of the commands */
+	void *arg; /* of the commands */
 	const char *dir;
 	int fd;
 	pthread_mutex_t mutex;
@@ -230,7 +230,8 @@ control_start(struct control **out, const char *dir,
 	*out = c;
 	if (e == ERR_OK)
 		return ERR_OK;
-	log_error("control", "%s/" CONTROL_SOCKET ": %s", dir, strerror(c->fd < 0 ? -c->fd : errno));
+	log_error("control", "%s/" CONTROL_SOCKET ": %s", dir,
+	    strerror(c->fd < 0 ? -c->fd : errno));
 	control_stop(out);
 	return e;
 }

@@ -29,7 +29,8 @@
 #define LOOK_MS       25
 #define TEND_MS       100  /* between two looks at the Raft log */
 #define MAJORITY_MS   2000 /* for the rest to come, before a majority founds */
-#define LEADERLESS_MS 2000 /* then a node that lags serves reads all the same */
+#define LEADERLESS_MS 2000 /* then a node that lags serves reads all the same \
+			    */
 #define COMPLAIN_MS   1000 /* a reason to wait that lasts so long is logged */
 #define COPY_AGAIN_MS 1000
 #define DIAL_MS       4000
@@ -88,10 +89,10 @@ write_master_file(struct coordinator *c)
 		c->file_due_ms = now;
 	}
 	if (c->file_due_ms != 0 && now >= c->file_due_ms)
-		c->file_due_ms =
-		    master_file_write(c->joining.dir, role.kind, role.url) == ERR_OK
-			? 0
-			: now + FILE_AGAIN_MS;
+		c->file_due_ms = master_file_write(c->joining.dir, role.kind,
+				     role.url) == ERR_OK
+				     ? 0
+				     : now + FILE_AGAIN_MS;
 }
 
 /* A store_copy_go_on_f.  A member may get its entries from a new leader. */
@@ -136,7 +137,8 @@ explain_wait(const struct coordinator *c, const Pb__NodeStatus *leader)
 	if (c->step == FOUNDING_OWN_EVENTS)
 		log_error("cluster",
 		    "%s holds events that the cluster at %s may not have, so "
-		    "this node does not join, and changes nothing; to join, stop "
+		    "this node does not join, and changes nothing; to join, "
+		    "stop "
 		    "it, run `mv %s %s.old`, and start it again; to save the "
 		    "events, run the old folder without a \"cluster\" section "
 		    "and use `rillctl export`",
@@ -163,7 +165,8 @@ seek_cluster(struct coordinator *c)
 {
 	struct joining *j = &c->joining;
 	const Pb__NodeStatus *leader;
-	const enum founding_step step = founding_decide(&c->survey, c->conf, &leader);
+	const enum founding_step step =
+	    founding_decide(&c->survey, c->conf, &leader);
 	const int64_t now = clock_mono_ms();
 	enum err e;
 
@@ -176,7 +179,8 @@ seek_cluster(struct coordinator *c)
 	}
 	if (step == FOUNDING_FOUND ||
 	    (step == FOUNDING_FOUND_SOON && now - c->step_ms >= MAJORITY_MS))
-		return joining_found(j, founding_voters_needed(&c->survey, c->conf));
+		return joining_found(
+		    j, founding_voters_needed(&c->survey, c->conf));
 	if (step == FOUNDING_JOIN && !joining_needs_copy(j, leader->cluster))
 		return joining_join(j, leader->cluster);
 	if (step == FOUNDING_JOIN)
@@ -203,8 +207,8 @@ tend_on(void *arg)
 	struct coordinator *c = arg;
 
 	while (loop_rest(&c->tending, TEND_MS))
-		consensus_tend_log(
-		    c->node->consensus, c->needed, flush_tables, c->joining.env);
+		consensus_tend_log(c->node->consensus, c->needed, flush_tables,
+		    c->joining.env);
 	return NULL;
 }
 
@@ -214,14 +218,14 @@ start_consensus(struct coordinator *c)
 	struct cluster_node *node = c->node;
 	struct joining *j = &c->joining;
 	struct consensus *consensus;
-	enum err e = consensus_start(&consensus,
-	    &(struct consensus_options){.conf = node->conf,
-		.peers = node->peers,
-		.role = store_role(node->store),
-		.state = &j->state,
-		.log = j->log,
-		.cluster = j->row.cluster,
-		.applied = j->row.applied});
+	enum err e = consensus_start(
+	    &consensus, &(struct consensus_options){.conf = node->conf,
+			    .peers = node->peers,
+			    .role = store_role(node->store),
+			    .state = &j->state,
+			    .log = j->log,
+			    .cluster = j->row.cluster,
+			    .applied = j->row.applied});
 
 	if (e != ERR_OK)
 		return e;
@@ -244,7 +248,8 @@ note_members(struct coordinator *c)
 	for (i = 0; i < cluster->n_members; i++) {
 		peers_want(c->node->peers, cluster->members[i]->listen);
 		for (k = 0, last = 0; k < c->survey.n; k++)
-			if ((node = c->survey.nodes[k].status)->id == cluster->members[i]->id &&
+			if ((node = c->survey.nodes[k].status)->id ==
+				cluster->members[i]->id &&
 			    node->cluster != NULL)
 				last = node->applied;
 		needed = last < needed ? last : needed;
@@ -262,16 +267,20 @@ consider_leaving(struct coordinator *c)
 
 	if (atomic_load(&c->node->wants_rebuild)) {
 		consensus_halt(consensus);
-		e = joining_depart(&c->joining, PB__CLUSTER__DEPARTURE__REBUILDING);
+		e = joining_depart(
+		    &c->joining, PB__CLUSTER__DEPARTURE__REBUILDING);
 		clock_sleep_ms(ANSWER_MS);
 	} else if ((other = founding_find_successor(&c->survey)) != NULL) {
-		log_warn("cluster", "the cluster was rebuilt, as %s says; leaving "
-		    "the old one", other->listen);
+		log_warn("cluster",
+		    "the cluster was rebuilt, as %s says; leaving "
+		    "the old one",
+		    other->listen);
 		consensus_halt(consensus);
 		e = joining_depart(&c->joining, PB__CLUSTER__DEPARTURE__LEFT);
 	} else if ((other = founding_find_rival(&c->survey, c->conf)) != NULL &&
 		   consensus_halt_if_unused(consensus)) {
-		log_info("cluster", "giving up this unused cluster for that of %s",
+		log_info("cluster",
+		    "giving up this unused cluster for that of %s",
 		    other->listen);
 		e = joining_give_up(&c->joining);
 	} else {
@@ -308,15 +317,16 @@ serve_clients(struct coordinator *c, const struct consensus_view *v)
 	const Pb__NodeStatus *self = survey_self(&c->survey);
 	const Pb__ClusterMember *m = survey_member(self->cluster, self->id);
 	struct consensus_advice advice = own_status_advice(&c->survey);
-	const bool has_store = m != NULL && self->cluster->voters_needed == 0 &&
-			       !c->is_removed;
+	const bool has_store =
+	    m != NULL && self->cluster->voters_needed == 0 && !c->is_removed;
 	enum err e = ERR_OK;
 
 	if (c->is_removed && c->has_admitted)
 		return ERR_RECOVERY; /* or its store would go stale unnoticed */
 	if (!c->has_admitted && has_store &&
-	    (v->is_caught_up || (!v->needs_copy &&
-		clock_mono_ms() - c->member_ms >= LEADERLESS_MS))) {
+	    (v->is_caught_up ||
+		(!v->needs_copy &&
+		    clock_mono_ms() - c->member_ms >= LEADERLESS_MS))) {
 		e = custody_admit(c->custody);
 		c->has_admitted = true;
 	}
@@ -332,7 +342,8 @@ static enum err
 attend_cluster(struct coordinator *c)
 {
 	const Pb__NodeStatus *self = survey_self(&c->survey);
-	const Pb__NodeStatus *leader = survey_leader(&c->survey, self->cluster->id);
+	const Pb__NodeStatus *leader =
+	    survey_leader(&c->survey, self->cluster->id);
 	const struct consensus_view v = consensus_look(c->node->consensus);
 	struct member_change change;
 	enum err e;
@@ -340,8 +351,10 @@ attend_cluster(struct coordinator *c)
 	note_members(c);
 	note_removal(c, leader);
 	if (leader != NULL)
-		role_set_master_position(store_role(c->node->store), leader->position);
-	if ((e = consider_leaving(c)) != ERR_OK || (e = serve_clients(c, &v)) != ERR_OK)
+		role_set_master_position(
+		    store_role(c->node->store), leader->position);
+	if ((e = consider_leaving(c)) != ERR_OK ||
+	    (e = serve_clients(c, &v)) != ERR_OK)
 		return e;
 	if (v.is_leader && membership_plan(&c->survey, c->conf, &change))
 		membership_change(c->node, &c->survey, &change);

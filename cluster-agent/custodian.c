@@ -59,7 +59,7 @@ struct custodian {
 	struct tally *tally;
 	struct role *role;
 	struct cluster *cluster; /* NULL: the node is alone */
-	bool was_copied; /* the store, from another node */
+	bool was_copied;         /* the store, from another node */
 };
 
 /* A lone store must not look like a cluster's: that one could replace it. */
@@ -73,7 +73,8 @@ leave_cluster(struct custodian *c)
 	if (has_log || repmgr_store_exists(dir))
 		log_info("cluster", "this node now runs without a cluster");
 	if ((has_log && (e = cluster_leave(dir, c->env)) != ERR_OK) ||
-	    (e = txn_run_once(c->env, TXN_WRITE, tbl_cluster_delete, NULL)) != ERR_OK)
+	    (e = txn_run_once(c->env, TXN_WRITE, tbl_cluster_delete, NULL)) !=
+		ERR_OK)
 		return e;
 	return repmgr_store_forget(dir);
 }
@@ -111,6 +112,7 @@ reign(struct custodian *c)
 {
 	enum err e;
 
+	role_reset(c->role, false);
 	role_assume(c->role, ROLE_MASTER, c->conf->url);
 	role_set_lease(c->role, ROLE_FOR_EVER);
 	role_raise_acked(c->role, c->end);
@@ -128,8 +130,9 @@ take_part(struct custodian *c)
 
 	if (e != ERR_OK)
 		return e;
-	return cluster_start(c->cluster,
-	    &(struct cluster_options){c->env, c->custody, c->keeper, c->was_copied});
+	return cluster_start(
+	    c->cluster, &(struct cluster_options){
+			    c->env, c->custody, c->keeper, c->was_copied});
 }
 
 static enum err
@@ -184,10 +187,12 @@ take_office(struct custodian *c)
 	if ((e = prepare_cluster(c)) != ERR_OK ||
 	    (e = custody_seize(c->custody, GRACE_MS)) != ERR_OK)
 		return e;
-	role_reset(c->role, c->cluster != NULL);
+	if (c->cluster != NULL)
+		role_reset(c->role, true);
 	if ((e = recover_store(c)) != ERR_OK)
 		return e;
-	c->keeper = keeper_start(c->env, (uint64_t)c->conf->backup_log_mb << 20);
+	c->keeper =
+	    keeper_start(c->env, (uint64_t)c->conf->backup_log_mb << 20);
 	e = c->cluster == NULL ? reign(c) : take_part(c);
 	if (e != ERR_OK)
 		return e;

@@ -94,7 +94,8 @@ founding_is_equal(const Pb__StoreVersion *a, const Pb__StoreVersion *b)
 bool
 founding_may_replace(const Pb__StoreVersion *v, const Pb__Cluster *c)
 {
-	if (is_blank(v) || is_of_cluster(v, c) || founding_is_equal(v, c->origin))
+	if (is_blank(v) || is_of_cluster(v, c) ||
+	    founding_is_equal(v, c->origin))
 		return true;
 	if (v->kind == LONE || !has_same_lineage(v, c->origin))
 		return false;
@@ -107,7 +108,8 @@ founding_may_replace(const Pb__StoreVersion *v, const Pb__Cluster *c)
 static bool
 is_expected(const Pb__NodeStatus *node, const struct conf_cluster *conf)
 {
-	return conf->nseeds > 0 || conf_cluster_find(conf, node->listen) != NULL;
+	return conf->nseeds > 0 ||
+	       conf_cluster_find(conf, node->listen) != NULL;
 }
 
 struct census {
@@ -131,7 +133,8 @@ take_census(const struct survey *s, const struct conf_cluster *conf)
 		c.nodes++;
 		c.voters += node->votes != 0;
 		c.has_repmgr |= node->store->kind == REPMGR;
-		c.upgraded += node->store->kind == REPMGR && node->store->term > 0;
+		c.upgraded +=
+		    node->store->kind == REPMGR && node->store->term > 0;
 	}
 	return c;
 }
@@ -169,7 +172,8 @@ founding_decide(const struct survey *s, const struct conf_cluster *conf,
 	}
 	if (c.has_cluster)
 		return FOUNDING_NO_LEADER;
-	if (!has_all && (c.has_repmgr ? c.upgraded : c.voters) <= conf->size / 2)
+	if (!has_all &&
+	    (c.has_repmgr ? c.upgraded : c.voters) <= conf->size / 2)
 		return FOUNDING_TOO_FEW;
 	if (founding_best(s) != self)
 		return FOUNDING_NOT_BEST;
@@ -180,8 +184,9 @@ unsigned int
 founding_voters_needed(const struct survey *s, const struct conf_cluster *conf)
 {
 	const struct census c = take_census(s, conf);
-	const size_t voters =
-	    c.nodes >= conf->size && c.voters < conf->size ? c.voters : conf->size;
+	const size_t voters = c.nodes >= conf->size && c.voters < conf->size
+				  ? c.voters
+				  : conf->size;
 
 	return (unsigned int)(voters / 2 + 1);
 }
@@ -206,7 +211,8 @@ const Pb__NodeStatus *
 founding_find_rival(const struct survey *s, const struct conf_cluster *conf)
 {
 	const Pb__NodeStatus *self = survey_self(s), *node;
-	const bool is_empty = is_blank(self->cluster->origin) && self->position == 0;
+	const bool is_empty =
+	    is_blank(self->cluster->origin) && self->position == 0;
 	size_t i;
 
 	if (self->cluster->voters_needed == 0 && !is_empty)
@@ -234,8 +240,10 @@ founding_find_successor(const struct survey *s)
 
 	for (i = 1; i < s->nheard; i++) {
 		node = s->nodes[i].status;
-		if (node->cluster != NULL && node->cluster->voters_needed == 0 &&
-		    is_of_cluster(node->cluster->origin, survey_self(s)->cluster))
+		if (node->cluster != NULL &&
+		    node->cluster->voters_needed == 0 &&
+		    is_of_cluster(
+			node->cluster->origin, survey_self(s)->cluster))
 			return node;
 	}
 	return NULL;

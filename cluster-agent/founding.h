@@ -39,8 +39,8 @@ bool founding_is_equal(const Pb__StoreVersion *, const Pb__StoreVersion *);
 bool founding_may_replace(const Pb__StoreVersion *, const Pb__Cluster *);
 
 enum founding_step {
-	FOUNDING_JOIN,  /* the leader has admitted this node */
-	FOUNDING_FOUND, /* all nodes are there, and this one is the best */
+	FOUNDING_JOIN,       /* the leader has admitted this node */
+	FOUNDING_FOUND,      /* all nodes are there, and this one is the best */
 	FOUNDING_FOUND_SOON, /* likewise a majority: the rest may come yet */
 	/* Reasons to wait. */
 	FOUNDING_TOO_FEW,

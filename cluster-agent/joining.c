@@ -35,7 +35,8 @@ static enum err
 write_cluster(struct joining *j, Pb__Cluster *cluster, struct log_point applied)
 {
 	struct cluster_row row = {.cluster = cluster, .applied = applied};
-	enum err e = txn_run_once(j->env, TXN_WRITE_LOCAL, cluster_row_write, &row);
+	enum err e =
+	    txn_run_once(j->env, TXN_WRITE_LOCAL, cluster_row_write, &row);
 
 	return e == ERR_OK ? env_flush(j->env) : e;
 }
@@ -45,7 +46,8 @@ describe_own_store(struct joining *j)
 {
 	struct repmgr_progress old = {0};
 	Pb__StoreVersion *v = &j->store;
-	enum err e = j->row.is_empty ? ERR_OK : env_copy_id(j->env, j->store_id);
+	enum err e =
+	    j->row.is_empty ? ERR_OK : env_copy_id(j->env, j->store_id);
 
 	v->position = j->row.position;
 	if (!j->row.is_empty)
@@ -109,11 +111,12 @@ open_log(struct joining *j, bool was_copied)
 	if (log_fits(j))
 		return ERR_OK;
 	/* A copy that is ahead of the log has all of it that was committed. */
-	was_copied = was_copied && raft_log_first(j->log) <= j->row.applied.index;
+	was_copied =
+	    was_copied && raft_log_first(j->log) <= j->row.applied.index;
 	raft_log_close(&j->log);
-	return was_copied
-		   ? raft_log_create(&j->log, j->folder, j->row.applied.index + 1)
-		   : ERR_OK;
+	return was_copied ? raft_log_create(
+				&j->log, j->folder, j->row.applied.index + 1)
+			  : ERR_OK;
 }
 
 static enum err
@@ -137,10 +140,12 @@ open_files(struct joining *j, bool was_copied)
 		return e;
 	if ((e = node_state_open(&j->state, j->folder)) == ERR_CORRUPT) {
 		log_warn("cluster", "%s/state was damaged", j->folder);
-		j->state.cluster = j->row.cluster == NULL ? 0 : j->row.cluster->id;
+		j->state.cluster =
+		    j->row.cluster == NULL ? 0 : j->row.cluster->id;
 		e = node_state_write(&j->state);
 	}
-	if (e == ERR_OK && repmgr_store_exists(j->dir) && j->state.cluster != 0) {
+	if (e == ERR_OK && repmgr_store_exists(j->dir) &&
+	    j->state.cluster != 0) {
 		j->state.cluster = 0;
 		e = node_state_renew(&j->state);
 	}
@@ -157,8 +162,9 @@ joining_open(struct joining *j, bool was_copied)
 	if (e == ERR_OK && departure != STAYS)
 		e = finish_departure(j);
 	if (e == ERR_OK && j->state.is_member && j->log == NULL) {
-		log_warn("cluster", "the Raft log is damaged or does not fit the "
-				    "store; rejoining as a new member");
+		log_warn("cluster",
+		    "the Raft log is damaged or does not fit the "
+		    "store; rejoining as a new member");
 		e = node_state_renew(&j->state);
 	}
 	if (e != ERR_OK || (e = describe_store(j)) != ERR_OK)
@@ -199,7 +205,8 @@ begin_at_origin(struct joining *j, Pb__Cluster *cluster)
 	enum err e;
 
 	cluster->members_index = 1;
-	if ((e = write_cluster(j, cluster, (struct log_point){1, 1})) != ERR_OK ||
+	if ((e = write_cluster(j, cluster, (struct log_point){1, 1})) !=
+		ERR_OK ||
 	    (e = raft_log_create(&j->log, j->folder, 1)) != ERR_OK ||
 	    (e = raft_log_append(j->log, &origin)) != ERR_OK)
 		return e;
@@ -224,7 +231,8 @@ joining_found(struct joining *j, unsigned int voters_needed)
 	cluster.voters_needed = voters_needed > 1 ? voters_needed : 0;
 	cluster.members = &members;
 	cluster.n_members = 1;
-	if (j->store.kind == PB__STORE_VERSION__KIND__LONE && j->store.commit == 0)
+	if (j->store.kind == PB__STORE_VERSION__KIND__LONE &&
+	    j->store.commit == 0)
 		j->store.commit = cluster.id;
 	log_info("cluster",
 	    "%s the cluster from this node's store, at position %" PRIu64,
@@ -265,7 +273,8 @@ joining_join(struct joining *j, const Pb__Cluster *c)
 
 	assert(!joining_needs_copy(j, c));
 	if (has_prefix(j, c)) {
-		e = raft_log_create(&j->log, j->folder, j->row.applied.index + 1);
+		e = raft_log_create(
+		    &j->log, j->folder, j->row.applied.index + 1);
 		return e == ERR_OK ? become_member(j) : e;
 	}
 	log_info("cluster", "this node's store is the one that the cluster "

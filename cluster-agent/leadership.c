@@ -114,13 +114,14 @@ submit_entry(struct consensus *c, enum raft_entry_type type, struct slice data)
 	    .type = type,
 	    .buf = {(void *)(uintptr_t)data.p, data.n}};
 
-	return raft_node_step(
-	    c, &(struct raft_event){.type = RAFT_SUBMIT, .submit = {&entry, 1}});
+	return raft_node_step(c,
+	    &(struct raft_event){.type = RAFT_SUBMIT, .submit = {&entry, 1}});
 }
 
 /*
- * An entry of its own term commits all earlier ones, and has to precede a change
- * of members.  libraft adds one only if some entry is not known to be committed.
+ * An entry of its own term commits all earlier ones, and has to precede a
+ * change of members.  libraft adds one only if some entry is not known to be
+ * committed.
  */
 void
 leadership_begin(struct consensus *c)
@@ -226,7 +227,8 @@ find_trouble(struct consensus *c, int64_t now)
 static void
 transfer_leadership(struct consensus *c, int64_t now)
 {
-	const bool takes_any = now - c->leading.resigned_ms >= c->timeout.ms / 2;
+	const bool takes_any =
+	    now - c->leading.resigned_ms >= c->timeout.ms / 2;
 	struct raft_event event = {.type = RAFT_TRANSFER};
 	uint64_t id;
 	size_t i;
@@ -283,7 +285,8 @@ await_progress(struct proposer *p)
 {
 	struct consensus *c = p->c;
 
-	return leadership_is_held(c) && raft_current_term(&c->raft) == p->term &&
+	return leadership_is_held(c) &&
+	       raft_current_term(&c->raft) == p->term &&
 	       mutex_wait_until(&c->mutex, &c->committed, p->deadline);
 }
 
@@ -335,18 +338,20 @@ submit_parts(struct proposer *p, struct slice rows)
 
 	c->leading.is_splitting = true;
 	while (rows.n > 0 && leadership_is_ready(c)) {
-		n = rows.n < RAFT_NODE_PART_BYTES ? rows.n : RAFT_NODE_PART_BYTES;
+		n = rows.n < RAFT_NODE_PART_BYTES ? rows.n
+						  : RAFT_NODE_PART_BYTES;
 		buf_reset(&part);
-		buf_add_char(&part,
-		    (char)((parts == 0 ? CONSENSUS_FIRST_PART : 0) |
-			   (n == rows.n ? CONSENSUS_LAST_PART : 0)));
+		buf_add_char(
+		    &part, (char)((parts == 0 ? CONSENSUS_FIRST_PART : 0) |
+				  (n == rows.n ? CONSENSUS_LAST_PART : 0)));
 		buf_add(&part, rows.p, n);
 		if (buf_failed(&part) ||
 		    submit_entry(c, RAFT_COMMAND, buf_slice(&part)) != 0)
 			break;
 		rows = slice_from(rows, n);
 		if (++parts >= MAX_UNCOMMITTED && rows.n > 0 &&
-		    !await_commit(p, raft_log_last(c->log) - MAX_UNCOMMITTED / 2))
+		    !await_commit(
+			p, raft_log_last(c->log) - MAX_UNCOMMITTED / 2))
 			break;
 	}
 	if (raft_current_term(&c->raft) == p->term)
@@ -399,7 +404,8 @@ consensus_propose(void *arg, struct txn_proposal *proposal)
 	const uint64_t base = proposal->entry.index;
 	struct consensus *c = arg;
 	struct proposer p = {.c = c,
-	    .deadline = clock_mono_ms() + agent_link_patience(proposal->rows.n)};
+	    .deadline =
+		clock_mono_ms() + agent_link_patience(proposal->rows.n)};
 	enum err e;
 
 	mutex_lock(&c->mutex);
@@ -432,7 +438,8 @@ submit_members(struct consensus *c, const Pb__ClusterMember *m, bool is_removed)
 	raft_configuration_init(&next);
 	for (s = now->servers; s < now->servers + now->n; s++)
 		if (s->id != m->id)
-			raft_configuration_add(&next, s->id, s->address, s->role);
+			raft_configuration_add(
+			    &next, s->id, s->address, s->role);
 		else if (!is_removed)
 			raft_members_add(&next, m);
 	if (!is_removed && find_server(c, m->id) == NULL)

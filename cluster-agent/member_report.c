@@ -53,7 +53,8 @@ describe_heard(const struct survey *s, const struct surveyed_node *node)
 	    (json_int_t)status->position, "ageMs", (json_int_t)node->age_ms,
 	    "priority", status->priority, "tcpHost",
 	    status->tcp_host[0] == '\0' ? NULL : status->tcp_host, "tcpPort",
-	    (int)status->tcp_port, "secureTcpPort", (int)status->secure_tcp_port);
+	    (int)status->tcp_port, "secureTcpPort",
+	    (int)status->secure_tcp_port);
 }
 
 static bool
@@ -63,7 +64,8 @@ has_line(const struct reporting *r, const char *listen)
 	size_t i;
 
 	json_array_foreach(r->lines, i, line)
-		if (strcmp(json_string_value(json_object_get(line, "listen")), listen) == 0)
+		if (strcmp(json_string_value(json_object_get(line, "listen")),
+			listen) == 0)
 			return true;
 	return false;
 }
@@ -97,21 +99,26 @@ report_address(struct reporting *r, const char *listen)
 json_t *
 member_report(struct cluster_node *node)
 {
-	struct reporting r = {.conf = node->conf->cluster, .lines = json_array()};
+	struct reporting r = {
+	    .conf = node->conf->cluster, .lines = json_array()};
 	const Pb__NodeStatus *leader;
 	size_t i;
 
 	peers_survey(node->peers, &r.survey);
 	r.cluster = survey_self(&r.survey)->cluster;
-	leader = survey_leader(&r.survey, r.cluster == NULL ? 0 : r.cluster->id);
+	leader =
+	    survey_leader(&r.survey, r.cluster == NULL ? 0 : r.cluster->id);
 	if (leader != NULL &&
-	    (r.cluster == NULL || leader->cluster->members_index > r.cluster->members_index))
+	    (r.cluster == NULL ||
+		leader->cluster->members_index > r.cluster->members_index))
 		r.cluster = leader->cluster;
 	for (i = 0; i < r.conf->nnodes; i++)
 		report_address(&r, r.conf->nodes[i].listen);
 	for (i = 0; r.cluster != NULL && i < r.cluster->n_members; i++)
 		report_address(&r, r.cluster->members[i]->listen);
-	for (i = 0; i < r.survey.nheard && json_array_size(r.lines) < SURVEY_MAX_MEMBERS; i++)
+	for (i = 0; i < r.survey.nheard &&
+		    json_array_size(r.lines) < SURVEY_MAX_MEMBERS;
+	     i++)
 		report_address(&r, r.survey.nodes[i].status->listen);
 	survey_fini(&r.survey);
 	return json_pack("{s:o}", "members", r.lines);

@@ -64,7 +64,8 @@ plan_member(const struct survey *s, const Pb__ClusterMember *m,
 	}
 	change->member.is_voter = m->may_vote && node->votes;
 	if (m->is_voter)
-		return !change->member.is_voter && survey_has_majority(s, c, m->id);
+		return !change->member.is_voter &&
+		       survey_has_majority(s, c, m->id);
 	return change->member.is_voter && node->is_caught_up &&
 	       !node->is_disk_full && !membership_is_full(c);
 }
@@ -80,7 +81,8 @@ plan_admission(const Pb__Cluster *c, const struct conf_cluster *conf,
 	    !founding_may_replace(node->store, c))
 		return false;
 	*change = membership_add(node, former == NULL || former->may_vote);
-	return former != NULL || conf_cluster_find(conf, node->listen) != NULL ||
+	return former != NULL ||
+	       conf_cluster_find(conf, node->listen) != NULL ||
 	       (conf->nseeds > 0 && node->votes &&
 		   count_voters(c, true) < conf->size);
 }
@@ -126,8 +128,8 @@ membership_change(struct cluster_node *node, const struct survey *s,
 		consensus_resign(node->consensus);
 		return false;
 	}
-	if (consensus_change_member(node->consensus, self->cluster->members_index,
-		m, change->is_removed) != ERR_OK)
+	if (consensus_change_member(node->consensus,
+		self->cluster->members_index, m, change->is_removed) != ERR_OK)
 		return false;
 	log_info("cluster", "%s the member at %s",
 	    describe_change(self->cluster, change), m->listen);

@@ -3,7 +3,8 @@
  *
  * It admits a waiting node that rill.json expects, or that has a member's
  * address; removes the member whose address another one has taken; gives a vote
- * to a member that has caught up; and notes new addresses.  One change at a time.
+ * to a member that has caught up; and notes new addresses.  One change at a
+ * time.
  */
 #ifndef CLUSTER_AGENT_MEMBERSHIP_H
 #define CLUSTER_AGENT_MEMBERSHIP_H
@@ -24,15 +25,17 @@ struct member_change {
 bool membership_plan(
     const struct survey *, const struct conf_cluster *, struct member_change *);
 
-/* Whether it has as many voters as there can be; further members do not vote. */
+/* Whether it has as many voters as there can be; further members do not vote.
+ */
 bool membership_is_full(const Pb__Cluster *);
 
 /* The change that adds a node. */
 struct member_change membership_add(const Pb__NodeStatus *, bool may_vote);
 
 /*
- * Begin a change that was decided by the survey.  A leader does not take its own
- * vote away: it resigns, and leaves that to the next.  Returns whether it began.
+ * Begin a change that was decided by the survey.  A leader does not take its
+ * own vote away: it resigns, and leaves that to the next.  Returns whether it
+ * began.
  */
 bool membership_change(
     struct cluster_node *, const struct survey *, const struct member_change *);

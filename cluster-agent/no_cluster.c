@@ -18,7 +18,8 @@ cluster_new(struct cluster **out, const struct conf *conf)
 {
 	(void)conf;
 	*out = NULL;
-	log_error("cluster", "rill.json has a \"cluster\" section, but " REMEDY);
+	log_error(
+	    "cluster", "rill.json has a \"cluster\" section, but " REMEDY);
 	return ERR_INVALID;
 }
 

@@ -13,13 +13,15 @@
 static void
 describe_settings(Pb__NodeStatus *s, const struct conf *conf)
 {
-	const struct conf_node *self = &conf->cluster->nodes[conf->cluster->self];
+	const struct conf_node *self =
+	    &conf->cluster->nodes[conf->cluster->self];
 
 	s->listen = self->listen;
 	s->url = self->url;
 	if (self->tcp_host != NULL)
 		s->tcp_host = self->tcp_host;
-	s->tcp_port = self->tcp_port == CONF_AS_HERE ? conf->tcp_port : self->tcp_port;
+	s->tcp_port =
+	    self->tcp_port == CONF_AS_HERE ? conf->tcp_port : self->tcp_port;
 	s->secure_tcp_port = self->secure_tcp_port == CONF_AS_HERE
 				 ? conf->secure_tcp_port
 				 : self->secure_tcp_port;
@@ -98,7 +100,8 @@ own_status_advice(const struct survey *s)
 		if (node->priority > self->priority && !node->is_leader)
 			a.is_outranked = true;
 		for (at = a.nsuccessors++;
-		     at > 0 && survey_find(s, a.successors[at - 1])->priority < node->priority;
+		     at > 0 && survey_find(s, a.successors[at - 1])->priority <
+				   node->priority;
 		     at--)
 			a.successors[at] = a.successors[at - 1];
 		a.successors[at] = node->id;

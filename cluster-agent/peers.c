@@ -11,17 +11,17 @@
 #include "store/base/conf_cluster.h"
 #include "store/base/mutex.h"
 
-#define DIAL_MS        1000
-#define SLOW_DIAL_MS   4000 /* every fourth time, for a slow network */
-#define REDIAL_MS      100
-#define STRANGER_MS    500 /* until an address with a stranger is tried again */
-#define SEND_MS        30000
-#define ANNOUNCE_MS    200    /* a status that has not changed */
-#define RESOLVE_MS     1000   /* between two lookups of a name */
-#define FORGET_MS      600000 /* an address that nobody wants */
-#define MAX_ADDRESSES  16     /* of a name */
-#define MAX_QUEUED     ((size_t)16 << 20)
-#define KEPT_BYTES     ((size_t)1 << 20) /* a larger buffer is freed */
+#define DIAL_MS       1000
+#define SLOW_DIAL_MS  4000 /* every fourth time, for a slow network */
+#define REDIAL_MS     100
+#define STRANGER_MS   500 /* until an address with a stranger is tried again */
+#define SEND_MS       30000
+#define ANNOUNCE_MS   200    /* a status that has not changed */
+#define RESOLVE_MS    1000   /* between two lookups of a name */
+#define FORGET_MS     600000 /* an address that nobody wants */
+#define MAX_ADDRESSES 16     /* of a name */
+#define MAX_QUEUED    ((size_t)16 << 20)
+#define KEPT_BYTES    ((size_t)1 << 20) /* a larger buffer is freed */
 
 struct peer {
 	struct peers *peers;
@@ -377,7 +377,8 @@ peers_survey(struct peers *ps, struct survey *s)
 	survey_add(s, survey_read_status(buf_slice(&ps->status)), 0);
 	for (i = 0; i < SURVEY_MAX_NODES; i++)
 		if ((p = ps->all[i]) != NULL && p->id != 0 &&
-		    (status = survey_read_status(buf_slice(&p->status))) != NULL)
+		    (status = survey_read_status(buf_slice(&p->status))) !=
+			NULL)
 			survey_add(s, status, clock_mono_ms() - p->heard_ms);
 	mutex_unlock(&ps->mutex);
 }

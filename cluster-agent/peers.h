@@ -3,9 +3,9 @@
  *
  * There is a thread for each address, which keeps a connection to it and only
  * sends.  Whatever the other node sends comes over its own connection.  Frames
- * to a node that is not connected are dropped, as Raft allows.  Names are looked
- * up by one more thread, and again while their address does not answer, so
- * that nothing here waits for DNS.
+ * to a node that is not connected are dropped, as Raft allows.  Names are
+ * looked up by one more thread, and again while their address does not answer,
+ * so that nothing here waits for DNS.
  *
  * Any thread may call these functions.  The peers are never freed.
  */

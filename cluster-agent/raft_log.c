@@ -49,10 +49,10 @@ struct raft_log {
 	size_t nsegments;
 	struct entry_place *places;
 	size_t nplaces, places_size;
-	int fd;              /* of the last segment */
-	bool is_allocated;   /* that has all its blocks */
+	int fd;            /* of the last segment */
+	bool is_allocated; /* that has all its blocks */
 	bool has_spare;
-	bool has_new_name;   /* the folder has to be flushed */
+	bool has_new_name; /* the folder has to be flushed */
 	uint64_t flushed;
 	struct buf record;
 
@@ -197,8 +197,8 @@ scan_segment(struct raft_log *l, struct segment *s, int fd, bool *is_clean)
 	while (is_record(p + s->bytes, size - s->bytes, raft_log_last(l) + 1))
 		add_place(l, s, p + s->bytes);
 	at = s->bytes;
-	*is_clean = at == size ||
-		    (p[at] == 0 && memcmp(p + at, p + at + 1, size - at - 1) == 0);
+	*is_clean = at == size || (p[at] == 0 && memcmp(p + at, p + at + 1,
+						     size - at - 1) == 0);
 	l->is_allocated = *is_clean && size >= RAFT_LOG_SEGMENT_BYTES;
 	munmap((void *)(uintptr_t)p, size);
 	return 0;
@@ -344,8 +344,8 @@ read_record(struct raft_log *l, uint64_t index, struct buf *b)
 	const struct entry_place *p = entry_place(l, index);
 	const struct segment *s = segment_of(l, index);
 	const size_t n = HEAD_SIZE + p->n;
-	int fd = s == last_segment(l) ? l->fd
-				      : open_segment(l, s->first, O_RDONLY);
+	int fd =
+	    s == last_segment(l) ? l->fd : open_segment(l, s->first, O_RDONLY);
 	ssize_t got = -1;
 	int error;
 
@@ -518,7 +518,8 @@ raft_log_end_flush(struct raft_log *l)
 }
 
 uint64_t
-raft_log_keep_from(const struct raft_log *l, uint64_t needed, uint64_t max_bytes)
+raft_log_keep_from(
+    const struct raft_log *l, uint64_t needed, uint64_t max_bytes)
 {
 	const struct segment *s = last_segment(l);
 	uint64_t bytes = s->bytes;
@@ -537,7 +538,8 @@ raft_log_forget(struct raft_log *l, uint64_t index)
 	const size_t entries = kept->first - raft_log_first(l);
 
 	l->nplaces -= entries;
-	memmove(l->places, l->places + entries, l->nplaces * sizeof(*l->places));
+	memmove(
+	    l->places, l->places + entries, l->nplaces * sizeof(*l->places));
 	l->nsegments -= (size_t)(kept - l->segments);
 	memmove(l->segments, kept, l->nsegments * sizeof(*l->segments));
 }
@@ -551,7 +553,8 @@ raft_log_wants_spare(const struct raft_log *l)
 bool
 raft_log_make_spare(const char *folder)
 {
-	return env_make_spare_log(folder, SPARE_NAME, RAFT_LOG_SEGMENT_BYTES) == 0;
+	return env_make_spare_log(folder, SPARE_NAME, RAFT_LOG_SEGMENT_BYTES) ==
+	       0;
 }
 
 void

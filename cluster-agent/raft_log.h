@@ -37,7 +37,8 @@ struct log_entry {
 enum err raft_log_open(struct raft_log **, const char *folder);
 
 /* Replace whatever log there is by an empty one that begins at first. */
-enum err raft_log_create(struct raft_log **, const char *folder, uint64_t first);
+enum err raft_log_create(
+    struct raft_log **, const char *folder, uint64_t first);
 
 /* Accepts NULL inside. */
 void raft_log_close(struct raft_log **);

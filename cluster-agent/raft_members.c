@@ -20,8 +20,8 @@ raft_members_add(struct raft_configuration *c, const Pb__ClusterMember *m)
 	char *address = xasprintf(
 	    "%c%016" PRIx64 " %s", m->may_vote ? '+' : '-', m->id, m->listen);
 
-	if (raft_configuration_add(
-		c, m->id, address, m->is_voter ? RAFT_VOTER : RAFT_STANDBY) != 0)
+	if (raft_configuration_add(c, m->id, address,
+		m->is_voter ? RAFT_VOTER : RAFT_STANDBY) != 0)
 		abort();
 	free(address);
 }

@@ -17,7 +17,8 @@
 #define RESULT_VERSION 2
 
 static Pb__RaftMessage
-begin_message(const struct consensus *c, uint64_t to, enum raft_message_type type)
+begin_message(
+    const struct consensus *c, uint64_t to, enum raft_message_type type)
 {
 	Pb__RaftMessage m = PB__RAFT_MESSAGE__INIT;
 
@@ -62,9 +63,11 @@ send_batch(struct consensus *c, uint64_t to, uint64_t after, uint64_t last)
 
 	while (after + n < last && n < MAX_ENTRIES &&
 	       bytes < RAFT_NODE_PART_BYTES && entry.type != RAFT_CHANGE) {
-		if (n > 0 && raft_log_head(c->log, after + n + 1).type == RAFT_CHANGE)
+		if (n > 0 &&
+		    raft_log_head(c->log, after + n + 1).type == RAFT_CHANGE)
 			break;
-		if (raft_log_read(c->log, after + n + 1, &entry, &data[n]) != ERR_OK)
+		if (raft_log_read(c->log, after + n + 1, &entry, &data[n]) !=
+		    ERR_OK)
 			raft_node_fail(c);
 		pb__raft_entry__init(pointers[n] = &entries[n]);
 		entries[n].term = entry.term;
@@ -84,11 +87,12 @@ send_batch(struct consensus *c, uint64_t to, uint64_t after, uint64_t last)
 
 /*
  * While a follower is slow to answer, libraft sends its entries again with each
- * heartbeat.  On a narrow link that would bury the heartbeats, so what is on its
- * way is left out until the follower says that it lacks something.
+ * heartbeat.  On a narrow link that would bury the heartbeats, so what is on
+ * its way is left out until the follower says that it lacks something.
  */
 static void
-send_entries(struct consensus *c, uint64_t to, const struct raft_append_entries *a)
+send_entries(
+    struct consensus *c, uint64_t to, const struct raft_append_entries *a)
 {
 	struct follower *f = leadership_follower(c, to);
 	const uint64_t last = a->prev_log_index + a->n_entries;
@@ -122,7 +126,8 @@ raft_messages_send_commit(struct consensus *c)
 		    raft_match_index(&c->raft, all->servers[i].id, &match) != 0)
 			continue;
 		if (match < leadership_follower(c, all->servers[i].id)->sent)
-			match = leadership_follower(c, all->servers[i].id)->sent;
+			match =
+			    leadership_follower(c, all->servers[i].id)->sent;
 		m = begin_heartbeat(c, all->servers[i].id, match);
 		if (m.log_term != 0)
 			peers_send(c->peers, m.receiver, &m);
@@ -162,7 +167,8 @@ raft_messages_send(struct consensus *c, const struct raft_message *in)
 		m.rejected = in->append_entries_result.rejected;
 		if (in->server_id == c->following.leader) {
 			m.sent_ms = c->following.promise.sent_ms;
-			m.timeout_ms = (uint32_t)c->following.promise.timeout_ms;
+			m.timeout_ms =
+			    (uint32_t)c->following.promise.timeout_ms;
 		}
 		break;
 	case RAFT_REQUEST_VOTE:
@@ -184,7 +190,8 @@ raft_messages_send(struct consensus *c, const struct raft_message *in)
 }
 
 static void
-deliver_message(struct consensus *c, const Pb__RaftMessage *from, struct raft_message *m)
+deliver_message(
+    struct consensus *c, const Pb__RaftMessage *from, struct raft_message *m)
 {
 	m->server_id = from->sender;
 	m->server_address = "";
@@ -215,8 +222,9 @@ follow_sender(struct consensus *c, const Pb__RaftMessage *m)
 }
 
 /*
- * libraft rejects a message that begins before its snapshot, and the leader then
- * goes even further back.  Those entries are committed, so they are the same.
+ * libraft rejects a message that begins before its snapshot, and the leader
+ * then goes even further back.  Those entries are committed, so they are the
+ * same.
  */
 static void
 skip_applied(const struct consensus *c, struct raft_append_entries *a)
@@ -247,14 +255,16 @@ receive_entries(struct consensus *c, const Pb__RaftMessage *m)
 	    .prev_log_term = m->log_term,
 	    .leader_commit = m->commit,
 	    .entries = entries};
-	for (; a->n_entries < m->n_entries && !c->advice.is_disk_full; a->n_entries++)
-		entries[a->n_entries] = (struct raft_entry){
-		    .term = m->entries[a->n_entries]->term,
-		    .type = m->entries[a->n_entries]->type,
-		    .buf = {m->entries[a->n_entries]->data.data,
-			m->entries[a->n_entries]->data.len}};
+	for (; a->n_entries < m->n_entries && !c->advice.is_disk_full;
+	     a->n_entries++)
+		entries[a->n_entries] =
+		    (struct raft_entry){.term = m->entries[a->n_entries]->term,
+			.type = m->entries[a->n_entries]->type,
+			.buf = {m->entries[a->n_entries]->data.data,
+			    m->entries[a->n_entries]->data.len}};
 	skip_applied(c, a);
-	has_previous = raft_node_term_of(c, a->prev_log_index) == a->prev_log_term;
+	has_previous =
+	    raft_node_term_of(c, a->prev_log_index) == a->prev_log_term;
 	if (is_current) {
 		follow_sender(c, m);
 		if (has_previous || m->type == RAFT_INSTALL_SNAPSHOT)
@@ -263,7 +273,8 @@ receive_entries(struct consensus *c, const Pb__RaftMessage *m)
 	if (is_current && m->type == RAFT_INSTALL_SNAPSHOT && !has_previous)
 		return;
 	/* A leader begins a change only when the one before is committed. */
-	if (a->n_entries > 0 && a->entries[0].type == RAFT_CHANGE && has_previous &&
+	if (a->n_entries > 0 && a->entries[0].type == RAFT_CHANGE &&
+	    has_previous &&
 	    c->raft.configuration_uncommitted_index <= a->prev_log_index)
 		raft_node_commit_members(c);
 	deliver_message(c, m, &out);
@@ -287,9 +298,10 @@ receive_result(struct consensus *c, const Pb__RaftMessage *m)
 
 /*
  * libraft refuses a vote until the follower's own timer has expired, which may
- * be long after its promise has: then the vote counts as asked for by a transfer.
- * It also refuses while the node has not heard that it was made a voter, although
- * the entry that says so may need this very vote to be committed.
+ * be long after its promise has: then the vote counts as asked for by a
+ * transfer. It also refuses while the node has not heard that it was made a
+ * voter, although the entry that says so may need this very vote to be
+ * committed.
  */
 static void
 receive_vote_request(struct consensus *c, const Pb__RaftMessage *m)
@@ -319,7 +331,8 @@ receive_vote_request(struct consensus *c, const Pb__RaftMessage *m)
 		self->role = role;
 }
 
-/* Other than a candidate, libraft would take a pre-vote's term for a real one. */
+/* Other than a candidate, libraft would take a pre-vote's term for a real one.
+ */
 static void
 receive_vote(struct consensus *c, const Pb__RaftMessage *m)
 {
@@ -352,7 +365,8 @@ receive_message(struct consensus *c, const Pb__RaftMessage *m)
 	case RAFT_APPEND_ENTRIES:
 	case RAFT_INSTALL_SNAPSHOT:
 		/* A term has one leader. */
-		if (!leadership_is_held(c) || m->term != raft_current_term(&c->raft))
+		if (!leadership_is_held(c) ||
+		    m->term != raft_current_term(&c->raft))
 			receive_entries(c, m);
 		break;
 	case RAFT_APPEND_ENTRIES_RESULT:
@@ -400,7 +414,8 @@ is_well_formed(const Pb__RaftMessage *m)
 	    m->sender == 0 || m->sender == m->receiver || m->term == 0 ||
 	    (m->term | m->log_index | m->commit | m->rejected |
 		(uint64_t)m->sent_ms) >= MAX_NUMBER ||
-	    m->log_term > m->term || m->n_entries > (has_entries ? MAX_ENTRIES : 0))
+	    m->log_term > m->term ||
+	    m->n_entries > (has_entries ? MAX_ENTRIES : 0))
 		return false;
 	for (i = 0; i < m->n_entries; i++)
 		if (!is_entry(m, i))
@@ -415,7 +430,8 @@ consensus_receive(struct consensus *c, struct slice bytes)
 	bool is_valid;
 
 	if (bytes.n <= MAX_MESSAGE_BYTES)
-		m = pb__raft_message__unpack(NULL, bytes.n, (const uint8_t *)bytes.p);
+		m = pb__raft_message__unpack(
+		    NULL, bytes.n, (const uint8_t *)bytes.p);
 	is_valid = m != NULL && is_well_formed(m);
 	mutex_lock(&c->mutex);
 	if (is_valid && !c->is_halted && m->cluster == c->state->cluster &&

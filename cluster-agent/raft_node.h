@@ -23,7 +23,7 @@
 struct follower {
 	uint64_t id;
 	struct promise promise;
-	uint64_t sent;         /* the last entry that is on its way there */
+	uint64_t sent;        /* the last entry that is on its way there */
 	int64_t forgetful_ms; /* since when it denies entries it confirmed */
 };
 

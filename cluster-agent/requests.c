@@ -18,7 +18,8 @@
 
 /*
  * Large requests take turns, so that many at once do not fill the memory.  A
- * proposal is the only one at its time, and is never held up: others wait for it.
+ * proposal is the only one at its time, and is never held up: others wait for
+ * it.
  */
 #define LARGE_BYTES  ((size_t)1 << 20)
 #define BUDGET_BYTES ((size_t)32 << 20)
@@ -94,17 +95,20 @@ answer_peer(struct conversation *c, struct frame f)
 	struct consensus *consensus = c->node->consensus;
 
 	if (f.kind == FRAME_RAFT)
-		return consensus == NULL || consensus_receive(consensus, f.bytes)
+		return consensus == NULL ||
+			       consensus_receive(consensus, f.bytes)
 			   ? ERR_OK
 			   : ERR_INVALID;
 	if (f.kind == FRAME_STATUS)
-		return peers_note(c->node->peers, f.bytes) ? ERR_OK : ERR_INVALID;
+		return peers_note(c->node->peers, f.bytes) ? ERR_OK
+							   : ERR_INVALID;
 	if (f.kind == FRAME_FORWARD)
 		return send_answer(c, serve_forwarded(c, f.bytes));
 	if (f.kind == FRAME_COMMAND)
 		return send_answer(
 		    c, cluster_commands_serve(c->node, f.bytes, &c->answer));
-	if (f.kind == FRAME_COPY && consensus != NULL && consensus_leads(consensus))
+	if (f.kind == FRAME_COPY && consensus != NULL &&
+	    consensus_leads(consensus))
 		return store_copy_send(c->node, c->channel);
 	return send_answer(c, FRAME_REFUSED); /* also a later version's */
 }
@@ -121,7 +125,8 @@ send_upstream(struct conversation *c, struct frame f, struct consensus_view v)
 			now + v.timeout_ms) != ERR_OK)
 			return false;
 	}
-	if (channel_send(&c->upstream, f, now + agent_link_patience(f.bytes.n)) == ERR_OK)
+	if (channel_send(&c->upstream, f,
+		now + agent_link_patience(f.bytes.n)) == ERR_OK)
 		return true;
 	channel_close(&c->upstream);
 	return false;
@@ -131,7 +136,8 @@ send_upstream(struct conversation *c, struct frame f, struct consensus_view v)
 static enum frame_kind
 forward_to_leader(struct conversation *c, struct frame request)
 {
-	const int64_t deadline = clock_mono_ms() + agent_link_patience(request.bytes.n);
+	const int64_t deadline =
+	    clock_mono_ms() + agent_link_patience(request.bytes.n);
 	struct consensus *consensus = c->node->consensus;
 	const struct consensus_view v = consensus_look(consensus);
 	struct frame f;
@@ -142,7 +148,8 @@ forward_to_leader(struct conversation *c, struct frame request)
 	if (v.leader == 0 || !send_upstream(c, request, v))
 		return FRAME_REFUSED;
 	do
-		e = channel_receive(&c->upstream, &f, clock_mono_ms() + LOOK_MS);
+		e = channel_receive(
+		    &c->upstream, &f, clock_mono_ms() + LOOK_MS);
 	while (e == ERR_BUSY && clock_mono_ms() < deadline &&
 	       consensus_look(consensus).leader == v.leader);
 	if (e != ERR_OK) {
@@ -175,7 +182,8 @@ typedef enum err answer_f(struct conversation *, struct frame);
 static void
 converse(struct cluster_node *node, struct channel *channel, answer_f *answer)
 {
-	struct conversation c = {.node = node, .channel = channel, .upstream.fd = -1};
+	struct conversation c = {
+	    .node = node, .channel = channel, .upstream.fd = -1};
 	struct frame f;
 	size_t claimed;
 	enum err e;
@@ -183,7 +191,8 @@ converse(struct cluster_node *node, struct channel *channel, answer_f *answer)
 	while ((e = channel_peek(channel, &f, CHANNEL_NO_DEADLINE)) == ERR_OK) {
 		claimed = claim_budget(f);
 		e = channel_receive(channel, &f,
-		    clock_mono_ms() + ANSWER_MS + agent_link_patience(f.bytes.n));
+		    clock_mono_ms() + ANSWER_MS +
+			agent_link_patience(f.bytes.n));
 		if (e == ERR_OK)
 			e = answer(&c, f);
 		if (claimed > 0)
@@ -193,7 +202,8 @@ converse(struct cluster_node *node, struct channel *channel, answer_f *answer)
 			break;
 	}
 	if (e == ERR_INVALID || e == ERR_TOO_LARGE)
-		log_warn("cluster", "closing a connection that sent a malformed message");
+		log_warn("cluster",
+		    "closing a connection that sent a malformed message");
 	channel_close(&c.upstream);
 }
 

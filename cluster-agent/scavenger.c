@@ -26,7 +26,7 @@
 #define TIDY_FILE     "tidied"
 #define TIDY_MS       5000
 #define NOTE_EVERY_MS 10000
-#define QUIET_STEPS 2 /* until a replica compacts */
+#define QUIET_STEPS   2 /* until a replica compacts */
 #define IDLE_STEPS    5 /* until files are made smaller */
 
 struct tidying {
@@ -44,7 +44,8 @@ struct scavenger {
 	int64_t first_ms;  /* no pass is due before, in clock_mono_ms() */
 	struct role *role; /* or NULL */
 	struct tidying tidying;
-	/* How many events were removed: at the last look, and the last compaction. */
+	/* How many events were removed: at the last look, and the last
+	 * compaction. */
 	uint64_t removed, compacted;
 	unsigned int quiet_steps;
 	enum err upgraded; /* what the last upgrade ended with */
@@ -298,7 +299,8 @@ await_pass(struct scavenger *sc)
 		}
 		mutex_wait_until(&sc->loop.mutex, &sc->loop.changed,
 		    clock_mono_ms() + LOOK_EVERY_MS);
-		if (!sc->loop.stopping && sc->pass.is_over && sc->holds == 0 && has_role(sc))
+		if (!sc->loop.stopping && sc->pass.is_over && sc->holds == 0 &&
+		    has_role(sc))
 			upgrade_and_tidy(sc);
 	}
 	go_on = sc->is_running = !sc->loop.stopping;

@@ -180,7 +180,8 @@ is_store_file(const char *name)
 static bool
 is_staged_file(const char *name)
 {
-	return is_store_file(name) || strncmp(name, COMPLETE, strlen(COMPLETE)) == 0 ||
+	return is_store_file(name) ||
+	       strncmp(name, COMPLETE, strlen(COMPLETE)) == 0 ||
 	       strcmp(name, MOVING) == 0;
 }
 
@@ -243,7 +244,8 @@ stage_piece(struct fetching *f, struct slice frame)
 
 /* Returns 0 or an errno. */
 static int
-stage_files(struct fetching *f, struct channel *c, store_copy_go_on_f *go_on, void *arg)
+stage_files(
+    struct fetching *f, struct channel *c, store_copy_go_on_f *go_on, void *arg)
 {
 	int64_t deadline = clock_mono_ms() + SILENT_MS;
 	struct frame frame = {.kind = FRAME_COPY};
@@ -260,8 +262,10 @@ stage_files(struct fetching *f, struct channel *c, store_copy_go_on_f *go_on, vo
 		if (e != ERR_OK)
 			continue;
 		if (frame.kind == FRAME_ANSWER)
-			return f->path == NULL ? EPROTO : end_staged_file(f, true);
-		error = frame.kind == FRAME_FILE ? stage_piece(f, frame.bytes) : EPROTO;
+			return f->path == NULL ? EPROTO
+					       : end_staged_file(f, true);
+		error = frame.kind == FRAME_FILE ? stage_piece(f, frame.bytes)
+						 : EPROTO;
 		deadline = clock_mono_ms() + SILENT_MS;
 	}
 	return error != 0 ? error : ECONNRESET;
@@ -281,7 +285,8 @@ store_copy_fetch(
 		error = files_write(f.folder, COMPLETE, "");
 	end_staged_file(&f, false);
 	if (error == 0) {
-		log_info("copy", "copied the store, %" PRIu64 " bytes", f.bytes);
+		log_info(
+		    "copy", "copied the store, %" PRIu64 " bytes", f.bytes);
 	} else {
 		log_warn("copy", "copying the store: %s", strerror(error));
 		if (files_remove(f.folder, COMPLETE) == 0 &&
@@ -299,7 +304,8 @@ struct sweep {
 };
 
 static int
-move_file(const char *from, const char *name, const char *to, const char *new_name)
+move_file(
+    const char *from, const char *name, const char *to, const char *new_name)
 {
 	char *old_path = xasprintf("%s/%s", from, name);
 	char *new_path = xasprintf("%s/%s", to, new_name);
@@ -317,8 +323,9 @@ sweep_file(void *arg, const char *name)
 	struct sweep *s = arg;
 
 	if (is_store_file(name))
-		s->error = s->to == NULL ? files_remove(s->from, name)
-					 : move_file(s->from, name, s->to, name);
+		s->error = s->to == NULL
+			       ? files_remove(s->from, name)
+			       : move_file(s->from, name, s->to, name);
 	return s->error == 0;
 }
 
@@ -328,7 +335,8 @@ sweep_store(const char *from, const char *to)
 	struct sweep s = {from, to, 0};
 	int error;
 
-	if ((error = files_each(from, sweep_file, &s)) != 0 || (error = s.error) != 0 ||
+	if ((error = files_each(from, sweep_file, &s)) != 0 ||
+	    (error = s.error) != 0 ||
 	    (to != NULL && (error = files_flush_names(to)) != 0))
 		return error;
 	return files_flush_names(from);
@@ -371,7 +379,8 @@ store_copy_install(const char *dir, bool *is_copy)
 	if ((error = files_remove_dir(folder, is_staged_file)) == ENOTEMPTY)
 		error = 0;
 	if (error == 0 && repmgr_store_is_partial(dir)) {
-		log_info("copy", "removing the incomplete copy of an older version");
+		log_info(
+		    "copy", "removing the incomplete copy of an older version");
 		if ((error = sweep_store(dir, NULL)) == 0)
 			error = repmgr_store_clear(dir);
 	}
@@ -384,5 +393,6 @@ store_copy_finish(const char *dir)
 	char *folder = xasprintf("%s/" FOLDER, dir);
 	int error = files_remove_dir(folder, is_staged_file);
 
-	return end_installing(folder, error == 0 ? files_flush_names(dir) : error);
+	return end_installing(
+	    folder, error == 0 ? files_flush_names(dir) : error);
 }

@@ -32,9 +32,9 @@ enum err store_copy_fetch(
 
 /*
  * Before the environment is opened: put a complete copy in place of the store,
- * or remove an incomplete one, also that of an older version.  With *is_copy all
- * of the log has to be recovered, and then store_copy_finish() called.  ERR_IO:
- * logged.
+ * or remove an incomplete one, also that of an older version.  With *is_copy
+ * all of the log has to be recovered, and then store_copy_finish() called.
+ * ERR_IO: logged.
  */
 enum err store_copy_install(const char *dir, bool *is_copy);
 enum err store_copy_finish(const char *dir);

@@ -55,7 +55,8 @@ is_status(const Pb__NodeStatus *s)
 	return s->id != 0 && is_listen(s->listen) && is_plain_text(s->url) &&
 	       conf_is_url(s->url) && is_plain_text(s->tcp_host) &&
 	       s->role <= ROLE_MASTER && is_store(s->store) &&
-	       (s->cluster != NULL ? survey_is_cluster(s->cluster) : !s->is_leader);
+	       (s->cluster != NULL ? survey_is_cluster(s->cluster)
+				   : !s->is_leader);
 }
 
 Pb__NodeStatus *

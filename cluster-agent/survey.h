@@ -25,7 +25,8 @@ struct surveyed_node {
 };
 
 struct survey {
-	/* This node is the first.  Those that are heard come before the rest. */
+	/* This node is the first.  Those that are heard come before the rest.
+	 */
 	struct surveyed_node nodes[SURVEY_MAX_NODES + 1];
 	size_t n, nheard;
 };

@@ -139,8 +139,8 @@ tls_load(struct tls **out, const struct conf_cluster *c)
 	}
 	SSL_CTX_set_min_proto_version(t->context, TLS1_3_VERSION);
 	/* With a secret no CA is trusted, so any certificate is refused. */
-	SSL_CTX_set_verify(
-	    t->context, SSL_VERIFY_PEER | SSL_VERIFY_FAIL_IF_NO_PEER_CERT, NULL);
+	SSL_CTX_set_verify(t->context,
+	    SSL_VERIFY_PEER | SSL_VERIFY_FAIL_IF_NO_PEER_CERT, NULL);
 	/* A ticket would make an idle channel look readable. */
 	SSL_CTX_set_num_tickets(t->context, 0);
 	SSL_CTX_set_mode(t->context, SSL_MODE_ENABLE_PARTIAL_WRITE);
@@ -204,7 +204,8 @@ tls_handshake(
 		return last_reason();
 	while ((result = is_server ? SSL_accept(ssl) : SSL_connect(ssl)) != 1) {
 		error = SSL_get_error(ssl, result);
-		if (error != SSL_ERROR_WANT_READ && error != SSL_ERROR_WANT_WRITE)
+		if (error != SSL_ERROR_WANT_READ &&
+		    error != SSL_ERROR_WANT_WRITE)
 			return last_reason();
 		if (channel_await(c,
 			error == SSL_ERROR_WANT_READ ? POLLIN : POLLOUT,

@@ -164,8 +164,9 @@ transport_dial(struct channel *c, const struct peer_address *a, struct tls *tls,
 {
 	const char *why = NULL;
 
-	*c = (struct channel){.fd = socket(a->socket.ss_family,
-				  SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0)};
+	*c = (struct channel){
+	    .fd = socket(a->socket.ss_family,
+		SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0)};
 	if (c->fd < 0)
 		return ERR_UNAVAILABLE;
 	tune_socket(c->fd);
@@ -229,7 +230,8 @@ admit_connection(struct acceptor *a, struct accepted *c)
 	c->channel.max_bytes = FORWARD_MSG_MAX;
 	atomic_fetch_add(&a->connections, 1);
 	atomic_fetch_add(&a->strangers, stranger);
-	if (a->connections <= MAX_CONNECTIONS && a->strangers <= MAX_STRANGERS &&
+	if (a->connections <= MAX_CONNECTIONS &&
+	    a->strangers <= MAX_STRANGERS &&
 	    transport_spawn(serve_connection, c))
 		return;
 	atomic_fetch_sub(&a->strangers, stranger);
@@ -245,8 +247,9 @@ accept_on(void *arg)
 	for (;;) {
 		c = xcalloc(1, sizeof(*c));
 		c->from.len = sizeof(c->from.socket);
-		c->channel.fd = accept4(a->fd, (struct sockaddr *)&c->from.socket,
-		    &c->from.len, SOCK_NONBLOCK | SOCK_CLOEXEC);
+		c->channel.fd =
+		    accept4(a->fd, (struct sockaddr *)&c->from.socket,
+			&c->from.len, SOCK_NONBLOCK | SOCK_CLOEXEC);
 		if (c->channel.fd >= 0) {
 			admit_connection(a, c);
 		} else {
@@ -264,8 +267,8 @@ start_acceptor(struct listener l, int fd, bool is_local, const char *where)
 	struct acceptor *a;
 
 	if (fd < 0) {
-		log_error("cluster", "cannot listen at %s: %s", where,
-		    strerror(-fd));
+		log_error(
+		    "cluster", "cannot listen at %s: %s", where, strerror(-fd));
 		return ERR_IO;
 	}
 	a = xcalloc(1, sizeof(*a));

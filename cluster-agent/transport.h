@@ -31,7 +31,8 @@ struct peer_address {
 size_t transport_resolve(
     const char *text, struct peer_address *, size_t max, bool may_block);
 
-void transport_print(char out[TRANSPORT_TEXT_SIZE], const struct peer_address *);
+void transport_print(
+    char out[TRANSPORT_TEXT_SIZE], const struct peer_address *);
 
 /*
  * Connect to an agent; tls may be NULL.  ERR_UNAVAILABLE: nobody answers.

@@ -304,7 +304,7 @@ static void
 await_appends(struct batching *b, struct batch_append *first,
     bool (*is_due)(struct batch_append *))
 {
-	struct append *due[MOST_APPENDS];
+	struct append *due[MOST_APPENDS] = {NULL};
 	struct batch_append *a;
 	size_t i = 0, n = 0;
 

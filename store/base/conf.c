@@ -168,7 +168,8 @@ check_whole(struct file *f, const char *end)
 		    &f->fault, end, "\"data\" is missing; it must be " FOLDER);
 	if (c->cluster != NULL && c->cluster->nseeds > 0 && c->url == NULL)
 		return conf_refuse(&f->fault, find_seen(f, "cluster"),
-		    "with \"seeds\", the file needs a \"url\", at which clients "
+		    "with \"seeds\", the file needs a \"url\", at which "
+		    "clients "
 		    "reach this node");
 	if (c->max_body_bytes >= c->max_event_bytes)
 		return ERR_OK;

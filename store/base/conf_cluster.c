@@ -64,23 +64,13 @@ read_votes(void *field, const struct conf_member *m, struct json_value v)
 }
 
 static bool
-read_priority(void *field, const struct conf_member *m, struct json_value v)
-{
-	int64_t n;
-
-	if (!json_int(v, &n) || n < m->min || n > m->max)
-		return false;
-	*(int32_t *)field = (int32_t)n;
-	return true;
-}
-
-static bool
 is_absolute(const char *path)
 {
 	return path[0] == '/';
 }
 
-#define PATH .read = conf_read_text, .fits = is_absolute, .must = "an absolute path"
+#define PATH \
+	.read = conf_read_text, .fits = is_absolute, .must = "an absolute path"
 #define FIELD(key) .name = #key, .field = offsetof(struct conf_cluster, key)
 
 static const struct conf_member members[] = {
@@ -104,7 +94,8 @@ static const struct conf_member members[] = {
 	.must = "an array of 1 to 9 addresses, as in [\"rill.example:7001\"]"},
     {FIELD(size), .read = conf_read_unsigned, .min = 1, .max = CONF_MAX_NODES},
     {FIELD(votes), .read = read_votes, .must = "true or false"},
-    {FIELD(priority), .read = read_priority, .min = INT32_MIN, .max = INT32_MAX},
+    {FIELD(priority), .read = conf_read_int, .min = INT32_MIN,
+	.max = INT32_MAX},
     {FIELD(secret_file), PATH},
     {FIELD(certificate_file), PATH},
     {FIELD(key_file), PATH},
@@ -255,7 +246,8 @@ read_section(struct section *s, struct json_value v)
 	if (s->listen != NULL && s->c.nseeds > 0)
 		return list_self(s, v.text.p);
 	if (s->c.size != 0 && s->c.nseeds == 0)
-		return conf_refuse(s->fault, v.text.p, "\"size\" only goes with \"seeds\"");
+		return conf_refuse(
+		    s->fault, v.text.p, "\"size\" only goes with \"seeds\"");
 	if (s->listen == NULL || s->nodes.text.p == NULL)
 		return conf_refuse(s->fault, v.text.p,
 		    "\"cluster\" must have both \"listen\" and \"nodes\", "
@@ -272,7 +264,8 @@ conf_cluster_read(
     struct conf_cluster **out, struct json_value v, struct conf_fault *fault)
 {
 	struct section s = {
-	    .c = {.heartbeat_ms = 100, .log_keep_mb = 2048, .votes = true}, .fault = fault};
+	    .c = {.heartbeat_ms = 100, .log_keep_mb = 2048, .votes = true},
+	    .fault = fault};
 	struct conf_cluster *c;
 	enum err e = read_section(&s, v);
 

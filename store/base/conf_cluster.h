@@ -2,8 +2,8 @@
  * conf_cluster - the section "cluster" of rill.json.
  *
  * The same section stands in the file of every node, but for "listen", which
- * says which of the nodes this one is.  It either lists all "nodes", or has "seeds"
- * to find them through and their number, "size".
+ * says which of the nodes this one is.  It either lists all "nodes", or has
+ * "seeds" to find them through and their number, "size".
  */
 #ifndef STORE_BASE_CONF_CLUSTER_H
 #define STORE_BASE_CONF_CLUSTER_H
@@ -34,7 +34,7 @@ enum conf_replica_durability {
 
 struct conf_node {
 	char *listen; /* HOST:PORT, as in the file */
-	char *url; /* where clients find it; as conf.url */
+	char *url;    /* where clients find it; as conf.url */
 
 	/* Where those of the TCP protocol do.  NULL: the host of url.  A port
 	 * of CONF_AS_HERE is that of struct conf. */
@@ -55,7 +55,7 @@ struct conf_cluster {
 	unsigned heartbeat_ms;                           /* 20 to 10000; 100 */
 	unsigned log_keep_mb; /* 64 to 1048576; 2048 */
 	bool votes;           /* true */
-	int32_t priority;     /* 0 */
+	int priority;         /* 0 */
 	/* Absolute paths, or NULL.  The first, or the other three, or none. */
 	char *secret_file, *certificate_file, *key_file, *ca_file;
 };

@@ -172,6 +172,17 @@ conf_read_unsigned(
 }
 
 bool
+conf_read_int(void *field, const struct conf_member *m, struct json_value v)
+{
+	int64_t n;
+
+	if (!read_number(&n, m, v))
+		return false;
+	*(int *)field = (int)n;
+	return true;
+}
+
+bool
 conf_read_size(void *field, const struct conf_member *m, struct json_value v)
 {
 	int64_t n;

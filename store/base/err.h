@@ -25,11 +25,11 @@ enum err {
 	ERR_TAKEN,         /* somebody else has the lock, or the name */
 	ERR_NOT_MASTER,    /* another node is master, and it must be asked */
 	ERR_NO_MASTER,     /* the cluster has none just now, or none is known */
-	ERR_NOT_ACKED,     /* a quorum has not confirmed it; it may be written */
-	ERR_DEADLOCK,      /* inside store/: run the transaction again */
-	ERR_RECOVERY,      /* inside store/: leave the environment, come back */
-	ERR_BEHIND,        /* the indexes do not reach to the end yet */
-	ERR_TOO_COMPLEX    /* a regular expression takes too long to match */
+	ERR_NOT_ACKED,  /* a quorum has not confirmed it; it may be written */
+	ERR_DEADLOCK,   /* inside store/: run the transaction again */
+	ERR_RECOVERY,   /* inside store/: leave the environment, come back */
+	ERR_BEHIND,     /* the indexes do not reach to the end yet */
+	ERR_TOO_COMPLEX /* a regular expression takes too long to match */
 };
 
 /* A short English phrase, static, never NULL. */

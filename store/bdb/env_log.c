@@ -164,7 +164,8 @@ env_prepare_log(struct env *env)
 	    !is_time(env) ||
 	    !env_has_room(env, (uint64_t)SPARE_ROOM * ENV_LOG_FILE_BYTES))
 		return ERR_OK;
-	if ((r = env_make_spare_log(dir, ENV_SPARE_LOG, ENV_LOG_FILE_BYTES)) == 0)
+	if ((r = env_make_spare_log(dir, ENV_SPARE_LOG, ENV_LOG_FILE_BYTES)) ==
+	    0)
 		return ERR_OK;
 	log_warn("store", "creating the next log file: %s", strerror(r));
 	return env_err(r);

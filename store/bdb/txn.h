@@ -20,10 +20,10 @@ struct defaults;
 enum txn_kind {
 	TXN_READ, /* a snapshot, which never waits for a writer */
 	TXN_WRITE,
-	TXN_WRITE_HELD, /* its commit outlives all processes, but perhaps not
-			   the machine; a body may choose it, see struct txn */
+	TXN_WRITE_HELD,  /* its commit outlives all processes, but perhaps not
+			    the machine; a body may choose it, see struct txn */
 	TXN_WRITE_LATER, /* its commit need not be on disk: it may be lost */
-	TXN_WRITE_LOCAL /* like TXN_WRITE_HELD, and never replicated */
+	TXN_WRITE_LOCAL  /* like TXN_WRITE_HELD, and never replicated */
 };
 
 struct txn {
@@ -31,7 +31,7 @@ struct txn {
 	struct env *env;
 	struct __db_txn *handle;
 	struct buf *writes; /* the write set; NULL: it is not replicated */
-	unsigned int tries;      /* how often it was tried before */
+	unsigned int tries; /* how often it was tried before */
 	uint64_t
 	    end; /* for a read: events below it are committed; 0: unknown */
 	uint64_t seen; /* the position behind the newest event that was read */
@@ -75,7 +75,8 @@ struct log_point {
  */
 struct txn_proposal {
 	struct slice rows;
-	struct log_point entry; /* in: the last that the tables hold; out: new */
+	struct log_point
+	    entry; /* in: the last that the tables hold; out: new */
 };
 typedef enum err txn_propose_f(void *arg, struct txn_proposal *);
 

@@ -146,7 +146,8 @@ agent_link_propose(void *link, struct txn_proposal *p)
 	buf_add_slice(&request, p->rows);
 	if ((e = buf_error(&request)) == ERR_OK) {
 		e = ask_agent(link,
-		    (struct frame){FRAME_PROPOSE, buf_slice(&request)}, &answer);
+		    (struct frame){FRAME_PROPOSE, buf_slice(&request)},
+		    &answer);
 		e = e == ERR_NO_MASTER ? ERR_NOT_MASTER
 				       : read_outcome(p, &answer);
 	}

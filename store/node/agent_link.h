@@ -41,7 +41,8 @@ enum err agent_link_forward(
 
 /* For the agent. */
 
-/* How long it may wait for other nodes with a request of so many bytes, in ms. */
+/* How long it may wait for other nodes with a request of so many bytes, in ms.
+ */
 int64_t agent_link_patience(size_t bytes);
 
 /* The rows are borrowed from the request.  False: it is malformed. */

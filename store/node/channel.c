@@ -10,11 +10,11 @@
 #include "store/base/clock.h"
 #include "store/node/channel.h"
 
-#define HEAD_SIZE    5
-#define READ_BYTES   ((size_t)64 << 10) /* room for one read, at least */
-#define KEPT_BYTES   ((size_t)1 << 20)  /* a larger buffer is freed */
-#define SMALL_BYTES  ((size_t)64 << 10) /* copied, to be sent with its head */
-#define MAX_POLL_MS  60000
+#define HEAD_SIZE   5
+#define READ_BYTES  ((size_t)64 << 10) /* room for one read, at least */
+#define KEPT_BYTES  ((size_t)1 << 20)  /* a larger buffer is freed */
+#define SMALL_BYTES ((size_t)64 << 10) /* copied, to be sent with its head */
+#define MAX_POLL_MS 60000
 
 void
 channel_close(struct channel *c)

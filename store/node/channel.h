@@ -49,7 +49,7 @@ struct channel_layer {
 };
 
 struct channel {
-	int fd; /* does not block; -1: closed */
+	int fd;                            /* does not block; -1: closed */
 	const struct channel_layer *layer; /* or NULL */
 	void *session;
 	size_t max_bytes; /* of a frame that is received */
@@ -77,7 +77,8 @@ enum err channel_send(struct channel *, struct frame, int64_t deadline);
  */
 enum err channel_receive(struct channel *, struct frame *, int64_t deadline);
 
-/* The same, but leave the frame to be received: its bytes have only a length. */
+/* The same, but leave the frame to be received: its bytes have only a length.
+ */
 enum err channel_peek(struct channel *, struct frame *, int64_t deadline);
 
 /* The last frame is no longer needed: free its memory now if it was large. */

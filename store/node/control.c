@@ -188,7 +188,8 @@ control_connect(const char *dir, const char *name, bool never_blocks)
 
 	if ((folder = find_socket(dir, name, &address)) < 0)
 		return -errno;
-	fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | (never_blocks ? SOCK_NONBLOCK : 0), 0);
+	fd = socket(AF_UNIX,
+	    SOCK_STREAM | SOCK_CLOEXEC | (never_blocks ? SOCK_NONBLOCK : 0), 0);
 	error = errno;
 	if (fd >= 0 &&
 	    connect(fd, (struct sockaddr *)&address, sizeof(address)) != 0) {
@@ -266,7 +267,8 @@ refuse_connection(struct control_call *c, int error)
 enum err
 control_ask(struct control_call *c)
 {
-	struct control_reader r = {.fd = control_connect(c->dir, CONTROL_SOCKET, false)};
+	struct control_reader r = {
+	    .fd = control_connect(c->dir, CONTROL_SOCKET, false)};
 	enum err e;
 
 	c->result = NULL;

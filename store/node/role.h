@@ -31,7 +31,7 @@ struct role_view {
 	uint64_t tenure; /* grows with every change of role or master */
 	char url[CONF_TEXT_MAX + 1]; /* the master's, "" when nobody is */
 	uint64_t position;           /* the next event's here */
-	uint64_t master_position; /* likewise at the master, a moment ago */
+	uint64_t master_position;    /* likewise at the master, a moment ago */
 };
 
 struct role;

@@ -15,8 +15,8 @@
  * The library shows a commit to snapshots as soon as its record is in the log's
  * buffer (5.3.28: __log_put sets visible_lsn), before it is on the disk. If the
  * process that was flushing has died, it never gets there.  So what was read is
- * not told to anybody before its writer knows that it stays.  In a cluster it is
- * on the disks of a majority before the transaction commits.
+ * not told to anybody before its writer knows that it stays.  In a cluster it
+ * is on the disks of a majority before the transaction commits.
  */
 static enum err
 await_durable(struct store *st, const struct txn *tx, int64_t deadline)
@@ -76,7 +76,8 @@ run_txn(struct store *st, enum txn_kind kind, txn_body_f *body, void *arg)
 		    !(env_is_sound(env) && store_vouched(st)))
 			e = ERR_RECOVERY;
 		store_exit(st, e);
-		/* The cluster may have committed it, and chosen a new master. */
+		/* The cluster may have committed it, and chosen a new master.
+		 */
 		if (e == ERR_RECOVERY && is_replicated)
 			return ERR_NOT_ACKED;
 		if (e != ERR_RECOVERY)

@@ -21,13 +21,13 @@
 #include "store/upkeep/import.h"
 #include "store/upkeep/import_batch.h"
 
-#define TELL_AFTER   4 /* pauses */
+#define TELL_AFTER  4 /* pauses */
 #define PAUSE_MS    500
-#define INDEX_TRIES  600
-#define MOST_SHOWN   300 /* of a line */
-#define READ_BYTES   65536
-#define MOST_GROUPS  ((size_t)256 << 20) /* bytes of their lines */
-#define BEGIN_BYTES  4                   /* so many bytes show the encoding */
+#define INDEX_TRIES 600
+#define MOST_SHOWN  300 /* of a line */
+#define READ_BYTES  65536
+#define MOST_GROUPS ((size_t)256 << 20) /* bytes of their lines */
+#define BEGIN_BYTES 4                   /* so many bytes show the encoding */
 
 static bool (*is_stopped)(void);
 

@@ -56,8 +56,8 @@ struct upgrade {
  * Make the tables that are missing, and fill them up to the last event.  What
  * was done stays, also if an error is returned.
  *
- * ERR_UNAVAILABLE: go_on said stop.  ERR_NOT_MASTER, ERR_NOT_ACKED, ERR_RECOVERY,
- * ERR_DISK_FULL, ERR_BUSY, ERR_CORRUPT, ERR_NO_MEMORY, ERR_IO.
+ * ERR_UNAVAILABLE: go_on said stop.  ERR_NOT_MASTER, ERR_NOT_ACKED,
+ * ERR_RECOVERY, ERR_DISK_FULL, ERR_BUSY, ERR_CORRUPT, ERR_NO_MEMORY, ERR_IO.
  */
 enum err upgrade_run(struct env *, struct upgrade *);
 
