@@ -4,7 +4,14 @@
 #include "cluster-agent/survey.h"
 #include "store/bdb/tbl_cluster.h"
 #include "store/bdb/tbl_counters.h"
+#include "store/bdb/tbl_streams.h"
 #include "store/bdb/tbl_subscriptions.h"
+
+/* The first start writes one event to each of these, and one to its metadata.
+ */
+#define ACCOUNTS_STREAM "$users"
+#define ADMIN_STREAM    "$user-admin"
+#define FIRST_EVENTS    4
 
 void
 cluster_row_fini(struct cluster_row *row)
@@ -13,20 +20,36 @@ cluster_row_fini(struct cluster_row *row)
 	*row = (struct cluster_row){0};
 }
 
+/* A tbl_streams_each_f.  ERR_TAKEN: somebody has written to the stream. */
 static enum err
-read_emptiness(struct txn *tx, struct cluster_row *row)
+check_untouched(void *arg, struct slice name, const struct stream_record *r)
 {
+	const struct slice base = name_is_meta(name) ? name_base(name) : name;
+
+	(void)arg;
+	return r->last <= 0 && (slice_is(base, ACCOUNTS_STREAM) ||
+				   slice_is(base, ADMIN_STREAM))
+		   ? ERR_OK
+		   : ERR_TAKEN;
+}
+
+static enum err
+read_contents(struct txn *tx, struct cluster_row *row)
+{
+	const struct tbl_streams_walk walk = {
+	    .after = slice_str(""), .each = check_untouched};
 	struct subscription_key key = {.n = 0};
 	struct subscription group;
 	struct counters counters;
 	enum err e;
 
 	if ((e = tbl_counters_get(tx, &counters)) != ERR_OK ||
-	    (row->position = counters.position) > 0)
+	    (row->position = counters.position) > FIRST_EVENTS)
 		return e;
-	e = tbl_subscriptions_next(tx, slice_str(""), &key, &group);
-	row->is_empty = e == ERR_NO_EVENT;
-	return row->is_empty ? ERR_OK : e;
+	if ((e = tbl_streams_each(tx, &walk)) == ERR_OK)
+		e = tbl_subscriptions_next(tx, slice_str(""), &key, &group);
+	row->is_untouched = e == ERR_NO_EVENT;
+	return e == ERR_NO_EVENT || e == ERR_TAKEN ? ERR_OK : e;
 }
 
 enum err
@@ -38,7 +61,7 @@ cluster_row_read(struct txn *tx, void *arg)
 
 	cluster_row_fini(row);
 	if ((e = tbl_cluster_get_applied(tx, &row->applied)) == ERR_OK &&
-	    (e = read_emptiness(tx, row)) == ERR_OK &&
+	    (e = read_contents(tx, row)) == ERR_OK &&
 	    (e = tbl_cluster_get(tx, &packed)) == ERR_OK && packed.n > 0) {
 		row->cluster =
 		    pb__cluster__unpack(NULL, packed.n, (uint8_t *)packed.p);

@@ -14,7 +14,9 @@ struct cluster_row {
 	Pb__Cluster *cluster; /* NULL: the tables belong to none */
 	struct log_point applied;
 	uint64_t position; /* the next event's */
-	bool is_empty;     /* there never was an event, and there is no group */
+	/* It has no more than what the first start writes: the account admin.
+	 */
+	bool is_untouched;
 };
 
 /*

@@ -460,21 +460,18 @@ consensus_halt(struct consensus *c)
 }
 
 bool
-consensus_halt_if_unused(struct consensus *c)
+consensus_halt_at(struct consensus *c, uint64_t index)
 {
-	uint64_t index;
-	bool is_unused;
+	uint64_t last;
 
 	mutex_lock(&c->mutex);
-	index = raft_log_last(c->log);
-	while (index > 0 && raft_log_head(c->log, index).type > RAFT_COMMAND)
-		index--;
-	is_unused =
-	    index == 0 || (index < raft_log_first(c->log) && index == 1);
-	c->is_halted = c->is_halted || is_unused;
+	last = raft_log_last(c->log);
+	while (last > index && raft_log_head(c->log, last).type > RAFT_COMMAND)
+		last--;
+	c->is_halted = c->is_halted || last <= index;
 	raft_node_settle(c);
 	mutex_unlock(&c->mutex);
-	return is_unused;
+	return last <= index;
 }
 
 bool

@@ -45,8 +45,9 @@ enum err consensus_start(struct consensus **, const struct consensus_options *);
 /* Take part no more, and let go of the state and the log. */
 void consensus_halt(struct consensus *);
 
-/* The same, unless the log has a write set.  Returns whether it halted. */
-bool consensus_halt_if_unused(struct consensus *);
+/* The same, unless a write set follows that index.  Returns whether it halted.
+ */
+bool consensus_halt_at(struct consensus *, uint64_t index);
 
 /* Whether the disk or the library has failed, as the log says.  Never waits. */
 bool consensus_has_failed(struct consensus *);

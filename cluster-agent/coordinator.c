@@ -26,10 +26,11 @@
 #include "store/node/role.h"
 #include "store/node/store.h"
 
-#define LOOK_MS       25
-#define TEND_MS       100  /* between two looks at the Raft log */
-#define MAJORITY_MS   2000 /* for the rest to come, before a majority founds */
-#define LEADERLESS_MS 2000 /* then a node that lags serves reads all the same \
+#define LOOK_MS     25
+#define TEND_MS     100  /* between two looks at the Raft log */
+#define MAJORITY_MS 2000 /* for the rest to come, before a majority founds */
+#define LEADERLESS_MS                                                         \
+	2000               /* then a node that lags serves reads all the same \
 			    */
 #define COMPLAIN_MS   1000 /* a reason to wait that lasts so long is logged */
 #define COPY_AGAIN_MS 1000
@@ -278,7 +279,7 @@ consider_leaving(struct coordinator *c)
 		consensus_halt(consensus);
 		e = joining_depart(&c->joining, PB__CLUSTER__DEPARTURE__LEFT);
 	} else if ((other = founding_find_rival(&c->survey, c->conf)) != NULL &&
-		   consensus_halt_if_unused(consensus)) {
+		   consensus_halt_at(consensus, c->joining.row.applied.index)) {
 		log_info("cluster",
 		    "giving up this unused cluster for that of %s",
 		    other->listen);

@@ -19,7 +19,7 @@ founding_print_id(char out[FOUNDING_ID_SIZE], uint64_t cluster)
 	snprintf(out, FOUNDING_ID_SIZE, "%016" PRIx64, cluster);
 }
 
-/* A store without events or groups has no id. */
+/* An untouched store has no id: see struct cluster_row. */
 static bool
 is_blank(const Pb__StoreVersion *v)
 {
@@ -85,7 +85,8 @@ bool
 founding_is_equal(const Pb__StoreVersion *a, const Pb__StoreVersion *b)
 {
 	if (is_blank(a) || is_blank(b))
-		return is_blank(a) && is_blank(b);
+		return is_blank(a) && is_blank(b) && a->position == 0 &&
+		       b->position == 0;
 	return has_same_lineage(a, b) && a->term == b->term &&
 	       a->position == b->position && a->commit == b->commit &&
 	       a->commit != 0;
@@ -200,7 +201,7 @@ prevails(const Pb__NodeStatus *leader, const Pb__Cluster *ours)
 
 	if (!founding_may_replace(ours->origin, theirs))
 		return false;
-	if (is_blank(ours->origin) && leader->position > 0)
+	if (is_blank(ours->origin) && !leader->is_untouched)
 		return true;
 	if ((theirs->voters_needed == 0) != (ours->voters_needed == 0))
 		return theirs->voters_needed == 0;
@@ -211,11 +212,11 @@ const Pb__NodeStatus *
 founding_find_rival(const struct survey *s, const struct conf_cluster *conf)
 {
 	const Pb__NodeStatus *self = survey_self(s), *node;
-	const bool is_empty =
-	    is_blank(self->cluster->origin) && self->position == 0;
+	const bool is_unused =
+	    is_blank(self->cluster->origin) && self->is_untouched;
 	size_t i;
 
-	if (self->cluster->voters_needed == 0 && !is_empty)
+	if (self->cluster->voters_needed == 0 && !is_unused)
 		return NULL;
 	for (i = 1; i < s->nheard; i++) {
 		node = s->nodes[i].status;
@@ -224,8 +225,8 @@ founding_find_rival(const struct survey *s, const struct conf_cluster *conf)
 		if (node->is_leader && node->cluster->id != self->cluster->id &&
 		    prevails(node, self->cluster))
 			return node;
-		/* A node with events has come after the empty ones. */
-		if (node->cluster == NULL && !node->was_member && is_empty &&
+		/* A node with events has come after the untouched ones. */
+		if (node->cluster == NULL && !node->was_member && is_unused &&
 		    !founding_may_replace(node->store, self->cluster))
 			return node;
 	}

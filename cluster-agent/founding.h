@@ -60,7 +60,7 @@ unsigned int founding_voters_needed(
 
 /*
  * For a member: a node for which to give up this cluster, or NULL.  That may
- * only be done while the log has no write set.
+ * only be done while the log has no write set that the tables lack.
  */
 const Pb__NodeStatus *founding_find_rival(
     const struct survey *, const struct conf_cluster *);

@@ -47,10 +47,10 @@ describe_own_store(struct joining *j)
 	struct repmgr_progress old = {0};
 	Pb__StoreVersion *v = &j->store;
 	enum err e =
-	    j->row.is_empty ? ERR_OK : env_copy_id(j->env, j->store_id);
+	    j->row.is_untouched ? ERR_OK : env_copy_id(j->env, j->store_id);
 
 	v->position = j->row.position;
-	if (!j->row.is_empty)
+	if (!j->row.is_untouched)
 		v->kind = PB__STORE_VERSION__KIND__LONE;
 	if (e != ERR_OK || !repmgr_store_exists(j->dir))
 		return e;
@@ -70,7 +70,7 @@ describe_store(struct joining *j)
 	pb__store_version__init(v);
 	j->store_id[0] = '\0';
 	v->id = j->store_id;
-	if (c == NULL || (j->row.is_empty && c->departure == STAYS))
+	if (c == NULL || (j->row.is_untouched && c->departure == STAYS))
 		return describe_own_store(j);
 	if (c->voters_needed > 0) { /* it has never taken a write */
 		snprintf(j->store_id, sizeof(j->store_id), "%s", c->origin->id);

@@ -1,5 +1,6 @@
 #include "config.h"
 
+#include <inttypes.h>
 #include <string.h>
 
 #include "cluster-agent/cluster_node.h"
@@ -131,7 +132,7 @@ membership_change(struct cluster_node *node, const struct survey *s,
 	if (consensus_change_member(node->consensus,
 		self->cluster->members_index, m, change->is_removed) != ERR_OK)
 		return false;
-	log_info("cluster", "%s the member at %s",
-	    describe_change(self->cluster, change), m->listen);
+	log_info("cluster", "%s the member %016" PRIx64 " at %s",
+	    describe_change(self->cluster, change), m->id, m->listen);
 	return true;
 }

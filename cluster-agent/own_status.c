@@ -66,6 +66,7 @@ own_status_announce(const struct cluster_node *node, const struct joining *j,
 	s.store = &store;
 	s.is_disk_full = is_disk_full;
 	s.role = role.kind;
+	s.is_untouched = j->row.is_untouched;
 	s.position = j->row.position;
 	if (node->consensus == NULL) {
 		s.was_member = j->state.cluster != 0;
