@@ -437,6 +437,8 @@ consensus_start(struct consensus **out, const struct consensus_options *o)
 	/* A later time is one of before a reboot. */
 	if (c->promised_ms > now + lease_max_timeout(&c->timeout))
 		c->promised_ms = 0;
+	raft_log_fit_segments(
+	    c->log, (uint64_t)o->conf->cluster->log_keep_mb << 20);
 	mutex_init(&c->mutex);
 	clock_cond_init(&c->tick);
 	clock_cond_init(&c->unflushed);

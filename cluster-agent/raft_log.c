@@ -29,7 +29,7 @@
 #define HEAD_SIZE   25
 
 #define SPARE_FROM  ((uint32_t)64 << 10) /* an idle log needs no spare */
-#define MAX_SEGMENT (4 * RAFT_LOG_SEGMENT_BYTES)
+#define OVERSIZE    4 /* segments, then a busy log waits for the next one */
 #define MAX_ENTRIES 1000000 /* libraft wants an array of all at the start */
 
 struct entry_place {
@@ -47,6 +47,7 @@ struct raft_log {
 	const char *folder;
 	struct segment *segments; /* never none */
 	size_t nsegments;
+	uint32_t segment_bytes;
 	struct entry_place *places;
 	size_t nplaces, places_size;
 	int fd;            /* of the last segment */
@@ -98,6 +99,13 @@ add_segment(struct raft_log *l, uint64_t first)
 	l->segments =
 	    xrealloc(l->segments, (l->nsegments + 1) * sizeof(*l->segments));
 	l->segments[l->nsegments++] = (struct segment){.first = first};
+}
+
+void
+raft_log_fit_segments(struct raft_log *l, uint64_t max_bytes)
+{
+	if (max_bytes / 2 < l->segment_bytes)
+		l->segment_bytes = (uint32_t)(max_bytes / 2);
 }
 
 uint64_t
@@ -258,6 +266,7 @@ list_segments(const char *folder)
 	struct raft_log *l = xcalloc(1, sizeof(*l));
 
 	l->folder = folder;
+	l->segment_bytes = RAFT_LOG_SEGMENT_BYTES;
 	l->fd = l->flush_fd = -1;
 	files_each(folder, note_segment, l);
 	if (l->nsegments > 0)
@@ -395,9 +404,8 @@ is_time_for_segment(const struct raft_log *l)
 	const uint32_t bytes = last_segment(l)->bytes;
 
 	if (l->flushed < raft_log_last(l) || bytes == 0)
-		return bytes >= MAX_SEGMENT;
-	return bytes >= RAFT_LOG_SEGMENT_BYTES ||
-	       (l->has_spare && !l->is_allocated);
+		return bytes >= OVERSIZE * l->segment_bytes;
+	return bytes >= l->segment_bytes || (l->has_spare && !l->is_allocated);
 }
 
 static int
@@ -547,7 +555,8 @@ raft_log_forget(struct raft_log *l, uint64_t index)
 bool
 raft_log_wants_spare(const struct raft_log *l)
 {
-	return !l->has_spare && last_segment(l)->bytes >= SPARE_FROM;
+	return !l->has_spare && l->segment_bytes == RAFT_LOG_SEGMENT_BYTES &&
+	       last_segment(l)->bytes >= SPARE_FROM;
 }
 
 bool

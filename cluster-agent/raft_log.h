@@ -43,6 +43,9 @@ enum err raft_log_create(
 /* Accepts NULL inside. */
 void raft_log_close(struct raft_log **);
 
+/* Make segments small enough for a log of which only max_bytes are kept. */
+void raft_log_fit_segments(struct raft_log *, uint64_t max_bytes);
+
 /* An empty log's last index is one below its first. */
 uint64_t raft_log_first(const struct raft_log *);
 uint64_t raft_log_last(const struct raft_log *);

@@ -87,7 +87,7 @@ static const struct conf_member members[] = {
     {FIELD(replica_durability), .read = conf_read_word,
 	.must = "\"disk\" or \"os\"", .words = {"disk", "os"}},
     {FIELD(heartbeat_ms), .read = conf_read_unsigned, .min = 20, .max = 10000},
-    {FIELD(log_keep_mb), .read = conf_read_unsigned, .min = 64, .max = 1048576},
+    {FIELD(log_keep_mb), .read = conf_read_unsigned, .min = 1, .max = 1048576},
     {.name = "seeds",
 	.read = read_seeds,
 	.fits = conf_is_address,
@@ -216,6 +216,10 @@ list_self(struct section *s, const char *at)
 		return conf_refuse(s->fault, at,
 		    "\"seeds\" needs \"size\", the number of nodes, and "
 		    "replaces \"nodes\"");
+	if (strncmp(s->listen, "0.0.0.0:", 8) == 0 ||
+	    strncmp(s->listen, "[::]:", 5) == 0)
+		return conf_refuse(s->fault, s->listen_at,
+		    "\"listen\" must be " CONF_MUST_ADDRESS);
 	s->c.nodes[s->c.nnodes++] =
 	    (struct conf_node){.listen = xstrdup(s->listen),
 		.tcp_port = CONF_AS_HERE,

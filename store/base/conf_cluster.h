@@ -53,7 +53,7 @@ struct conf_cluster {
 	enum conf_acks acks; /* "quorum" or "all" */
 	enum conf_replica_durability replica_durability; /* "disk", "os" */
 	unsigned heartbeat_ms;                           /* 20 to 10000; 100 */
-	unsigned log_keep_mb; /* 64 to 1048576; 2048 */
+	unsigned log_keep_mb; /* 1 to 1048576; 2048 */
 	bool votes;           /* true */
 	int priority;         /* 0 */
 	/* Absolute paths, or NULL.  The first, or the other three, or none. */
