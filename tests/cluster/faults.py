@@ -1,270 +1,485 @@
-"""What befalls a cluster: one fault after the other, at random, each undone.
+"""What befalls a cluster: faults at random, several at a time, each undone.
 
-A fault is a context manager: it is made, lasts for a while, and ends.  It says
-whether more than half of the nodes are left that clients and each other can
-reach: then appends are acknowledged again while it lasts.  They always are after
-it.
+They come in rounds.  The faults of a round begin within a moment of each other, and
+most last less than a second; together they may well take the majority away.  After the
+round, appends must be acknowledged again before the next one begins.
+
+The seed decides the rounds, the times and the dice of each fault.  Which node is master
+or free just then is up to the machine, so a seed repeats a run only roughly.
 """
 
 import collections
+import concurrent.futures
 import contextlib
+import json
 import random
 import signal
+import threading
 import time
 
-from lab import signal_pid
-from netns import PRIVATE, PUBLIC
-from node import START_SECONDS, wait_until
+from fault_lab import (ask_agent, latest_master, master_file, seconds_until, voters,
+                       why_not_whole)
+from lab import AGENT_PORT, signal_pid
+from links import Links
+from node import START_SECONDS
+from wallclock import CACHE_SECONDS, forget_the_dead
 
-LONGEST = 4  # seconds that a fault lasts
-BRIEFLY = 1  # the same, when each kind comes but once
-CALM = 0.6  # seconds at most between two
-SECOND = 0.3  # so often a second one comes while the first lasts
-HANG_SECONDS = 21  # that a process is paused, in a long run
-LONG_RUN_SECONDS = 240
-RECOVERY_SECONDS = 40  # within which appends are acknowledged again
+AT_ONCE = (2, 5)  # faults in a round
+SPREAD_SECONDS = 0.5  # within which they begin
+LASTING_SECONDS = (0.05, 0.9)
+WATCH_SECONDS = 2  # for what a fault is aimed at
+STANDSTILL_SECONDS = 6  # a process that hangs for so long counts as dead
+BALLAST = json.dumps("x" * 400_000)
+BALLASTS = 6  # more than a log that keeps 1 MiB has
 
 # What runs on a node; "keeper" starts a worker again.
 PROGRAMS = ["agent", "custodian", "worker", "keeper", "lighttpd", "gateway"]
 
+# weight: how often it is in the deck.  needs: "disk", "clock" or None.  is_change: it
+# takes a vote away, so the cluster must be whole before, and a round has only one.
+Kind = collections.namedtuple("Kind", "weight needs is_change")
+KINDS = {}
 
-class Faults:
-    """All of them, by name; each takes a lab and a source of chance."""
 
-    def __init__(self, lab, chance, hang_seconds):
-        self.lab, self.random = lab, chance
-        self.hang_seconds = hang_seconds
-        self.hung = []  # programs that were not yet, in this round
+def kind(weight=1, needs=None, is_change=False):
+    def register(method):
+        KINDS[method.__name__] = Kind(weight, needs, is_change)
+        return method
+    return register
 
-    def some_node(self):
-        """The master as often as one of the others."""
-        master = self.lab.find_master()
-        if master and self.random.random() < 0.5:
-            return master
-        return self.random.choice(self.lab.nodes)
 
-    def half(self):
-        """Less than half of the nodes, or more."""
-        nodes = self.random.sample(self.lab.nodes, len(self.lab.nodes) // 2)
-        if self.random.random() < 0.5:
-            return [n.machine for n in nodes]
-        return [n.machine for n in self.lab.nodes if n not in nodes]
+def watch(claim, seconds=WATCH_SECONDS):
+    """The value of claim() as soon as it is true; None if it never is."""
+    end = time.monotonic() + seconds
+    while not (value := claim()) and time.monotonic() < end:
+        time.sleep(0.002)
+    return value or None
 
-    @contextlib.contextmanager
+
+def signal_all(pids, how):
+    for pid in pids:
+        signal_pid(pid, how)
+
+
+def content(path):
+    try:
+        return path.read_bytes()
+    except OSError:
+        return None
+
+
+class Fault:
+    """One fault.  The method of its kind makes it, lets it last, and undoes it.
+
+    A method returns the name to count it by, if that is another: what it was aimed at
+    did not come about.
+    """
+
+    def __init__(self, nemesis, name, seed):
+        self.nemesis, self.name = nemesis, name
+        self.lab, self.load, self.nodes = nemesis.lab, nemesis.load, nemesis.lab.nodes
+        self.random = random.Random(seed)
+        self.held = contextlib.ExitStack()
+
+    def make(self):
+        time.sleep(self.random.uniform(0, SPREAD_SECONDS))
+        with self.held:
+            counted = getattr(self, self.name)() or self.name
+            self.tell("is over")
+        return counted
+
+    def tell(self, what, *nodes):
+        self.nemesis.tell(" ".join([f"{self.name}: {what}", *(n.data.name for n in nodes)]))
+
+    def last(self, share=1):
+        time.sleep(share * self.random.uniform(*LASTING_SECONDS))
+
+    def order(self, master=None):
+        """The nodes in the order of preference: the master first, last, or either."""
+        nodes = self.random.sample(self.nodes, len(self.nodes))
+        is_first = self.random.random() < 0.5 if master is None else master
+        found = latest_master(self.nodes)
+        return sorted(nodes, key=lambda node: (node is found) != is_first)
+
+    def take(self, count=1, master=None, part="machine"):
+        """Nodes that no other fault has, or whose disks none has, for this one."""
+        return self.held.enter_context(
+            self.nemesis.claim(part, count, lambda: self.order(master)))
+
+    def minority(self):
+        return self.random.randint(1, len(self.nodes) // 2)
+
+    def majority(self):
+        return self.random.randint(len(self.nodes) // 2 + 1, len(self.nodes))
+
+    # Processes
+
+    def send(self, program, how):
+        """To one process of that program; returns its pid."""
+        node, = self.take()
+        pids = watch(lambda: node.pids_of(program), START_SECONDS)
+        assert pids, f"node {node.data.name} has no {program}"
+        self.tell(f"{how.name} for the {program} of", node)
+        signal_pid(pid := self.random.choice(pids), how)
+        return pid
+
+    @kind(2)
     def kill_agent(self):
-        self.some_node().signal("agent", signal.SIGKILL)
-        yield True
+        self.send("agent", signal.SIGKILL)
 
-    @contextlib.contextmanager
+    @kind(2)
     def kill_custodian(self):
-        self.some_node().signal("custodian", signal.SIGKILL)
-        yield True
+        self.send("custodian", signal.SIGKILL)
 
-    @contextlib.contextmanager
+    @kind(2)
     def kill_worker(self):
-        self.some_node().signal("worker", signal.SIGKILL)
-        yield True
+        self.send("worker", signal.SIGKILL)
 
-    @contextlib.contextmanager
-    def kill_lighttpd(self):
-        node = self.some_node()
-        if node.is_up:
-            node.kill_front()
-        yield True
-
-    @contextlib.contextmanager
+    @kind()
     def kill_gateway(self):
-        self.some_node().signal("gateway", signal.SIGKILL)
-        yield True
+        self.send("gateway", signal.SIGKILL)
 
-    @contextlib.contextmanager
-    def crash(self):
-        """All of a machine; it comes back."""
-        node = self.some_node()
-        node.crash()
-        yield True
-        node.launch()
+    @kind()
+    def kill_lighttpd(self):
+        node, = self.take()
+        self.tell("at", node)
+        node.kill_front()
 
-    @contextlib.contextmanager
-    def crash_all(self):
-        for node in self.lab.nodes:
+    @kind()
+    def stop_agent(self):
+        self.send("agent", signal.SIGTERM)
+
+    @kind()
+    def step_down(self):
+        node = self.order(master=True)[0]
+        self.tell(f"{ask_agent(node, 1, command='step_down')} at", node)
+
+    @kind(2)
+    def pause_process(self):
+        pid = self.send(self.random.choice(PROGRAMS + ["custodian"]), signal.SIGSTOP)
+        self.last()
+        if self.nemesis.is_long and self.random.random() < 0.03:
+            time.sleep(STANDSTILL_SECONDS)
+        signal_pid(pid, signal.SIGCONT)
+
+    # Machines
+
+    def freeze(self, *nodes):
+        """Returns what wakes them."""
+        pids = [pid for node in nodes for pid in node.machine.pids()]
+        signal_all(pids, signal.SIGSTOP)
+        self.tell("paused", *nodes)
+        return lambda: (signal_all(pids, signal.SIGCONT), self.tell("woken", *nodes))
+
+    def put_down(self, *nodes, is_power_cut=False):
+        """All their processes die in the same moment."""
+        signal_all([pid for node in nodes for pid in node.machine.pids()], signal.SIGSTOP)
+        self.tell("down", *nodes)
+        for node in nodes:
             node.crash()
-        yield False
-        for node in self.random.sample(self.lab.nodes, len(self.lab.nodes)):
+        for node in nodes if is_power_cut else ():
+            self.tell(f"{node.disk.lose_power(self.random)} were unflushed at", node)
+
+    def bring_up(self, *nodes):
+        self.tell("up", *nodes)
+        for node in nodes:
             node.launch()
 
-    @contextlib.contextmanager
-    def restart(self):
-        node = self.some_node()
-        node.stop()
-        yield True
-        node.launch()
+    @kind(2)
+    def crash(self, count=1, is_power_cut=False):
+        nodes = self.take(count)
+        self.put_down(*nodes, is_power_cut=is_power_cut)
+        self.last(0.5)
+        self.bring_up(*nodes)
 
-    @contextlib.contextmanager
-    def cut_off_agent(self):
-        """Clients reach the node, but it no other."""
-        self.lab.networks.cut_off([self.some_node().machine], PRIVATE)
-        yield True
-        self.lab.networks.heal()
+    @kind(needs="disk")
+    def power_cut(self):
+        self.crash(self.minority(), is_power_cut=True)
 
-    @contextlib.contextmanager
-    def cut_off(self):
-        self.lab.networks.cut_off([self.some_node().machine], PRIVATE, PUBLIC)
-        yield True
-        self.lab.networks.heal()
+    @kind(2, needs="disk")
+    def power_cut_of_majority(self):
+        self.crash(self.majority(), is_power_cut=True)
 
-    @contextlib.contextmanager
-    def wall_off(self):
-        """Like cut_off_agent(), but others are told that nobody listens."""
-        self.lab.networks.wall_off(self.some_node().machine, PRIVATE)
-        yield True
-        self.lab.networks.heal()
+    @kind(2)
+    def pause_machine(self):
+        wake = self.freeze(*self.take(self.minority()))
+        self.last()
+        wake()
 
-    @contextlib.contextmanager
-    def cut_off_all(self):
-        """Every agent is alone."""
-        self.lab.networks.cut_off(
-            [n.machine for n in self.lab.nodes], PRIVATE)
-        yield False
-        self.lab.networks.heal()
+    @kind(2)
+    def pause_in_election(self):
+        """The master is paused until another node has voted, or has won.  Then that one
+        is paused, and the old master goes on."""
+        master, *others = self.take(len(self.nodes), master=True)
+        look = self.random.choice([lambda node: content(node.store / "raft/state"),
+                                   lambda node: master_file(node)[1] == "master"])
+        before = {node: look(node) for node in others}
+        wake_master = self.freeze(master)
+        moved = watch(lambda: [node for node in others if look(node) != before[node]])
+        wake = self.freeze(*(moved or [])[:1])
+        wake_master()
+        self.held.close()  # a node that is killed meanwhile is past waking
+        self.last()
+        wake()
+        return None if moved else "pause_machine"
 
-    @contextlib.contextmanager
-    def split(self):
-        """In halves; clients are in one of them."""
-        cut = self.half()
-        self.lab.networks.split(cut, PRIVATE, PUBLIC)
-        yield len(cut) < len(self.lab.nodes) / 2
-        self.lab.networks.heal()
+    @kind()
+    def replica_away(self):
+        """Replicas miss one append.  The master dies, and they come back first."""
+        master, *others = self.take(len(self.nodes), master=True)
+        away = others[:len(self.nodes) // 2]
+        with self.load.held():
+            self.put_down(*away)
+            missed = watch(lambda: self.load.append(master.host, "missed"), 1)
+            self.put_down(master)
+            since = time.time_ns()
+            self.bring_up(*away)
+            watch(lambda: (new := latest_master(others)) and master_file(new)[0] > since)
+        self.bring_up(master)
+        return None if missed else "crash"
 
-    @contextlib.contextmanager
+    # The network between the agents
+
+    def cut(self, senders, receivers, both_ways=False, port=None):
+        pairs = [(a.machine, b.machine) for a in senders for b in receivers if a is not b]
+        if both_ways:
+            pairs += [pair[::-1] for pair in pairs]
+        with self.nemesis.links.cut(pairs, port):
+            self.tell(" ".join(["from", *(node.data.name for node in senders), "to"]),
+                      *receivers)
+            self.last(1.5)
+
+    def halves(self):
+        nodes, count = self.order(), self.minority()
+        return self.random.sample([nodes[:count], nodes[count:]], 2)
+
+    @kind(2)
     def split_agents(self):
-        """The same, but clients reach both."""
-        self.lab.networks.split(self.half(), PRIVATE)
-        yield True
-        self.lab.networks.heal()
+        self.cut(*self.halves(), both_ways=True)
 
-    @contextlib.contextmanager
-    def part(self):
-        """Two that do not hear each other, and others that hear both."""
-        nodes = self.random.sample(self.lab.nodes, 2)
-        self.lab.networks.part([n.machine for n in nodes], PRIVATE)
-        yield True
-        self.lab.networks.heal()
+    @kind()
+    def cut_link(self):
+        """Two do not hear each other, and the others hear both."""
+        one, other, *_ = self.order()
+        self.cut([one], [other], both_ways=True)
 
-    @contextlib.contextmanager
-    def slow(self):
-        self.lab.networks.slow_down([self.some_node().machine], PRIVATE)
-        yield True
-        self.lab.networks.heal()
+    @kind(3)
+    def cut_one_way(self):
+        """Packets, or only connections, get through in one direction."""
+        self.cut(*self.halves(), port=self.random.choice([None, AGENT_PORT]))
 
-    @contextlib.contextmanager
-    def pause(self):
-        """Everything on a machine stands still."""
-        node = self.some_node()
-        node.machine.signal_all(signal.SIGSTOP)
-        yield True
-        node.machine.signal_all(signal.SIGCONT)
+    # Disks and clocks
 
-    @contextlib.contextmanager
-    def hang(self):
-        """A process stands still, the others on its node do not; or all
-        processes of that kind."""
-        if not self.hung:
-            self.hung = self.random.sample(PROGRAMS, len(PROGRAMS))
-        node = self.lab.find_master() or self.some_node()
-        pids = node.pids_of(self.hung.pop())
+    def take_disk(self):
+        node, = self.take(part="disk")
+        self.tell("at", node)
+        return node.disk
+
+    @kind(2, needs="disk")
+    def full_disk(self):
+        disk = self.take_disk()
+        disk.set_full(True)
+        self.last(1.5)
+        disk.set_full(False)
+
+    @kind(2, needs="disk")
+    def slow_disk(self):
+        disk = self.take_disk()
+        disk.delay_flushes(self.random.choice([20, 100, 400]))
+        self.last(1.5)
+        disk.delay_flushes(0)
+
+    @kind(needs="disk")
+    def hung_disk(self):
+        with self.take_disk().hung():
+            self.last(1.5)
+
+    @kind(needs="disk")
+    def failing_disk(self):
+        call, error = self.random.choice([("pwrite", "ENOSPC"), ("fdatasync", "EIO")])
+        with self.take_disk().armed("", call, error, 1, times=self.random.choice([1, 20])):
+            self.last()
+
+    @kind(2, needs="clock")
+    def clock_jump(self):
+        """It is set right again after a later round."""
+        node, = self.take(part="clock")
+        seconds = self.random.choice([-86400, -60, -2, 2, 60, 86400])
+        self.tell(f"{seconds:+d} s at", node)
+        node.clock.set(seconds)
+        self.nemesis.jumped[node] = time.monotonic()
+
+    # Copies and members
+
+    def empty(self, node):
+        self.put_down(node)
+        node.wipe()
+        node.disk.settle()
+        self.tell("wiped", node)
+
+    @kind(needs="disk", is_change=True)
+    def wipe(self):
+        node, = self.take()
+        self.empty(node)
+        self.bring_up(node)
+
+    @kind(2, needs="disk", is_change=True)
+    def kill_during_copy(self):
+        """A replica needs a copy, since it was wiped or has missed too much.  It dies or
+        loses its power while the copy comes or is put in place, or the master dies."""
+        master, node, *_ = self.take(len(self.nodes), master=True)
+        if is_wiped := self.random.random() < 0.5:
+            self.empty(node)
+        else:
+            self.put_down(node)
+            for _ in range(BALLASTS):
+                self.load.append(master.host, "ballast", BALLAST)
+        self.bring_up(node)
+        if not watch(lambda: any((node.store / "copy").glob("*")), 2 * WATCH_SECONDS):
+            return "wipe" if is_wiped else "crash"
         if self.random.random() < 0.5:
-            pids = pids[:1]
-        for pid in pids:
-            signal_pid(pid, signal.SIGSTOP)
-        begun = time.monotonic()
-        yield True
-        time.sleep(max(0, begun + self.hang_seconds - time.monotonic()))
-        # All of them: a second fault may have put others in their place.
-        for each in self.lab.nodes:
-            each.machine.signal_all(signal.SIGCONT)
+            watch(lambda: not (node.store / "copy/events.db").exists(), 0.5)
+        time.sleep(self.random.choice([0, 0.01, 0.1]) * self.random.random())
+        victim = self.random.choice([node, node, master])
+        self.put_down(victim, is_power_cut=self.random.random() < 0.6)
+        self.bring_up(victim)
+        return None
 
-    @contextlib.contextmanager
-    def jump(self):
-        """A node's wall clock is wrong for a while."""
-        node = self.some_node()
-        node.clock.set(self.random.choice([-86400, -60, 60, 86400]))
-        yield True
-        node.clock.set(0)
-
-
-KINDS = [name for name in vars(Faults)
-         if not name.startswith("_") and
-         name not in ("some_node", "half", "jump")]
-# These leave all networks and all other nodes as they are.
-BRIEF = ["kill_agent", "kill_custodian", "kill_worker", "kill_lighttpd",
-         "kill_gateway"]
+    @kind(2, needs="disk", is_change=True)
+    def kill_during_change(self):
+        """A node is removed, loses its vote, or is added again, and the master or that
+        node dies meanwhile.  After the round the node is added, until it votes."""
+        master, *others = self.take(len(self.nodes), master=True)
+        node = self.nemesis.to_add = self.random.choice([master, *others])
+        address = node.member["listen"]
+        request = self.random.choice([{"command": "remove"},
+                                      {"command": "add", "votes": False}])
+        if self.random.random() < 0.5:
+            self.tell(f"{request}: {ask_agent(master, 1, address=address, **request)} for", node)
+            request = {"command": "add", "votes": True}
+        custodians = {each: each.pids_of("custodian") for each in (master, node)}
+        victim = self.random.choice([master, master, node])
+        self.tell(f"{request} for", node)
+        killer = threading.Timer(self.random.choice([0.003, 0.03]) * self.random.random(),
+                                 signal_all, [custodians[victim], signal.SIGKILL])
+        killer.start()
+        answer = ask_agent(master, 1, address=address, **request)
+        killer.join()
+        self.tell(f"{answer}; killed the custodian of", victim)
+        if self.random.random() < 0.5:
+            self.put_down(victim, is_power_cut=True)
+            self.bring_up(victim)
 
 
 class Nemesis:
-    """Makes faults, and counts them."""
+    """Makes faults, and counts them.
 
-    def __init__(self, lab, load, seed):
-        self.lab, self.load = lab, load
+    Within so many seconds after a round, appends must be acknowledged, and the cluster
+    must be whole if that is waited for.
+    """
+
+    def __init__(self, lab, load, seed, seconds=START_SECONDS):
+        self.lab, self.load, self.seconds = lab, load, seconds
         self.random = random.Random(f"{seed}/faults")
-        self.faults = None
-        self.longest = LONGEST
+        self.links = Links([node.machine for node in lab.nodes])
+        has = {None: True, "disk": all(hasattr(node, "disk") for node in lab.nodes),
+               "clock": all(node.has_clock for node in lab.nodes)}
+        self.kinds = [name for name, k in KINDS.items() if has[k.needs]]
+        self.deck = []  # all are dealt before any comes again
+        self.is_long = False
         self.counts = collections.Counter()
-        self.slowest = collections.Counter()  # seconds to progress, by kind
-        self.waiting = []  # each kind once, before any comes again
-        self.kinds = KINDS + ["jump"] * all(n.has_clock for n in lab.nodes)
+        self.waits = collections.defaultdict(list)  # seconds, by what was waited for
+        self.claimed, self.released = set(), threading.Condition()
+        self.jumped = {}  # node: when
+        self.to_add = None  # a node that was told to leave
+        self.ended = None  # when the last round did; None: it has been whole since
+        self.timeline = lab.folder / "faults.log"
 
-    def next_kind(self):
-        if not self.waiting:
-            self.waiting = self.random.sample(self.kinds, len(self.kinds))
-        return self.waiting.pop()
+    def tell(self, text):
+        now = time.time()
+        with open(self.timeline, "a", encoding="utf-8") as log:
+            log.write(f"{time.strftime('%H:%M:%S', time.gmtime(now))}.{int(now % 1 * 1000):03} "
+                      f"{time.monotonic():.3f} {text}\n")
 
-    def run(self, seconds):
-        """For so long; 0: until each kind has come once."""
-        self.faults = Faults(
-            self.lab, self.random,
-            HANG_SECONDS if seconds >= LONG_RUN_SECONDS else 0)
-        self.longest = LONGEST if seconds else BRIEFLY
-        end = time.monotonic() + seconds
-        while not self.load.troubles:
-            self.one(self.next_kind())
-            time.sleep(self.random.uniform(0, CALM))
-            if time.monotonic() >= end and (seconds or not self.waiting):
+    @contextlib.contextmanager
+    def claim(self, part, count, order):
+        """The first so many free nodes of order(), as soon as there are as many."""
+        with self.released:
+            self.released.wait_for(lambda: count <= sum(
+                (node, part) not in self.claimed for node in self.lab.nodes))
+            nodes = [node for node in order() if (node, part) not in self.claimed][:count]
+            self.claimed |= (mine := {(node, part) for node in nodes})
+        try:
+            yield nodes
+        finally:
+            with self.released:
+                self.claimed -= mine
+                self.released.notify_all()
+
+    def deal(self, most):
+        """The kinds of a round."""
+        names, size = [], min(most, self.random.randint(*AT_ONCE))
+        while len(names) < size:
+            if not self.deck:
+                self.deck = [name for name in self.kinds
+                             for _ in range(KINDS[name].weight if self.is_long else 1)]
+                self.random.shuffle(self.deck)
+            if sum(KINDS[name].is_change for name in [*names, self.deck[-1]]) > 1:
                 break
-        self.replace_disk()
+            names.append(self.deck.pop())
+        return names
 
-    def one(self, kind):
-        with self.make(kind) as can_go_on:
-            if can_go_on:
-                self.await_progress(f"{kind} (during)")
-            time.sleep(self.random.uniform(0, self.longest))
-            if self.random.random() < SECOND:
-                with self.make(self.random.choice(BRIEF)):
-                    time.sleep(self.random.uniform(0, self.longest / 4))
-        self.await_progress(kind)
+    def run(self, seconds=0, faults=0):
+        """For so long, or so many; with neither, each kind once."""
+        self.is_long = bool(seconds or faults)
+        end = time.monotonic() + seconds
+        faults = faults or (float("inf") if seconds else len(self.kinds))
+        # Programs end with the thread that started them, so these stay with the lab.
+        self.lab.threads = concurrent.futures.ThreadPoolExecutor(max(AT_ONCE))
+        with contextlib.closing(self.links):
+            while not self.load.troubles and (left := faults - self.counts.total()) > 0:
+                self.round(self.deal(left))
+                if seconds and time.monotonic() > end:
+                    break
+        self.set_clocks_right(0)
+        self.await_whole()
 
-    def make(self, kind):
-        self.counts[kind] += 1
-        return getattr(self.faults, kind)()
+    def round(self, names):
+        if any(KINDS[name].is_change for name in names):
+            self.await_whole()
+        self.tell(f"--- {' '.join(names)}")
+        faults = [Fault(self, name, self.random.getrandbits(64)) for name in names]
+        made = [self.lab.threads.submit(fault.make) for fault in faults]
+        concurrent.futures.wait(made)
+        self.counts.update(each.result() for each in made)
+        self.ended = time.monotonic()
+        self.set_clocks_right(2 * CACHE_SECONDS)
+        self.load.await_progress(self.seconds)
+        self.waits["appends"].append(time.monotonic() - self.ended)
+        if self.to_add:
+            self.await_whole()
 
-    def await_progress(self, kind):
-        begun = time.monotonic()
-        self.load.await_progress(RECOVERY_SECONDS)
-        self.slowest[kind] = max(self.slowest[kind], time.monotonic() - begun)
+    def set_clocks_right(self, after_seconds):
+        for node, when in list(self.jumped.items()):
+            if time.monotonic() >= when + after_seconds:
+                self.tell(f"the clock is right at {node.data.name}")
+                node.clock.set(0)
+                del self.jumped[node]
+        forget_the_dead()
 
-    def replace_disk(self):
-        """A follower comes back with an empty disk.
+    def why_not_whole(self):
+        if self.to_add and (master := latest_master(self.lab.nodes)):
+            address = self.to_add.member["listen"]
+            if address not in voters(master):
+                answer = ask_agent(master, command="add", address=address, votes=True)
+                self.tell(f"add {address}: {answer}")
+        return why_not_whole(self.lab) or self.load.why_no_append(self.lab.nodes)
 
-        While it is down every append that is acknowledged is on all others of
-        a quorum, and so is what was acknowledged before.
-        """
-        self.lab.await_whole()
-        node = self.random.choice(self.lab.followers)
-        node.stop()
-        self.await_progress("replace_disk")
-        node.wipe()
-        node.launch()
-        self.counts["replace_disk"] += 1
-        wait_until(lambda: node.role == "replica", START_SECONDS,
-                   "the node with the new disk is a replica")
-        self.await_progress("replace_disk")
+    def await_whole(self):
+        """The time counts from the end of the last fault."""
+        if self.ended is None:
+            return
+        self.waits["whole"].append(
+            seconds_until(self.why_not_whole, self.seconds, "whole", self.ended))
+        self.ended = self.to_add = None
+        self.tell("whole")

@@ -5,13 +5,19 @@ its answer came, by one clock; and, read when all is over, the final order of
 all events on every node.  check() returns a sentence for every contradiction.
 
     appends      an acknowledged one is there, once, where and at the position
-                 that the answer said; no number went to two events
-    refusals     the version told was not older than what had been acknowledged
+                 that the answer said; no number went to two events, and no
+                 expected version was granted twice
+    refusals     the version told was not older than what had been acknowledged,
+                 and is there in the end
+    reads        see nothing that is not there in the end
     reads that require the master
-                 see all that was acknowledged before they began, nothing that
-                 is not there in the end, and never less than one before them
+                 see all that was acknowledged before they began, and never less
+                 than one before them
     reads with a minimum position
                  see all of their stream up to it
+    subscribers  get the events of the final order, one after the other
+    consumers    get events that are there in the end, all of them, and none
+                 again once its acknowledgement was confirmed
     nodes        all have the same events in the same order
 """
 
@@ -84,6 +90,40 @@ class Read:
         return self.events[0][0] if self.events else NO_STREAM
 
 
+@dataclasses.dataclass(frozen=True)
+class Subscription:
+    """What one subscription to $all got, as (position, Event).
+
+    after: the position that it asked to begin after; None: the end.
+    """
+
+    after: typing.Optional[int]
+    events: typing.Tuple[typing.Tuple[int, Event], ...]
+
+
+@dataclasses.dataclass(frozen=True)
+class Delivery:
+    """A message of a stream's group; begin: when the consumer asked or connected."""
+
+    event: Event
+    begin: float
+
+
+@dataclasses.dataclass(frozen=True)
+class Ack:
+    """A message's acknowledgement, which the server has confirmed by then."""
+
+    event: Event
+    end: float
+
+
+@dataclasses.dataclass(frozen=True)
+class Drained:
+    """After the last append, this stream's group had no message left."""
+
+    stream: str
+
+
 class Growth:
     """The greatest number known of a stream, by the time it was known."""
 
@@ -123,12 +163,18 @@ class History:
         for append in self.acknowledged:
             self.check_append(append)
         self.check_numbers()
+        self.check_versions()
         self.check_ids_sent()
         for refusal in self.of(Refusal):
             self.check_refusal(refusal)
         for read in self.of(Read):
             self.check_read(read)
         self.check_time()
+        for subscription in self.of(Subscription):
+            self.check_subscription(subscription)
+        self.check_deliveries()
+        for drained in self.of(Drained):
+            self.check_all_delivered(drained.stream)
         return self.found
 
     def index(self):
@@ -197,6 +243,13 @@ class History:
                     self.complain(f"{number} was acknowledged to "
                                   f"{told[number]} and to {event_id}")
 
+    def check_versions(self):
+        granted = {}
+        for a in self.acknowledged:
+            other = granted.setdefault((a.stream, a.expected), a)
+            if a.expected != ANY and other.ids != a.ids:
+                self.complain(f"an expected version was granted twice: {other} and {a}")
+
     def check_ids_sent(self):
         """Nothing is there that nobody sent."""
         sent = {(a.stream, i) for a in self.of(Append) for i in a.ids}
@@ -212,8 +265,14 @@ class History:
                           f"acknowledged before: {r}")
         if r.current == r.expected:
             self.complain(f"refused though the version was right: {r}")
+        if r.current != NO_STREAM and (r.stream, r.current) not in self.at:
+            self.complain(f"refused by a version that is gone: {r}")
 
     def check_read(self, r):
+        for number, event_id in r.events:
+            if self.at.get((r.stream, number)) != event_id:
+                self.complain(f"a read showed {number} {event_id}, which is gone: "
+                              f"{brief(r)}")
         if r.master:
             self.check_master_read(r)
         if r.minimum is not None:
@@ -224,10 +283,6 @@ class History:
         if r.head < known:
             self.complain(f"the master read into the past, {known} was "
                           f"acknowledged before: {brief(r)}")
-        for number, event_id in r.events:
-            if self.at.get((r.stream, number)) != event_id:
-                self.complain(f"the master showed {number} {event_id}, which "
-                              f"is gone: {brief(r)}")
 
     def check_minimum_read(self, r):
         places = self.positions[r.stream]
@@ -248,10 +303,51 @@ class History:
                         f"{stream}: {seen.before(r.begin)} had been read from "
                         f"the master before: {brief(r)}")
 
+    def check_subscription(self, s):
+        before = s.after
+        for position, event in s.events:
+            if self.order[position:position + 1] != [event]:
+                self.complain(f"a subscriber got {event} at {position}, which is gone")
+            if before is not None and position != before + 1:
+                self.complain(f"a subscriber got position {position} after {before}")
+            before = position
+
+    def check_deliveries(self):
+        acked = {}
+        for ack in self.of(Ack):
+            acked[ack.event] = min(ack.end, acked.get(ack.event, ack.end))
+        for d in self.of(Delivery):
+            if self.at.get((d.event.stream, d.event.number)) != d.event.event_id:
+                self.complain(f"a consumer got a message that is gone: {d}")
+            if acked.get(d.event, d.begin) < d.begin:
+                self.complain(f"redelivered, though acknowledged at {acked[d.event]}: {d}")
+
+    def check_all_delivered(self, stream):
+        delivered = {d.event for d in self.of(Delivery)}
+        for e in self.order:
+            if e.stream == stream and e not in delivered:
+                self.complain(f"no consumer got {e}")
+
 
 def brief(read):
     """A read without all of its events."""
     return dataclasses.replace(read, events=read.events[:1])
+
+
+def compare_tables(rows):
+    """rows: for each node's name, the rows of each table as a dict.  A sentence for
+    each table that is not as the first node has it."""
+    (first, tables), *others = rows.items()
+    found = []
+    for name, theirs in others:
+        for table in sorted({*tables, *theirs}):
+            one, other = tables.get(table, {}), theirs.get(table, {})
+            keys = sorted(k for k in {*one, *other} if one.get(k) != other.get(k))
+            if keys:
+                found.append(
+                    f"{table}: {len(keys)} rows differ, such as {keys[0]}: node {first} has "
+                    f"{one.get(keys[0])!s:.200}, node {name} {other.get(keys[0])!s:.200}")
+    return found
 
 
 def check(operations, finals):

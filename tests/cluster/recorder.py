@@ -1,46 +1,39 @@
 """Clients of a cluster that note all they ask and all they are told.
 
-Whatever leaves a doubt (503, no answer in time, a connection that breaks) is
-tried again with the same ids at any node, as the protocol allows.  A few times
-it is not, and its outcome stays unknown.
+For each protocol there are writers, a reader, a subscriber and a consumer.  They pause
+between requests, to leave the processors to the nodes.  An append that leaves a doubt
+(503, no answer in time, a connection that breaks) is tried again with the same ids at
+any node, as the protocols allow.  A few times it is not, and its outcome stays unknown.
 """
 
-import base64
 import collections
+import contextlib
 import http.client
-import json
 import random
 import threading
 import time
+import traceback
 import urllib.parse
 import uuid
 
-from history import ANY, NO_STREAM, Append, Event, Read, Refusal
+from events import ADMIN, ATOM as ATOM_JSON, EVENTS
+from history import (ANY, NO_STREAM, Ack, Append, Delivery, Event, Read, Refusal,
+                     Subscription)
 from node import wait_until
+from protocols import PROTOCOLS, Doubt, Http, Redirect, Refused, Reply, is_doubt
 
-WRITERS, READERS = 8, 3
-OWN_STREAMS = 2  # of a writer, which knows their versions
-SHARED_STREAMS = ["shared-0", "shared-1", "shared-2"]
+WRITERS, READERS = 2 * len(PROTOCOLS), len(PROTOCOLS)
+SHARED_STREAMS = ["shared-0", "shared-1"]
+CONSUMED = SHARED_STREAMS[0]  # has a group
 ANSWER_SECONDS = 8  # an answer that takes longer counts as none
-PAUSE_SECONDS = 0.02  # between two tries
+HASTY_SECONDS = 0.4  # the same, for every other writer
+SESSION_SECONDS = 1.5  # of a subscriber or a consumer at one node
+PAUSE_SECONDS = 0.05  # between two requests, on average
 ABANDONED = 0.05  # of the doubts
-PAGE = 20
+MOVING = 0.05  # so often a client goes to another node for no reason
 ALL_PAGE = 4096
 LIMIT_REDIRECTS = 3
-
-ADMIN = {"Authorization":
-         "Basic " + base64.b64encode(b"admin:changeit").decode()}
-ATOM_JSON = "application/vnd.eventstore.atom+json"
-BATCH_JSON = "application/vnd.eventstore.events+json"
-
-Reply = collections.namedtuple("Reply", "status headers body")
-
-
-def is_doubt(reply):
-    """No telling what came of it."""
-    return (reply is None or reply.status in (502, 503, 504) or
-            # lighttpd's own: the worker died with the request.
-            (reply.status == 500 and b"<html" in reply.body))
+BATCH_JSON = EVENTS
 
 
 class Connections:
@@ -91,7 +84,7 @@ class Client(threading.Thread):
             while not self.load.stopping.is_set() and not self.troubles:
                 self.act()
         except Exception as e:  # a client that ends must not go unnoticed
-            self.troubles.append(f"{self.name}: {e!r}")
+            self.troubles.append(f"{self.name}: {e!r} {traceback.format_exc(limit=-2)}")
 
     def act(self):
         raise NotImplementedError
@@ -108,171 +101,216 @@ class Client(threading.Thread):
             f"{self.name}: {what}: {reply.status} {reply.body!r}")
 
 
-class Writer(Client):
-    """Appends to streams of its own and to some that all writers share."""
+class Roaming(Client):
+    """Speaks one protocol, to one node until that leaves a doubt or names the master."""
+
+    def __init__(self, name, load, protocol, seconds):
+        super().__init__(f"{protocol.name}-{name}", load)
+        self.protocol, self.seconds = protocol, seconds
+        self.host = self.connection = None
+
+    def run(self):
+        super().run()
+        self.leave()
+
+    def leave(self, to=None):
+        if self.connection:
+            self.connection.close()
+        self.host, self.connection = to, None
+
+    def pause(self):
+        time.sleep(self.random.uniform(0, 2 * PAUSE_SECONDS))
+        self.load.running.wait()
+
+    def attempt(self, request):
+        """What request(connection) returns; None if that is in doubt."""
+        try:
+            self.host = self.host or self.random.choice(self.load.hosts)
+            self.connection = self.connection or self.protocol(self.host, self.seconds)
+            answer = request(self.connection)
+        except Redirect as to:
+            self.replies[f"{self.protocol.name} redirect"] += 1
+            self.leave(str(to))
+            return None
+        except Doubt as why:
+            self.replies[f"{self.protocol.name} {why}"] += 1
+            self.leave()
+            return None
+        if self.random.random() < MOVING:
+            self.leave()
+        return answer
+
+
+class Writer(Roaming):
+    """Appends to a stream of its own and to some that all writers share."""
 
     def __init__(self, index, load):
-        super().__init__(f"writer-{index}", load)
-        self.own = {f"own-{index}-{i}": NO_STREAM for i in range(OWN_STREAMS)}
-        self.count = 0
+        protocol = PROTOCOLS[index % len(PROTOCOLS)]
+        super().__init__(f"writer-{index}", load, protocol,
+                         HASTY_SECONDS if index % 2 else load.answer_seconds)
+        self.own = f"own-{index}"
 
     def act(self):
-        if self.random.random() < 0.6:
-            stream, expected = self.random.choice(list(self.own.items()))
-            if expected is not None:
-                expected = self.random.choice([expected, expected, ANY])
-            else:
-                expected = ANY  # the last append's outcome is unknown
-        else:
-            stream = self.random.choice(SHARED_STREAMS)
-            expected = self.random.choice(
-                [ANY, self.load.versions.get(stream, NO_STREAM)])
-        self.append(stream, expected, self.new_events())
-
-    def new_events(self):
-        events = []
-        for _ in range(self.random.choice([1, 1, 1, 2, 5])):
-            self.count += 1
-            events.append({
-                "eventId": str(uuid.UUID(int=self.random.getrandbits(128))),
-                "eventType": "counted",
-                "data": {"by": self.name, "count": self.count}})
-        return events
-
-    def append(self, stream, expected, events):
-        """Until it is acknowledged, or given up."""
-        ids = tuple(e["eventId"] for e in events)
+        stream = self.random.choice([self.own, self.own, *SHARED_STREAMS])
+        known = self.load.versions.get(stream, NO_STREAM)
+        expected = self.random.choice([known, known, ANY])
+        ids = tuple(str(uuid.UUID(int=self.random.getrandbits(128)))
+                    for _ in range(self.random.choice([1, 1, 1, 2, 5])))
+        self.pause()
         begin = time.monotonic()
-        while not self.troubles:
-            asked = time.monotonic()
-            reply = self.post(stream, expected, events)
-            now = time.monotonic()
-            if reply is None:
-                if self.gives_up():
-                    self.operations.append(
-                        Append(stream, expected, ids, begin, now))
-                    self.learn(stream, None)
-                    return
-                time.sleep(PAUSE_SECONDS)
-            elif reply.status == 201:
-                self.note(reply, Append(stream, expected, ids, begin, now))
+        while not self.try_once(stream, expected, ids, begin):
+            if self.random.random() < ABANDONED or self.load.stopping.is_set():
+                self.operations.append(Append(stream, expected, ids, begin, time.monotonic()))
                 return
-            elif reply.status == 400 and "ES-CurrentVersion" in reply.headers:
-                current = int(reply.headers["ES-CurrentVersion"])
-                self.operations.append(
-                    Refusal(stream, expected, current, asked, now))
-                # Nothing was written: begin again, where the stream is now.
-                expected, begin = current, now
-            else:
-                self.complain(f"{stream}, expected version {expected}", reply)
+            self.pause()
 
-    def gives_up(self):
-        return (self.random.random() < ABANDONED or
-                self.load.past_patience())
-
-    def note(self, reply, append):
-        first = int(reply.headers["Location"].rpartition("/")[2])
-        current = int(reply.headers["ES-CurrentVersion"])
-        position = int(reply.headers["ES-Position"])
-        self.operations.append(Append(
-            append.stream, append.expected, append.ids, append.begin,
-            append.end, first, current, position))
-        self.load.acknowledged(append.end, position)
-        self.learn(append.stream, current)
-
-    def learn(self, stream, version):
-        if stream in self.own:
-            self.own[stream] = version
-        elif version is not None:
-            self.load.versions[stream] = version
-
-    def post(self, stream, expected, events):
-        headers = {"ES-ExpectedVersion": str(expected)}
-        if self.random.random() < 0.4:
-            headers["ES-RequireMaster"] = "True"
-        if len(events) > 1:
-            headers["Content-Type"] = BATCH_JSON
-            body = json.dumps(events)
+    def try_once(self, stream, expected, ids, begin):
+        """False: it is in doubt."""
+        master, asked = self.random.random() < 0.1, time.monotonic()
+        answer = self.attempt(lambda c: c.append(stream, expected, ids, master))
+        now = time.monotonic()
+        if answer is None:
+            return False
+        if isinstance(answer, Refused):
+            self.operations.append(Refusal(stream, expected, answer.current, asked, now))
         else:
-            headers["Content-Type"] = "application/json"
-            headers["ES-EventId"] = events[0]["eventId"]
-            headers["ES-EventType"] = events[0]["eventType"]
-            body = json.dumps(events[0]["data"])
-        return self.ask("POST", "/streams/" + stream, body, headers)
+            self.operations.append(Append(stream, expected, ids, begin, now, *answer))
+            self.load.acknowledged(now, answer.position)
+        self.load.versions[stream] = answer.current
+        return True
 
 
-class Reader(Client):
-    """Reads the newest events: from the master, or up to a position."""
+class Reader(Roaming):
+    """Reads the newest events: from the master, up to a position, or from any node."""
 
-    def __init__(self, index, load):
-        super().__init__(f"reader-{index}", load)
-        self.streams = SHARED_STREAMS + [
-            f"own-{i}-{k}" for i in range(WRITERS) for k in range(OWN_STREAMS)]
+    def __init__(self, protocol, load):
+        super().__init__("reader", load, protocol, load.answer_seconds)
+        self.streams = SHARED_STREAMS + [f"own-{i}" for i in range(WRITERS)]
 
     def act(self):
+        self.pause()
         stream = self.random.choice(self.streams)
-        headers = {"Accept": ATOM_JSON}
         how = self.random.choice(["master", "master", "minimum", "any"])
-        minimum = None
-        if how == "master":
-            headers["ES-RequireMaster"] = "True"
-        elif how == "minimum" and self.load.position >= 0:
-            minimum = self.load.position
-            headers["ES-MinimumPosition"] = str(minimum)
+        is_bound = how == "minimum" and self.protocol is Http and self.load.position >= 0
+        minimum = [self.load.position] * is_bound
         begin = time.monotonic()
-        reply = self.ask(
-            "GET", f"/streams/{stream}/head/backward/{PAGE}?embed=rich", None,
-            headers)
-        if reply is None:
-            time.sleep(PAUSE_SECONDS)
-        elif reply.status in (200, 404):
-            self.operations.append(Read(
-                stream, self.events_of(reply), begin, time.monotonic(),
-                how == "master", minimum))
-        else:
-            self.complain(f"reading {stream}", reply)
+        events = self.attempt(lambda c: c.read(stream, how == "master", *minimum))
+        if events is not None:
+            self.operations.append(
+                Read(stream, events, begin, time.monotonic(), how == "master", *minimum))
 
-    @staticmethod
-    def events_of(reply):
-        if reply.status == 404:
-            return ()
-        return tuple((entry["eventNumber"], entry["eventId"])
-                     for entry in json.loads(reply.body)["entries"])
+
+class Subscriber(Roaming):
+    """Follows $all, and resumes at another node after a while."""
+
+    def __init__(self, protocol, load):
+        super().__init__("subscriber", load, protocol, SESSION_SECONDS)
+        self.after = -1 if protocol.resumes else None
+
+    def act(self):
+        self.pause()
+        events = []
+        self.attempt(lambda c: events.extend(for_a_while(c.follow(self.after))))
+        self.leave()
+        self.operations.append(Subscription(self.after, tuple(events)))
+        if events and self.protocol.resumes:
+            self.after = events[-1][0]
+
+
+class Consumer(Roaming):
+    """Of the group of CONSUMED.  Only HTTP confirms an acknowledgement."""
+
+    def __init__(self, protocol, load):
+        super().__init__("consumer", load, protocol, SESSION_SECONDS)
+
+    def act(self):
+        self.pause()
+        self.attempt(self.fetch if self.protocol is Http else self.listen)
+
+    def deliver(self, number, event_id, begin):
+        self.operations.append(Delivery(Event(CONSUMED, number, event_id), begin))
+        return self.operations[-1].event
+
+    def fetch(self, connection, count=20):
+        """Returns how many messages there were."""
+        begin = time.monotonic()
+        events = [self.deliver(*m, begin) for m in connection.take(CONSUMED, count)]
+        if events:
+            connection.ack(CONSUMED, [e.event_id for e in events])
+            self.operations += [Ack(e, time.monotonic()) for e in events]
+        return len(events)
+
+    def listen(self, connection):
+        begin = time.monotonic()
+        for message in for_a_while(connection.consume(CONSUMED)):
+            self.deliver(*message, begin)
+        self.leave()
+        time.sleep(self.random.uniform(0, SESSION_SECONDS))  # the others' turn
+
+
+def for_a_while(messages):
+    end = time.monotonic() + SESSION_SECONDS
+    with contextlib.closing(messages):
+        for message in messages:
+            yield message
+            if time.monotonic() > end:
+                return
 
 
 class Load:
     """All clients, for as long as the with statement lasts."""
 
-    PATIENCE = 30  # at the end, to be told what came of an append
-
     def __init__(self, bases, seed, writers=WRITERS, readers=READERS,
                  answer_seconds=ANSWER_SECONDS):
+        """readers: so many protocols have a reader, a subscriber and a consumer."""
         self.bases, self.seed = bases, seed
+        self.hosts = [urllib.parse.urlsplit(base).hostname for base in bases]
         self.answer_seconds = answer_seconds
-        self.stopping = threading.Event()
-        self.versions = {}  # of shared streams, roughly
+        self.stopping, self.running = threading.Event(), threading.Event()
+        self.running.set()
+        self.versions = {}  # of streams, roughly
         self.position = -1  # of some acknowledged event
         self.times = []  # of the acknowledgements
-        self.stopped = None
+        self.others = []  # operations of append()
         self.clients = [*(Writer(i, self) for i in range(writers)),
-                        *(Reader(i, self) for i in range(readers))]
+                        *(kind(protocol, self) for protocol in PROTOCOLS[:readers]
+                          for kind in (Reader, Subscriber, Consumer))]
 
     def __enter__(self):
-        self.begun = time.monotonic()
         for client in self.clients:
             client.start()
         return self
 
     def __exit__(self, *_):
-        self.ended = time.monotonic()
-        self.stopped = self.ended
         self.stopping.set()
+        self.running.set()
         for client in self.clients:
             client.join()
 
-    def past_patience(self):
-        return (self.stopped is not None and
-                time.monotonic() > self.stopped + self.PATIENCE)
+    @contextlib.contextmanager
+    def held(self):
+        """No client begins a request meanwhile."""
+        self.running.clear()
+        try:
+            yield
+        finally:
+            self.running.set()
+
+    def append(self, host, stream, data="{}"):
+        """One try of one event, beside the clients; whether it was acknowledged."""
+        ids, begin = (str(uuid.uuid4()),), time.monotonic()
+        with contextlib.closing(Http(host, self.answer_seconds)) as connection:
+            try:
+                answer = connection.append(stream, ANY, ids, data=data)
+            except (Doubt, Redirect):
+                answer = ()
+        self.others.append(Append(stream, ANY, ids, begin, time.monotonic(), *answer))
+        return bool(answer)
+
+    def why_no_append(self, nodes):
+        """None if each of them takes one."""
+        return next((f"{node.base} takes no append" for node in nodes
+                     if not self.append(node.host, "whole")), None)
 
     def acknowledged(self, when, position):
         self.times.append(when)
@@ -284,19 +322,13 @@ class Load:
 
     @property
     def operations(self):
-        return [o for client in self.clients for o in client.operations]
+        return [o for client in self.clients for o in client.operations] + self.others
 
     def await_progress(self, seconds):
-        """Wait for an append that began after now to be acknowledged."""
-        enough = len(self.times) + 2 * WRITERS
+        """Wait for more acknowledgements than writers can have had under way."""
+        enough = len(self.times) + WRITERS + 1
         wait_until(lambda: self.troubles or len(self.times) >= enough,
                    seconds, "appends are acknowledged again")
-
-    def gaps(self):
-        """Seconds from each acknowledgement to the next, longest first."""
-        times = [self.begun, *sorted(t for t in self.times if t <= self.ended),
-                 self.ended]
-        return sorted((b - a for a, b in zip(times, times[1:])), reverse=True)
 
     def replies(self):
         return sum((client.replies for client in self.clients),

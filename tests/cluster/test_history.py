@@ -1,6 +1,7 @@
 """The checker of histories finds what it is there to find."""
 
-from history import ANY, NO_STREAM, Append, Event, Read, Refusal, check
+from history import (ANY, NO_STREAM, Ack, Append, Delivery, Drained, Event, Read, Refusal,
+                     Subscription, check, compare_tables)
 
 # Three appends to "s", one to "t"; positions 0 to 4.
 ORDER = [Event("s", 0, "a"), Event("s", 1, "b"), Event("t", 0, "x"),
@@ -173,3 +174,78 @@ def test_a_minimum_position_that_was_not_waited_for():
     assert_found(found, "number 2 stands at or below")
     found = complaints(seen(begin=7, end=8, minimum=0))
     assert_found(found, "number 0 stands at or below")
+
+
+def test_an_expected_version_was_granted_twice():
+    """Though both events are there."""
+    rival = Append("s", 1, ("e",), 7, 8, first=4, current=4, position=5)
+    found = complaints(rival, order=[*ORDER, Event("s", 4, "e")])
+    assert sum("granted twice" in text for text in found) == 1
+
+
+def test_a_refusal_by_a_version_that_is_gone():
+    assert_found(complaints(Refusal("s", 3, 4, 7, 8)), "a version that is gone")
+
+
+def test_any_node_showed_what_is_gone():
+    found = complaints(seen("a", "b", "c", "d", "gone", begin=7, end=8))
+    assert_found(found, "which is gone", "gone")
+
+
+def followed(after, *positions):
+    return Subscription(after, tuple((p, ORDER[p]) for p in positions))
+
+
+def test_subscribers_begin_anywhere():
+    assert complaints(followed(-1, 0, 1), followed(1, 2, 3, 4), followed(None, 3, 4)) == []
+
+
+def test_a_subscriber_got_what_is_gone():
+    for position in (4, 5):
+        phantom = Subscription(position - 1, ((position, Event("s", 3, "phantom")),))
+        assert_found(complaints(phantom), "a subscriber got", "phantom")
+
+
+def test_a_subscriber_missed_an_event():
+    assert_found(complaints(followed(None, 0, 2)), "position 2 after 0")
+    assert_found(complaints(followed(0, 2, 3)), "position 2 after 0")
+
+
+def test_a_subscriber_got_an_event_again():
+    assert_found(complaints(followed(2, 2, 3)), "position 2 after 2")
+
+
+def test_a_message_may_come_again_until_its_acknowledgement_is_confirmed():
+    x = ORDER[2]
+    assert complaints(Delivery(x, 4), Delivery(x, 5), Ack(x, 6), Drained("t")) == []
+
+
+def test_an_acknowledged_message_came_again():
+    x = ORDER[2]
+    found = complaints(Delivery(x, 4), Ack(x, 5), Delivery(x, 6), Ack(x, 7))
+    assert_found(found, "redelivered", "'x'")
+
+
+def test_a_consumer_got_what_is_gone():
+    assert_found(complaints(Delivery(Event("t", 0, "y"), 4)), "a message that is gone")
+
+
+def test_a_message_never_came():
+    assert_found(complaints(Drained("t")), "no consumer got", "'x'")
+
+
+TABLES = {"events.db": {"01": "aa", "02": "bb"}, "all.db": {"00": "01"}}
+
+
+def test_equal_tables():
+    assert compare_tables({name: TABLES for name in NODES}) == []
+
+
+def test_a_row_differs_or_is_missing_or_too_many():
+    for rows in ({"01": "aa", "02": "cc"}, {"01": "aa"}, {"01": "aa", "02": "bb", "03": ""}):
+        found = compare_tables({"1": TABLES, "2": TABLES, "3": {**TABLES, "events.db": rows}})
+        assert_found(found, "events.db: 1 rows differ", "node 3")
+
+
+def test_a_table_is_missing():
+    assert_found(compare_tables({"1": TABLES, "2": {"all.db": TABLES["all.db"]}}), "events.db")

@@ -8,6 +8,10 @@
  * tests/crash/fault.py is the other side: it maps $RILL_FAULT_CONTROL, a struct
  * control, and changes it at any time; and it reads $RILL_FAULT_RECORD, to
  * which each change of a file is appended when it is done.
+ *
+ * With $RILL_FAULT_UNDO the record has what a change destroys, and has it
+ * before the change is made; removed files get a link in that folder.  So
+ * tests/cluster/disks.py can undo what was not flushed, in the folder itself.
  */
 #include "config.h"
 
@@ -63,6 +67,8 @@ struct control {
 	_Atomic uint64_t counts[CALLS];
 	_Atomic uint64_t bytes_per_s; /* that the disk takes; 0: all */
 	_Atomic int64_t free_at;      /* when it has taken them, in ns */
+	_Atomic uint32_t flush_ms;    /* that each flush takes longer */
+	_Atomic uint32_t is_full;     /* no file can grow */
 };
 
 /* What a record says, after the magic: numbers in native byte order. */
@@ -73,7 +79,19 @@ enum done {
 	DONE_FLUSH_BEGIN, /* file, number of the flush */
 	DONE_FLUSH_END,   /* file, number of the flush */
 	DONE_RENAME,      /* the two paths follow, with a NUL between */
-	DONE_UNLINK       /* the path follows */
+	DONE_UNLINK,      /* the path follows */
+	/* With $RILL_FAULT_UNDO there are the flushes, and these: */
+	UNDO_CREATE = 16, /* file; the path follows */
+	UNDO_WRITE,       /* file, offset; a struct old follows */
+	UNDO_TRUNCATE,    /* file, length; a struct old follows */
+	UNDO_RENAME,      /* file, the file it replaces or 0; the two paths */
+	UNDO_UNLINK       /* file; the path follows */
+};
+
+struct old {
+	uint64_t size; /* of the file */
+	uint64_t n;    /* bytes that are changed */
+	char bytes[];  /* what they were, without zeros at the end */
 };
 
 struct record {
@@ -90,6 +108,7 @@ static struct control *control;
 static int record_fd = -1;
 static char folder[512];
 static size_t folder_len;
+static const char *undo;
 static bool is_program;
 static struct {
 	bool counts; /* a file of the folder */
@@ -167,6 +186,7 @@ attach(void)
 	}
 	if (map != MAP_FAILED)
 		control = map;
+	undo = getenv("RILL_FAULT_UNDO");
 	path = getenv("RILL_FAULT_RECORD");
 	if (path != NULL)
 		record_fd =
@@ -285,6 +305,9 @@ put_record(struct record r, const void *p, size_t n)
 
 	if (record_fd < 0)
 		return;
+	if (r.done != DONE_FLUSH_BEGIN && r.done != DONE_FLUSH_END &&
+	    (r.done >= UNDO_CREATE) != (undo != NULL))
+		return;
 	r.magic = RECORD_MAGIC;
 	r.len = n;
 	if (writev(record_fd, parts, 2) != (ssize_t)(sizeof(r) + n))
@@ -292,11 +315,11 @@ put_record(struct record r, const void *p, size_t n)
 	errno = saved;
 }
 
-/* When a folder is flushed is not recorded: names may be lost all the same. */
+/* Only undoing knows when a folder was flushed. */
 static void
 put_change(enum done done, int fd, uint64_t number)
 {
-	if (files[fd].is_folder)
+	if (files[fd].is_folder && undo == NULL)
 		return;
 	put_record(
 	    (struct record){
@@ -323,6 +346,91 @@ note_open(int fd, const char *path, int flags)
 	    path, strlen(path));
 }
 
+/* Also if it was opened for writing only. */
+static size_t
+read_back(int fd, char *p, size_t n, off_t offset)
+{
+	ssize_t done = pread(fd, p, n, offset);
+	char path[32];
+
+	if (done < 0) {
+		snprintf(path, sizeof(path), "/proc/self/fd/%d", fd);
+		fd = real_open(path, O_RDONLY | O_CLOEXEC);
+		if ((done = pread(fd, p, n, offset)) < 0)
+			abort();
+		real_close(fd);
+	}
+	return (size_t)done;
+}
+
+/* Before n bytes are overwritten, or all from offset on are cut off. */
+static void
+note_old(enum done done, int fd, off_t offset, size_t n)
+{
+	size_t had;
+	struct old *old;
+	struct stat st;
+
+	if (undo == NULL || fstat(fd, &st) != 0 || !S_ISREG(st.st_mode))
+		return;
+	had = st.st_size > offset ? (size_t)(st.st_size - offset) : 0;
+	n = done == UNDO_TRUNCATE ? had : n;
+	had = had < n ? had : n;
+	if ((old = __libc_malloc(sizeof(*old) + had)) == NULL)
+		abort();
+	*old = (struct old){(uint64_t)st.st_size, n};
+	had = had == 0 ? 0 : read_back(fd, old->bytes, had, offset);
+	while (had > 0 && old->bytes[had - 1] == 0)
+		had--;
+	put_record((struct record){0, done, st.st_ino, (uint64_t)offset, 0},
+	    old, sizeof(*old) + had);
+	free(old);
+}
+
+/* Before a name goes: keep its file.  Returns the inode; 0: there is none. */
+static uint64_t
+keep_file(const char *path)
+{
+	char kept[1024];
+	struct stat st;
+
+	if (undo == NULL || lstat(path, &st) != 0)
+		return 0;
+	snprintf(kept, sizeof(kept), "%s/%ju", undo, (uintmax_t)st.st_ino);
+	if (S_ISREG(st.st_mode) && link(path, kept) != 0 && errno != EEXIST)
+		return 0;
+	return st.st_ino;
+}
+
+/* Whether a file would have to grow to this size on a full disk. */
+static bool
+lacks_room(int fd, off_t size)
+{
+	struct stat st;
+
+	if (control == NULL || !control->is_full || !is_ours(fd) ||
+	    fstat(fd, &st) != 0 || size <= st.st_size)
+		return false;
+	errno = ENOSPC;
+	return true;
+}
+
+static int
+open_for_undo(const char *path, int flags, int mode)
+{
+	bool is_new = (flags & O_CREAT) && access(path, F_OK) != 0;
+	int fd = real_open(path, flags & ~O_TRUNC, mode);
+
+	note_open(fd, path, flags);
+	if (is_ours(fd) && is_new)
+		put_record(
+		    (struct record){0, UNDO_CREATE, files[fd].file, 0, 0}, path,
+		    strlen(path));
+	else if (fd >= 0 && (flags & O_TRUNC) && ftruncate(fd, 0) != 0)
+		abort();
+	return fd;
+}
+
 int
 open(const char *path, int flags, ...)
 {
@@ -337,6 +445,8 @@ open(const char *path, int flags, ...)
 		return real_open(path, flags, mode);
 	if (file_fits(path) && fails(CALL_OPEN))
 		return -1;
+	if (undo != NULL)
+		return open_for_undo(path, flags, mode);
 	fd = real_open(path, flags, mode);
 	note_open(fd, path, flags);
 	return fd;
@@ -368,7 +478,8 @@ statvfs(const char *path, struct statvfs *disk)
 
 	be_ready();
 	r = real_statvfs(path, disk);
-	if (r == 0 && in_folder(path) && fails(CALL_STATVFS))
+	if (r == 0 && in_folder(path) &&
+	    (fails(CALL_STATVFS) || (control != NULL && control->is_full)))
 		disk->f_bavail = 0;
 	return r;
 }
@@ -387,6 +498,7 @@ ssize_t
 write(int fd, const void *p, size_t n)
 {
 	ssize_t done;
+	off_t at;
 
 	be_ready();
 	if (!is_ours(fd))
@@ -396,7 +508,11 @@ write(int fd, const void *p, size_t n)
 			return -1;
 		n /= 2;
 	}
+	at = lseek(fd, 0, fcntl(fd, F_GETFL) & O_APPEND ? SEEK_END : SEEK_CUR);
+	if (lacks_room(fd, at + (off_t)n))
+		return -1;
 	be_slow(n);
+	note_old(UNDO_WRITE, fd, at, n);
 	done = real_write(fd, p, n);
 	note_write(fd, p, done, lseek(fd, 0, SEEK_CUR) - (off_t)done);
 	return done;
@@ -408,16 +524,19 @@ pwrite(int fd, const void *p, size_t n, off_t offset)
 	ssize_t done;
 
 	be_ready();
+	if (!is_ours(fd))
+		return real_pwrite(fd, p, n, offset);
 	if (may_fail(fd) && fails(CALL_PWRITE)) {
 		if (errno != 0 || n < 2)
 			return -1;
 		n /= 2;
 	}
-	if (is_ours(fd))
-		be_slow(n);
+	if (lacks_room(fd, offset + (off_t)n))
+		return -1;
+	be_slow(n);
+	note_old(UNDO_WRITE, fd, offset, n);
 	done = real_pwrite(fd, p, n, offset);
-	if (is_ours(fd))
-		note_write(fd, p, done, offset);
+	note_write(fd, p, done, offset);
 	return done;
 }
 
@@ -430,6 +549,8 @@ flush(int fd, int (*real)(int))
 	int r;
 
 	put_change(DONE_FLUSH_BEGIN, fd, number);
+	if (control != NULL && control->flush_ms > 0)
+		usleep(control->flush_ms * 1000);
 	if ((r = real(fd)) == 0)
 		put_change(DONE_FLUSH_END, fd, number);
 	return r;
@@ -465,6 +586,8 @@ ftruncate(int fd, off_t length)
 	be_ready();
 	if (may_fail(fd) && fails(CALL_FTRUNCATE))
 		return -1;
+	if (is_ours(fd))
+		note_old(UNDO_TRUNCATE, fd, length, 0);
 	r = real_ftruncate(fd, length);
 	if (r == 0 && is_ours(fd))
 		put_change(DONE_TRUNCATE, fd, (uint64_t)length);
@@ -486,7 +609,8 @@ posix_fallocate(int fd, off_t offset, off_t len)
 	int saved = errno, error;
 
 	be_ready();
-	if (may_fail(fd) && fails(CALL_FALLOCATE)) {
+	if ((may_fail(fd) && fails(CALL_FALLOCATE)) ||
+	    lacks_room(fd, offset + len)) {
 		error = errno;
 		errno = saved;
 		return error;
@@ -498,6 +622,7 @@ int
 rename(const char *from, const char *to)
 {
 	char paths[2048];
+	size_t n = strlen(from) + 1 + strlen(to);
 	int r;
 
 	be_ready();
@@ -505,11 +630,12 @@ rename(const char *from, const char *to)
 		return real_rename(from, to);
 	if (file_fits(to) && fails(CALL_RENAME))
 		return -1;
-	if ((r = real_rename(from, to)) == 0) {
-		snprintf(paths, sizeof(paths), "%s%c%s", from, '\0', to);
-		put_record((struct record){.done = DONE_RENAME}, paths,
-		    strlen(from) + 1 + strlen(to));
-	}
+	snprintf(paths, sizeof(paths), "%s%c%s", from, '\0', to);
+	put_record(
+	    (struct record){0, UNDO_RENAME, keep_file(from), keep_file(to), 0},
+	    paths, n);
+	if ((r = real_rename(from, to)) == 0)
+		put_record((struct record){.done = DONE_RENAME}, paths, n);
 	return r;
 }
 
@@ -523,6 +649,8 @@ unlink(const char *path)
 		return real_unlink(path);
 	if (file_fits(path) && fails(CALL_UNLINK))
 		return -1;
+	put_record((struct record){0, UNDO_UNLINK, keep_file(path), 0, 0}, path,
+	    strlen(path));
 	if ((r = real_unlink(path)) == 0)
 		put_record(
 		    (struct record){.done = DONE_UNLINK}, path, strlen(path));

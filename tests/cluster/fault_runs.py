@@ -1,0 +1,265 @@
+#!/usr/bin/env python3
+"""Clusters under faults, one run after the other, each checked for what it lost.
+
+    RILL_BUILDDIR=build tests/cluster/fault_runs.py --faults 2000 --busy half
+
+faults.py has the faults, recorder.py the clients, and history.py what is checked.  After
+its last fault a cluster must be whole within --whole seconds, and in the end all nodes
+must have the same rows.  Of a run that fails, the folder is kept: the nodes' data and
+logs, faults.log with the time of each fault, the clients' operations, and failure.txt
+with the command that repeats it.
+"""
+
+import argparse
+import collections
+import contextlib
+import dataclasses
+import itertools
+import json
+import os
+import pathlib
+import random
+import shlex
+import shutil
+import signal
+import subprocess
+import sys
+import tempfile
+import time
+import traceback
+
+sys.path.append(str(pathlib.Path(__file__).resolve().parent.parent))
+
+import groups  # noqa: E402
+from fault_lab import FaultLab, describe, for_each, read_tables, verify  # noqa: E402
+from faults import KINDS, Nemesis  # noqa: E402
+from history import Append, Drained, Subscription, check, compare_tables  # noqa: E402
+from netns import Client  # noqa: E402
+from node import BUILD, START_SECONDS, wait_until  # noqa: E402
+from protocols import Http  # noqa: E402
+from recorder import CONSUMED, Consumer, Load, newest, read_all  # noqa: E402
+
+ANSWER_SECONDS = 2
+BUSY_SECONDS = 3600  # at most
+GROUP = {"maxRetryCount": 1_000_000, "messageTimeoutMilliseconds": 1000,
+         "maxSubscriberCount": 0}
+SHOWN = 8  # complaints
+
+
+@dataclasses.dataclass
+class Plan:
+    """Of one run.  faults 0: each kind once.  cluster: more for that section of rill.json."""
+
+    seed: int
+    nodes: int = 3
+    faults: int = 0
+    is_busy: bool = False
+    whole_seconds: float = START_SECONDS
+    kinds: list = None
+    programs: pathlib.Path = None
+    cluster: dict = dataclasses.field(default_factory=dict)
+
+
+class Totals:
+    """What happened in one run or in many."""
+
+    def __init__(self):
+        self.faults, self.appends = collections.Counter(), collections.Counter()
+        self.others, self.replies = collections.Counter(), collections.Counter()
+        self.waits = collections.defaultdict(list)
+
+    def add(self, nemesis, load):
+        self.faults += nemesis.counts
+        self.replies += load.replies()
+        for what, seconds in nemesis.waits.items():
+            self.waits[what] += seconds
+        for client in load.clients:
+            for o in client.operations:
+                if isinstance(o, Append) and o.first is not None:
+                    self.appends[client.protocol.name] += 1
+                elif isinstance(o, Subscription):
+                    self.others[f"{client.protocol.name} followed"] += len(o.events)
+                else:
+                    name = "unknown" if isinstance(o, Append) else type(o).__name__.lower()
+                    self.others[f"{client.protocol.name} {name}"] += 1
+
+    def lines(self):
+        for title, counts in (("faults", self.faults), ("acknowledged appends", self.appends),
+                              ("other operations", self.others), ("doubts", self.replies)):
+            yield f"{counts.total()} {title}: " + ", ".join(
+                f"{name} {count}" for name, count in sorted(counts.items()))
+        for what, seconds in self.waits.items():
+            yield (f"from the end of a round until {what}: median "
+                   f"{sorted(seconds)[len(seconds) // 2]:.2f} s, at most {max(seconds):.2f} s "
+                   f"of {len(seconds)}")
+
+
+@contextlib.contextmanager
+def busy(is_busy):
+    """A loop for each processor."""
+    loops = [subprocess.Popen(["setpriv", "--pdeathsig", "KILL", "bash", "-c",
+                               f"while ((SECONDS < {BUSY_SECONDS})); do :; done"])
+             for _ in os.sched_getaffinity(0) if is_busy]
+    try:
+        yield
+    finally:
+        for loop in loops:
+            loop.kill()
+            loop.wait()
+
+
+def await_agreement(lab):
+    """All nodes have the same newest event."""
+    wait_until(lambda: len(found := {newest(node) for node in lab.nodes}) == 1 and
+               None not in found, START_SECONDS, "all nodes have the same newest event")
+
+
+class Run:
+    def __init__(self, folder, plan):
+        self.plan, self.found = plan, []
+        self.lab = FaultLab(folder, plan.nodes, plan.programs,
+                            **{"log_keep_mb": 1, **plan.cluster})
+        self.load = Load([node.base for node in self.lab.nodes], plan.seed,
+                         answer_seconds=ANSWER_SECONDS)
+        self.nemesis = Nemesis(self.lab, self.load, plan.seed, plan.whole_seconds)
+        self.nemesis.kinds = plan.kinds or self.nemesis.kinds
+
+    def go(self):
+        """Returns a sentence for everything that is wrong."""
+        try:
+            with self.noting(), busy(self.plan.is_busy):
+                self.lab.start()
+                groups.make(self.lab.master, CONSUMED, **GROUP)
+                with self.load:
+                    self.nemesis.run(faults=self.plan.faults)
+            self.found += self.load.troubles
+            with self.noting():  # a cluster that was late may have lost something, too
+                self.check_history()
+                self.check_stores()
+        finally:
+            self.lab.close()
+        return self.found
+
+    @contextlib.contextmanager
+    def noting(self):
+        try:
+            yield
+        except Exception as e:
+            self.found.append(f"{type(e).__name__}: {e}")
+            self.nemesis.tell("\n".join([traceback.format_exc(), *describe(self.lab)]))
+
+    def drain(self):
+        """Updating a group makes the messages in flight due, whatever the clocks did."""
+        consumer = Consumer(Http, self.load)
+        answer = groups.command(self.lab.master, "POST", CONSUMED, **GROUP)
+        assert answer.status == 200, (answer.status, answer.body)
+        wait_until(lambda: consumer.attempt(lambda c: consumer.fetch(c, 100)) == 0 and
+                   groups.info(self.lab.master, CONSUMED)["totalInFlightMessages"] == 0,
+                   START_SECONDS, "the group has no message left")
+        consumer.leave()
+        return [*consumer.operations, Drained(CONSUMED)]
+
+    def check_history(self):
+        self.lab.await_whole(2 * self.plan.whole_seconds)
+        operations = self.load.operations + self.drain()
+        await_agreement(self.lab)
+        self.found += check(operations, {n.data.name: read_all(n) for n in self.lab.nodes})
+
+    def check_stores(self):
+        nodes = self.lab.nodes
+        for_each(lambda node: node.stop(), nodes)
+        self.found += filter(None, for_each(verify, nodes))
+        self.found += compare_tables({node.data.name: read_tables(node) for node in nodes})
+
+    def keep(self, command):
+        (self.lab.folder / "failure.txt").write_text("\n".join([command, *self.found, ""]))
+        (self.lab.folder / "operations.log").write_text("".join(
+            f"{client.name} {o}\n" for client in self.load.clients for o in client.operations))
+
+
+def command_of(plan):
+    words = [sys.argv[0], "--seed", plan.seed, "--nodes", plan.nodes, "--faults", plan.faults,
+             "--each", plan.faults, "--busy", "all" if plan.is_busy else "none",
+             "--whole", plan.whole_seconds, "--cluster", json.dumps(plan.cluster)]
+    words += ["--kinds", ",".join(plan.kinds)] if plan.kinds else []
+    words += ["--programs", plan.programs] if plan.programs else []
+    return f"RILL_BUILDDIR={BUILD} {shlex.join(map(str, words))}"
+
+
+def plans(options):
+    """Every size with and without busy processors, in turn."""
+    loads = {"none": [False], "half": [False, True], "all": [True]}[options.busy]
+    turns = itertools.cycle(itertools.product(loads, options.nodes))
+    for n, done in enumerate(range(0, options.faults, options.each)):
+        is_busy, nodes = next(turns)
+        yield Plan(options.seed + n, nodes, min(options.each, options.faults - done), is_busy,
+                   options.whole, options.kinds, options.programs, options.cluster)
+
+
+def run_one(options, plan, totals):
+    """Whether all is well."""
+    folder = tempfile.mkdtemp(prefix=f"rill-faults-{plan.seed}.", dir=options.folder)
+    begun, before = time.monotonic(), totals.appends.total()
+    run = Run(pathlib.Path(folder).resolve(), plan)
+    found = run.go()
+    totals.add(run.nemesis, run.load)
+    print(f"seed {plan.seed}, {plan.nodes} nodes{', busy' * plan.is_busy}: "
+          f"{run.nemesis.counts.total()} faults, {totals.appends.total() - before} appends, "
+          f"{time.monotonic() - begun:.0f} s: {f'FAILED, see {folder}' if found else 'ok'}")
+    if found:
+        run.keep(command_of(plan))
+        print("\n".join(f"    {text[:600]}" for text in found[:SHOWN]))
+    else:
+        shutil.rmtree(folder)
+    return not found
+
+
+def numbers(text):
+    return [int(part) for part in text.split(",")]
+
+
+def read_options():
+    parser = argparse.ArgumentParser(description=__doc__,
+                                     formatter_class=argparse.RawDescriptionHelpFormatter)
+    add = parser.add_argument
+    add("--faults", type=int, default=200, help="in all")
+    add("--each", type=int, default=100, help="faults of one run")
+    add("--nodes", type=numbers, default=[3, 5], help="sizes of the clusters: 3,5")
+    add("--busy", choices=["none", "half", "all"], default="none",
+        help="of the runs have a busy loop for each processor")
+    add("--seed", type=int, default=random.SystemRandom().randrange(10**9),
+        help="of the first run; the others count on")
+    add("--whole", type=float, default=10, metavar="SECONDS")
+    add("--kinds", type=lambda text: text.split(","), help="only these of " + ", ".join(KINDS))
+    add("--cluster", type=json.loads, default={}, metavar="JSON",
+        help="more settings for that section of rill.json")
+    add("--programs", type=lambda text: pathlib.Path(text).resolve(), metavar="BUILD",
+        help="the agent and the workers of another build")
+    add("--folder", help="where the runs' folders are made")
+    add("--stop", action="store_true", help="at the first run that fails")
+    options = parser.parse_args()
+    if unknown := set(options.kinds or []) - set(KINDS):
+        parser.error(f"there is no fault {unknown.pop()}")
+    return options
+
+
+def main():
+    options, totals, outcomes = read_options(), Totals(), []
+    sys.stdout.reconfigure(line_buffering=True)
+    signal.signal(signal.SIGTERM, signal.default_int_handler)
+    Client().enter()
+    begun = time.monotonic()
+    try:
+        for plan in plans(options):
+            outcomes.append(run_one(options, plan, totals))
+            if options.stop and not all(outcomes):
+                break
+    finally:
+        print(*totals.lines(), sep="\n")
+        print(f"{len(outcomes)} runs in {time.monotonic() - begun:.0f} s, "
+              f"{outcomes.count(False)} failed")
+    sys.exit(not all(outcomes))
+
+
+if __name__ == "__main__":
+    main()
