@@ -2,6 +2,7 @@
 
 import collections
 import contextlib
+import http.client
 import pathlib
 import re
 import sys
@@ -15,7 +16,6 @@ sys.path += [str(TESTS), str(TESTS / "cluster")]
 from lab import Lab  # noqa: E402
 from load import EVENT_BYTES, rate, run, wrk_command  # noqa: E402
 from netns import PRIVATE, PUBLIC, Client  # noqa: E402
-from recorder import Connections  # noqa: E402
 
 PRIVATE_AND_PUBLIC = (PRIVATE, PUBLIC)
 
@@ -79,24 +79,31 @@ class Pulse(threading.Thread):
     def __init__(self, node, seconds=1):
         super().__init__(daemon=True)
         self.node = node
-        self.connections = Connections(seconds)
+        self.connection = http.client.HTTPConnection(node.host, node.port, timeout=seconds)
         self.stopping = threading.Event()
         self.successes = []
 
     def run(self):
-        n = 0
         while not self.stopping.is_set():
-            n += 1
             begun = time.monotonic()
-            reply = self.connections.request(
-                self.node.base, "POST",
-                f"/streams/pulse-{self.node.machine.number}", "{}",
-                {"Content-Type": "application/json", "ES-EventType": "pulse",
-                 "ES-EventId": f"{time.time_ns():032x}"})
-            if reply is not None and reply.status == 201:
+            if self.append():
                 self.successes.append((begun, time.monotonic()))
             else:
                 time.sleep(0.005)
+        self.connection.close()
+
+    def append(self):
+        try:
+            self.connection.request(
+                "POST", f"/streams/pulse-{self.node.machine.number}", "{}",
+                {"Content-Type": "application/json", "ES-EventType": "pulse",
+                 "ES-EventId": f"{time.time_ns():032x}"})
+            answer = self.connection.getresponse()
+            answer.read()
+            return answer.status == 201
+        except (OSError, http.client.HTTPException):
+            self.connection.close()
+            return False
 
     def stop(self):
         self.stopping.set()

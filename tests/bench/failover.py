@@ -17,10 +17,8 @@ from lab import signal_pid
 from node import wait_until
 
 LONGEST_SECONDS = 30
-CALM_SECONDS = 1.5
-# A node that has just joined counts as slow for 10 s, and all wait longer for a
-# master that falls silent.
-PROMPT_SECONDS = 11
+# For 10 s after a start or a late heartbeat, a node waits longer for a silent master.
+CALM_SECONDS = 11
 
 
 def kill_agent(lab, master):
@@ -61,21 +59,8 @@ def longest_gap(pulses, begin, end):
     return max(b - a for a, b in itertools.pairwise(ends) if a >= first)
 
 
-def finds_others_slow(node):
-    """As after a partition, when a response has taken as long as that lasted."""
-    said = node.output
-    return said.rfind("responding slowly") > max(
-        said.rfind("responding quickly"), said.rfind("recovered in"))
-
-
-def await_calm(lab, seconds):
-    wait_until(lambda: not any(map(finds_others_slow, lab.nodes)), LONGEST_SECONDS,
-               "no node finds the others slow")
-    time.sleep(seconds)
-
-
 def measure(lab, make_fault):
-    await_calm(lab, PROMPT_SECONDS if make_fault is cut_network else CALM_SECONDS)
+    time.sleep(CALM_SECONDS)
     pulses = [Pulse(node) for node in lab.nodes]
     for pulse in pulses:
         pulse.start()

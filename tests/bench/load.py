@@ -195,7 +195,7 @@ def fill(node, streams, events, batch=100):
 
 
 def append_batches(node, work, batch):
-    connection = http.client.HTTPConnection("127.0.0.1", node.port)
+    connection = http.client.HTTPConnection(node.host, node.port)
     for stream, step in work:
         connection.request("POST", path(name_of(stream)),
                            body(stream % VARIANTS, step, batch),

@@ -30,6 +30,15 @@ def resident_kib(pid):
     return int(re.search(r"Private_Dirty:\s*(\d+)", text)[1])
 
 
+def memory_kib(pid):
+    """The figures of its status file, such as VmHWM; none if it has ended."""
+    try:
+        text = pathlib.Path(f"/proc/{pid}/status").read_text()
+    except OSError:
+        return {}
+    return {name: int(kib) for name, kib in re.findall(r"(\w+):\s*(\d+) kB", text)}
+
+
 def anonymous_kib(pid):
     """What it has in memory that is of no file and that nobody shares."""
     text = pathlib.Path(f"/proc/{pid}/status").read_text()

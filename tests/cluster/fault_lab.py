@@ -65,7 +65,7 @@ def latest_master(nodes):
 
 def voters(node):
     """The addresses of those who vote, as this node sees it.  Up to 0.3 all do."""
-    return sorted(member["listen"] for member in
+    return sorted(member.get("listen", "") for member in
                   ask_agent(node, command="cluster").get("members", [])
                   if member.get("isVoter", True))
 

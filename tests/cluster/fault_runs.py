@@ -161,9 +161,13 @@ class Run:
 
     def check_history(self):
         self.lab.await_whole(2 * self.plan.whole_seconds)
-        operations = self.load.operations + self.drain()
+        drained = self.drain()
+        # A node that has this event has the group's rows, too.
+        wait_until(lambda: self.load.append(self.lab.master.host, "last"), START_SECONDS,
+                   "the last append is acknowledged")
         await_agreement(self.lab)
-        self.found += check(operations, {n.data.name: read_all(n) for n in self.lab.nodes})
+        self.found += check(self.load.operations + drained,
+                            {node.data.name: read_all(node) for node in self.lab.nodes})
 
     def check_stores(self):
         nodes = self.lab.nodes

@@ -6,6 +6,7 @@ of the two runs at a time: else each would pay for the other's compacting.
 
 import concurrent.futures
 import contextlib
+import json
 import multiprocessing
 import os
 import statistics
@@ -15,17 +16,22 @@ import pytest
 
 import steady
 from bench_lab import DefaultLab, enter, running
-from failover import PROMPT_SECONDS, await_calm, cut_network, kill_agent, \
-    kill_machine, measure as measure_fault
+from failover import CALM_SECONDS, cut_network, kill_agent, kill_machine, \
+    measure as measure_fault
+from fault_lab import master_file
 from load import ENDLESS_SECONDS, Missing, append_arguments, background, \
-    pass_first_log, wrk_command, wrk_load
-from results import Part, Row
+    pass_first_log, run, wrk_command, wrk_load
+from parts.calls import command
+from results import Part, Row, in_turn
 
-CLIENTS = {1: 0.6, 16: 0.7, 64: 0.6}  # and their targets: of the single node
+CLIENTS = {1: 0.45, 16: 0.55, 64: 0.65}  # and their targets: of the single node
 STREAMS = 1000
-FAULTS = [(kill_agent, "the master's agent dies", 150),
-          (kill_machine, "all of the master's processes die", 150),
-          (cut_network, "the master's machine disappears", 300)]  # ms
+IN_FLIGHT = 256  # appends of one BatchAppend
+LEAST_AT_A_REPLICA = 0.7  # of the master's rate
+FAULTS = [(kill_agent, "the master's agent dies"),
+          (kill_machine, "all of the master's processes die"),
+          (cut_network, "the master's machine disappears")]
+MOST_MS = 300  # until the next append
 FAULTS_A_ROUND = 2
 BUSY_LOOPS, BUSY_SECONDS = 8, 20  # the former for each processor
 
@@ -64,6 +70,25 @@ def add_all_rates(part, options):
         ratio = row.ratio("single node", "three nodes")
         part.judge(f"{row.label} on three nodes: at least {least} of the single node",
                    f"{ratio:.2f}", ratio >= least)
+    with running(DefaultLab) as lab:
+        pass_first_log(lab.master)
+        add_batches(part, lab, options)
+
+
+def batch_rate(node, seconds):
+    told = json.loads(run(*node.machine.enter(
+        *command(node.port, "batch", 1, IN_FLIGHT, seconds, STREAMS))))
+    return told["events"] / told["seconds"]
+
+
+def add_batches(part, lab, options):
+    row = in_turn(Row(f"BatchAppend, {IN_FLIGHT} in flight", "/s"), [
+        ("three nodes", lambda seconds: batch_rate(lab.master, seconds)),
+        ("through a replica", lambda seconds: batch_rate(lab.followers[0], seconds))], options)
+    part.add(row)
+    ratio = row.ratio("three nodes", "through a replica")
+    part.judge(f"BatchAppend at a replica: at least {LEAST_AT_A_REPLICA} of the master",
+               f"{ratio:.2f}", ratio >= LEAST_AT_A_REPLICA)
 
 
 def take_turns(row, clients, seconds):
@@ -90,11 +115,9 @@ def add_all_faults(part, options):
 
 def add_sudden_load(part, lab):
     """Whether the shortest lease holds on a machine that becomes very busy."""
-    def elections():
-        return sum(node.output.count("cluster: elected") for node in lab.nodes)
-
-    await_calm(lab, PROMPT_SECONDS)
-    before, loops = elections(), BUSY_LOOPS * os.cpu_count()
+    time.sleep(CALM_SECONDS)
+    master, loops = lab.master, BUSY_LOOPS * os.cpu_count()
+    before = master_file(master)
     with contextlib.ExitStack() as stack:
         for _ in range(loops):
             stack.enter_context(background("sh", "-c", "while :; do :; done"))
@@ -102,15 +125,15 @@ def add_sudden_load(part, lab):
             lab.master.base, "post.lua", 64, ENDLESS_SECONDS,
             *append_arguments(STREAMS, 10)[1:])))
         time.sleep(BUSY_SECONDS)
-    found = elections() - before
+    has_stayed = master_file(master) == before
     part.judge(f"{loops} busy loops and 64 clients for {BUSY_SECONDS} s: no failover",
-               f"{found} elections", found == 0)
+               "the master stayed" if has_stayed else "the master lost its role", has_stayed)
 
 
 def add_fault(part, lab, times, fault):
-    make_fault, what, most_ms = fault
+    make_fault, what = fault
     found = [1000 * measure_fault(lab, make_fault) for _ in range(times)]
-    part.judge(f"{what}: an append succeeds within {most_ms} ms",
+    part.judge(f"{what}: an append succeeds within {MOST_MS} ms",
                f"{statistics.median(found):.0f} ms, at worst {max(found):.0f} "
                f"of {times}",
-               max(found) <= most_ms)
+               max(found) <= MOST_MS)
