@@ -79,6 +79,8 @@ class Fault:
         self.nemesis, self.name = nemesis, name
         self.lab, self.load, self.nodes = nemesis.lab, nemesis.load, nemesis.lab.nodes
         self.random = random.Random(seed)
+        self.shuffled = self.random.sample(self.nodes, len(self.nodes))
+        self.is_at_master = self.random.random() < 0.5
         self.held = contextlib.ExitStack()
 
     def make(self):
@@ -94,17 +96,23 @@ class Fault:
     def last(self, share=1):
         time.sleep(share * self.random.uniform(*LASTING_SECONDS))
 
-    def order(self, master=None):
-        """The nodes in the order of preference: the master first, last, or either."""
-        nodes = self.random.sample(self.nodes, len(self.nodes))
-        is_first = self.random.random() < 0.5 if master is None else master
-        found = latest_master(self.nodes)
-        return sorted(nodes, key=lambda node: (node is found) != is_first)
+    def order(self, master=False):
+        """The nodes in the order of preference: the master first, or as often last."""
+        found, is_first = latest_master(self.nodes), master or self.is_at_master
+        return sorted(self.shuffled, key=lambda node: (node is found) != is_first)
 
-    def take(self, count=1, master=None, part="machine"):
-        """Nodes that no other fault has, or whose disks none has, for this one."""
-        return self.held.enter_context(
-            self.nemesis.claim(part, count, lambda: self.order(master)))
+    def take(self, count=1, master=False, part="machine"):
+        """Nodes that no other fault has, or whose disks none has, for this one.  With
+        master the first is that, also if it has to be waited for."""
+        def choose(free):
+            order = self.order(master)
+            nodes = [node for node in order if node in free][:count]
+            return len(nodes) == count and (not master or nodes[0] is order[0]) and nodes
+
+        return self.held.enter_context(self.nemesis.claim(part, choose))
+
+    def others(self, node):
+        return [other for other in self.nodes if other is not node]
 
     def minority(self):
         return self.random.randint(1, len(self.nodes) // 2)
@@ -210,7 +218,8 @@ class Fault:
     def pause_in_election(self):
         """The master is paused until another node has voted, or has won.  Then that one
         is paused, and the old master goes on."""
-        master, *others = self.take(len(self.nodes), master=True)
+        master, = self.take(master=True)
+        others = self.others(master)
         look = self.random.choice([lambda node: content(node.store / "raft/state"),
                                    lambda node: master_file(node)[1] == "master"])
         before = {node: look(node) for node in others}
@@ -218,7 +227,7 @@ class Fault:
         moved = watch(lambda: [node for node in others if look(node) != before[node]])
         wake = self.freeze(*(moved or [])[:1])
         wake_master()
-        self.held.close()  # a node that is killed meanwhile is past waking
+        self.held.close()
         self.last()
         wake()
         return None if moved else "pause_machine"
@@ -226,8 +235,8 @@ class Fault:
     @kind()
     def replica_away(self):
         """Replicas miss one append.  The master dies, and they come back first."""
-        master, *others = self.take(len(self.nodes), master=True)
-        away = others[:len(self.nodes) // 2]
+        master, *away = self.take(len(self.nodes) // 2 + 1, master=True)
+        others = self.others(master)
         with self.load.held():
             self.put_down(*away)
             missed = watch(lambda: self.load.append(master.host, "missed"), 1)
@@ -327,7 +336,7 @@ class Fault:
     def kill_during_copy(self):
         """A replica needs a copy, since it was wiped or has missed too much.  It dies or
         loses its power while the copy comes or is put in place, or the master dies."""
-        master, node, *_ = self.take(len(self.nodes), master=True)
+        master, node = self.take(2, master=True)
         if is_wiped := self.random.random() < 0.5:
             self.empty(node)
         else:
@@ -349,8 +358,8 @@ class Fault:
     def kill_during_change(self):
         """A node is removed, loses its vote, or is added again, and the master or that
         node dies meanwhile.  After the round the node is added, until it votes."""
-        master, *others = self.take(len(self.nodes), master=True)
-        node = self.nemesis.to_add = self.random.choice([master, *others])
+        master, other = self.take(2, master=True)
+        node = self.nemesis.to_add = self.random.choice([master, other, other])
         address = node.member["listen"]
         request = self.random.choice([{"command": "remove"},
                                       {"command": "add", "votes": False}])
@@ -402,12 +411,11 @@ class Nemesis:
                       f"{time.monotonic():.3f} {text}\n")
 
     @contextlib.contextmanager
-    def claim(self, part, count, order):
-        """The first so many free nodes of order(), as soon as there are as many."""
+    def claim(self, part, choose):
+        """The nodes that choose() picks of those whose part is free, as soon as it does."""
         with self.released:
-            self.released.wait_for(lambda: count <= sum(
-                (node, part) not in self.claimed for node in self.lab.nodes))
-            nodes = [node for node in order() if (node, part) not in self.claimed][:count]
+            nodes = self.released.wait_for(lambda: choose(
+                [node for node in self.lab.nodes if (node, part) not in self.claimed]))
             self.claimed |= (mine := {(node, part) for node in nodes})
         try:
             yield nodes

@@ -234,6 +234,8 @@ class Tcp:
             raise Redirect(came.message.master.host.decode())
         if came.command == tcp.NOT_HANDLED:
             raise Doubt("not ready")
+        if came.command == tcp.BAD_REQUEST and "disk is full" in came.message:
+            raise Doubt("disk full")
         assert came.command in commands, came
         return came.message
 
