@@ -29,8 +29,8 @@ SPREAD_SECONDS = 0.5  # within which they begin
 LASTING_SECONDS = (0.05, 0.9)
 WATCH_SECONDS = 2  # for what a fault is aimed at
 STANDSTILL_SECONDS = 6  # a process that hangs for so long counts as dead
-BALLAST = json.dumps("x" * 400_000)
-BALLASTS = 6  # more than a log that keeps 1 MiB has
+BALLAST = json.dumps("x" * (1 << 20))
+SEGMENT_MB = 8  # of the Raft log, which is removed in whole segments
 
 # What runs on a node; "keeper" starts a worker again.
 PROGRAMS = ["agent", "custodian", "worker", "keeper", "lighttpd", "gateway"]
@@ -326,6 +326,13 @@ class Fault:
         node.disk.settle()
         self.tell("wiped", node)
 
+    def outrun(self, master, ballasts):
+        """Append until the master's log no longer has what was its end."""
+        newest = max(master.store.glob("raft/*.log"), default=None)
+        for _ in range(ballasts):
+            self.load.append(master.host, "ballast", BALLAST)
+        watch(lambda: not (newest and newest.exists()))
+
     @kind(needs="disk", is_change=True)
     def wipe(self):
         node, = self.take()
@@ -337,22 +344,23 @@ class Fault:
         """A replica needs a copy, since it was wiped or has missed too much.  It dies or
         loses its power while the copy comes or is put in place, or the master dies."""
         master, node = self.take(2, master=True)
-        if is_wiped := self.random.random() < 0.5:
+        ballasts = self.lab.cluster["log_keep_mb"] + SEGMENT_MB + 1
+        if is_wiped := self.random.random() < 0.6 or ballasts > 2 * SEGMENT_MB:
             self.empty(node)
         else:
             self.put_down(node)
-            for _ in range(BALLASTS):
-                self.load.append(master.host, "ballast", BALLAST)
+            self.outrun(master, ballasts)
         self.bring_up(node)
+        stage = self.random.choice(["*", "complete", "moving"])
         if not watch(lambda: any((node.store / "copy").glob("*")), 2 * WATCH_SECONDS):
             return "wipe" if is_wiped else "crash"
-        if self.random.random() < 0.5:
-            watch(lambda: not (node.store / "copy/events.db").exists(), 0.5)
+        watch(lambda: any((node.store / "copy").glob(stage)), 1)
+        self.tell(f"copy/ has {sorted(path.name for path in node.store.glob('copy/*'))} at", node)
         time.sleep(self.random.choice([0, 0.01, 0.1]) * self.random.random())
         victim = self.random.choice([node, node, master])
         self.put_down(victim, is_power_cut=self.random.random() < 0.6)
         self.bring_up(victim)
-        return None
+        return None if is_wiped else "kill_during_copy_over_old_store"
 
     @kind(2, needs="disk", is_change=True)
     def kill_during_change(self):

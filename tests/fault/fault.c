@@ -394,12 +394,10 @@ keep_file(const char *path)
 	char kept[1024];
 	struct stat st;
 
-	if (undo == NULL || lstat(path, &st) != 0)
+	if (undo == NULL || lstat(path, &st) != 0 || !S_ISREG(st.st_mode))
 		return 0;
 	snprintf(kept, sizeof(kept), "%s/%ju", undo, (uintmax_t)st.st_ino);
-	if (S_ISREG(st.st_mode) && link(path, kept) != 0 && errno != EEXIST)
-		return 0;
-	return st.st_ino;
+	return link(path, kept) == 0 || errno == EEXIST ? st.st_ino : 0;
 }
 
 /* Whether a file would have to grow to this size on a full disk. */
