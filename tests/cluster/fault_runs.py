@@ -118,7 +118,7 @@ class Run:
     def __init__(self, folder, plan):
         self.plan, self.found = plan, []
         self.lab = FaultLab(folder, plan.nodes, plan.programs,
-                            **{"log_keep_mb": 1, **plan.cluster})
+                            **{"log_keep_mb": 64, **plan.cluster})
         self.load = Load([node.base for node in self.lab.nodes], plan.seed,
                          answer_seconds=ANSWER_SECONDS)
         self.nemesis = Nemesis(self.lab, self.load, plan.seed, plan.whole_seconds)
@@ -213,7 +213,7 @@ def run_one(options, plan, totals):
     if found:
         run.keep(command_of(plan))
         print("\n".join(f"    {text[:600]}" for text in found[:SHOWN]))
-    else:
+    elif not options.keep:
         shutil.rmtree(folder)
     return not found
 
@@ -240,6 +240,7 @@ def read_options():
     add("--programs", type=lambda text: pathlib.Path(text).resolve(), metavar="BUILD",
         help="the agent and the workers of another build")
     add("--folder", help="where the runs' folders are made")
+    add("--keep", action="store_true", help="also the folders of runs that pass")
     add("--stop", action="store_true", help="at the first run that fails")
     options = parser.parse_args()
     if unknown := set(options.kinds or []) - set(KINDS):
