@@ -118,7 +118,7 @@ class Run:
     def __init__(self, folder, plan):
         self.plan, self.found = plan, []
         self.lab = FaultLab(folder, plan.nodes, plan.programs,
-                            **{"log_keep_mb": 64, **plan.cluster})
+                            **{"log_keep_mb": 1, **plan.cluster})
         self.load = Load([node.base for node in self.lab.nodes], plan.seed,
                          answer_seconds=ANSWER_SECONDS)
         self.nemesis = Nemesis(self.lab, self.load, plan.seed, plan.whole_seconds)

@@ -29,21 +29,21 @@ SPREAD_SECONDS = 0.5  # within which they begin
 LASTING_SECONDS = (0.05, 0.9)
 WATCH_SECONDS = 2  # for what a fault is aimed at
 STANDSTILL_SECONDS = 6  # a process that hangs for so long counts as dead
-BALLAST = json.dumps("x" * (1 << 20))
-SEGMENT_MB = 8  # of the Raft log, which is removed in whole segments
+BALLAST, BALLASTS = json.dumps("x" * 300_000), 7  # more than a log of 1 MiB keeps
 
 # What runs on a node; "keeper" starts a worker again.
 PROGRAMS = ["agent", "custodian", "worker", "keeper", "lighttpd", "gateway"]
 
 # weight: how often it is in the deck.  needs: "disk", "clock" or None.  is_change: it
 # takes a vote away, so the cluster must be whole before, and a round has only one.
-Kind = collections.namedtuple("Kind", "weight needs is_change")
+# is_aimed: it needs a master, so it begins before the others of its round.
+Kind = collections.namedtuple("Kind", "weight needs is_change is_aimed")
 KINDS = {}
 
 
-def kind(weight=1, needs=None, is_change=False):
+def kind(weight=1, needs=None, is_change=False, is_aimed=False):
     def register(method):
-        KINDS[method.__name__] = Kind(weight, needs, is_change)
+        KINDS[method.__name__] = Kind(weight, needs, is_change, is_aimed)
         return method
     return register
 
@@ -84,7 +84,7 @@ class Fault:
         self.held = contextlib.ExitStack()
 
     def make(self):
-        time.sleep(self.random.uniform(0, SPREAD_SECONDS))
+        time.sleep(0 if KINDS[self.name].is_aimed else self.random.uniform(0, SPREAD_SECONDS))
         with self.held:
             counted = getattr(self, self.name)() or self.name
             self.tell("is over")
@@ -214,7 +214,7 @@ class Fault:
         self.last()
         wake()
 
-    @kind(2)
+    @kind(2, is_aimed=True)
     def pause_in_election(self):
         """The master is paused until another node has voted, or has won.  Then that one
         is paused, and the old master goes on."""
@@ -232,7 +232,7 @@ class Fault:
         wake()
         return None if moved else "pause_machine"
 
-    @kind()
+    @kind(is_aimed=True)
     def replica_away(self):
         """Replicas miss one append.  The master dies, and they come back first."""
         master, *away = self.take(len(self.nodes) // 2 + 1, master=True)
@@ -326,12 +326,11 @@ class Fault:
         node.disk.settle()
         self.tell("wiped", node)
 
-    def outrun(self, master, ballasts):
+    def outrun(self, master):
         """Append until the master's log no longer has what was its end."""
         newest = max(master.store.glob("raft/*.log"), default=None)
-        for _ in range(ballasts):
-            self.load.append(master.host, "ballast", BALLAST)
-        watch(lambda: not (newest and newest.exists()))
+        if all(self.load.append(master.host, "ballast", BALLAST) for _ in range(BALLASTS)):
+            watch(lambda: not (newest and newest.exists()))
 
     @kind(needs="disk", is_change=True)
     def wipe(self):
@@ -339,17 +338,16 @@ class Fault:
         self.empty(node)
         self.bring_up(node)
 
-    @kind(2, needs="disk", is_change=True)
+    @kind(2, needs="disk", is_change=True, is_aimed=True)
     def kill_during_copy(self):
         """A replica needs a copy, since it was wiped or has missed too much.  It dies or
         loses its power while the copy comes or is put in place, or the master dies."""
         master, node = self.take(2, master=True)
-        ballasts = self.lab.cluster["log_keep_mb"] + SEGMENT_MB + 1
-        if is_wiped := self.random.random() < 0.6 or ballasts > 2 * SEGMENT_MB:
+        if is_wiped := self.random.random() < 0.4 or self.lab.cluster["log_keep_mb"] > 1:
             self.empty(node)
         else:
             self.put_down(node)
-            self.outrun(master, ballasts)
+            self.outrun(master)
         self.bring_up(node)
         stage = self.random.choice(["*", "complete", "moving"])
         if not watch(lambda: any((node.store / "copy").glob("*")), 2 * WATCH_SECONDS):
@@ -362,7 +360,7 @@ class Fault:
         self.bring_up(victim)
         return None if is_wiped else "kill_during_copy_over_old_store"
 
-    @kind(2, needs="disk", is_change=True)
+    @kind(2, needs="disk", is_change=True, is_aimed=True)
     def kill_during_change(self):
         """A node is removed, loses its vote, or is added again, and the master or that
         node dies meanwhile.  After the round the node is added, until it votes."""
