@@ -343,10 +343,11 @@ class Fault:
         """A replica needs a copy, since it was wiped or has missed too much.  It dies or
         loses its power while the copy comes or is put in place, or the master dies."""
         master, node = self.take(2, master=True)
-        if is_wiped := self.random.random() < 0.4 or self.lab.cluster["log_keep_mb"] > 1:
-            self.empty(node)
-        else:
-            self.put_down(node)
+        can_outrun = self.lab.cluster["log_keep_mb"] == 1
+        is_wiped = self.random.random() < 0.5 or not can_outrun
+        (self.empty if is_wiped else self.put_down)(node)
+        # A wiped node needs no copy while the master's log has its beginning.
+        if can_outrun and (not is_wiped or any(master.store.glob(f"raft/{'0' * 19}?.log"))):
             self.outrun(master)
         self.bring_up(node)
         stage = self.random.choice(["*", "complete", "moving"])
