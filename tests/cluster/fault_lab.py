@@ -1,6 +1,7 @@
 """A lab whose disks and clocks can fail, and how to tell that a cluster is whole."""
 
 import concurrent.futures
+import contextlib
 import json
 import os
 import socket
@@ -9,6 +10,7 @@ import time
 
 from disks import Disk
 from lab import Lab
+from node import BUILD
 
 # The rows of a cluster in counters.db say how far a node has applied the log.  That
 # moves with every election, also with those of nodes that are being stopped.
@@ -28,6 +30,43 @@ class FaultLab(Lab):
                 more["LD_PRELOAD"] += ":" + node.clock.environment["LD_PRELOAD"]
             node.more_environment = more
             node.configure([each.member for each in self.nodes], password_cost=1)
+
+
+class Processes:
+    """Those of a node.  Beside busy clients, a look at every process of the computer
+    takes longer than a fault lasts, so those of other machines are remembered."""
+
+    def __init__(self, node):
+        self.node, self.foreign = node, set()
+        self.outside = os.readlink("/proc/thread-self/ns/net")  # where all of them begin
+
+    def all(self):
+        machine = self.node.machine
+        listed = {int(name) for name in os.listdir("/proc") if name.isdigit()}
+        found, foreign = [], self.foreign & listed | {machine.holder.pid}
+        for pid in listed - foreign:
+            with contextlib.suppress(OSError):
+                space = os.readlink(f"/proc/{pid}/ns/net")
+                if space == machine.space:
+                    found.append(pid)
+                elif space != self.outside:
+                    foreign.add(pid)
+        self.foreign = foreign
+        return found
+
+    def of(self, program):
+        """As pids_of() of the node."""
+        if program not in ("custodian", "keeper", "worker"):
+            return self.node.pids_of(program)
+        found = {}
+        for pid in self.all():
+            with contextlib.suppress(OSError), open(f"/proc/{pid}/stat", "rb", 0) as stat:
+                name, _, rest = stat.read(200).partition(b"(")[2].rpartition(b")")
+                found[pid] = name, int(rest.split()[1])
+        if program == "worker":
+            return sorted(pid for pid, (name, _) in found.items() if name == b"rill.fcgi")
+        parent = self.node.pid_of("agent" if program == "custodian" else "lighttpd")
+        return sorted(pid for pid in found if found[pid][1] == parent)
 
 
 def ask_agent(node, seconds=2, **request):
@@ -80,7 +119,7 @@ def why_not_whole(lab):
     for node in lab.nodes:
         if (found := voters(node)) != everybody:
             return f"node {node.data.name} has the voters {found}"
-        if not node.has_copy:
+        if node.build != BUILD and not node.has_copy:
             return f"node {node.data.name} lacks the store"
     return None
 
@@ -92,7 +131,7 @@ def seconds_until(why_not, seconds, what, begun):
         why = last
         if time.monotonic() > begun + seconds:
             break
-        time.sleep(0.03)
+        time.sleep(0.05)
     taken = time.monotonic() - begun
     assert taken <= seconds, f"not {what} within {seconds} s: {why}"
     return taken

@@ -252,6 +252,7 @@ def main():
     options, totals, outcomes = read_options(), Totals(), []
     sys.stdout.reconfigure(line_buffering=True)
     signal.signal(signal.SIGTERM, signal.default_int_handler)
+    sys.setswitchinterval(0.001)  # a fault waits less for the clients' threads
     Client().enter()
     begun = time.monotonic()
     try:

@@ -17,8 +17,8 @@ import signal
 import threading
 import time
 
-from fault_lab import (ask_agent, latest_master, master_file, seconds_until, voters,
-                       why_not_whole)
+from fault_lab import (Processes, ask_agent, latest_master, master_file, seconds_until,
+                       voters, why_not_whole)
 from lab import AGENT_PORT, signal_pid
 from links import Links
 from node import START_SECONDS
@@ -78,7 +78,7 @@ class Fault:
     def __init__(self, nemesis, name, seed):
         self.nemesis, self.name = nemesis, name
         self.lab, self.load, self.nodes = nemesis.lab, nemesis.load, nemesis.lab.nodes
-        self.random = random.Random(seed)
+        self.processes, self.random = nemesis.processes, random.Random(seed)
         self.shuffled = self.random.sample(self.nodes, len(self.nodes))
         self.is_at_master = self.random.random() < 0.5
         self.held = contextlib.ExitStack()
@@ -125,7 +125,7 @@ class Fault:
     def send(self, program, how):
         """To one process of that program; returns its pid."""
         node, = self.take()
-        pids = watch(lambda: node.pids_of(program), START_SECONDS)
+        pids = watch(lambda: self.processes[node].of(program), START_SECONDS)
         assert pids, f"node {node.data.name} has no {program}"
         self.tell(f"{how.name} for the {program} of", node)
         signal_pid(pid := self.random.choice(pids), how)
@@ -149,9 +149,11 @@ class Fault:
 
     @kind()
     def kill_lighttpd(self):
+        """With what it has started, which shares its control group."""
         node, = self.take()
         self.tell("at", node)
-        node.kill_front()
+        signal_all([pid for program in ("lighttpd", "keeper", "worker")
+                    for pid in self.processes[node].of(program)], signal.SIGKILL)
 
     @kind()
     def stop_agent(self):
@@ -172,17 +174,25 @@ class Fault:
 
     # Machines
 
+    def stop_all(self, nodes):
+        pids = [pid for node in nodes for pid in self.processes[node].all()]
+        signal_all(pids, signal.SIGSTOP)
+        return pids
+
     def freeze(self, *nodes):
         """Returns what wakes them."""
-        pids = [pid for node in nodes for pid in node.machine.pids()]
-        signal_all(pids, signal.SIGSTOP)
+        pids = self.stop_all(nodes)
         self.tell("paused", *nodes)
         return lambda: (signal_all(pids, signal.SIGCONT), self.tell("woken", *nodes))
 
     def put_down(self, *nodes, is_power_cut=False):
         """All their processes die in the same moment."""
-        signal_all([pid for node in nodes for pid in node.machine.pids()], signal.SIGSTOP)
+        pids = self.stop_all(nodes)
         self.tell("down", *nodes)
+        for node in nodes:
+            for kept in (node.agent, node.front, node.gateway):
+                kept.stopping.set()
+        signal_all(pids, signal.SIGKILL)
         for node in nodes:
             node.crash()
         for node in nodes if is_power_cut else ():
@@ -373,7 +383,7 @@ class Fault:
         if self.random.random() < 0.5:
             self.tell(f"{request}: {ask_agent(master, 1, address=address, **request)} for", node)
             request = {"command": "add", "votes": True}
-        custodians = {each: each.pids_of("custodian") for each in (master, node)}
+        custodians = {each: self.processes[each].of("custodian") for each in (master, node)}
         victim = self.random.choice([master, master, node])
         self.tell(f"{request} for", node)
         killer = threading.Timer(self.random.choice([0.003, 0.03]) * self.random.random(),
@@ -398,6 +408,7 @@ class Nemesis:
         self.lab, self.load, self.seconds = lab, load, seconds
         self.random = random.Random(f"{seed}/faults")
         self.links = Links([node.machine for node in lab.nodes])
+        self.processes = {node: Processes(node) for node in lab.nodes}
         has = {None: True, "disk": all(hasattr(node, "disk") for node in lab.nodes),
                "clock": all(node.has_clock for node in lab.nodes)}
         self.kinds = [name for name, k in KINDS.items() if has[k.needs]]
@@ -470,6 +481,7 @@ class Nemesis:
         self.ended = time.monotonic()
         self.set_clocks_right(2 * CACHE_SECONDS)
         self.load.await_progress(self.seconds)
+        self.tell("appends are acknowledged")
         self.waits["appends"].append(time.monotonic() - self.ended)
         if self.to_add:
             self.await_whole()
@@ -488,7 +500,9 @@ class Nemesis:
             if address not in voters(master):
                 answer = ask_agent(master, command="add", address=address, votes=True)
                 self.tell(f"add {address}: {answer}")
-        return why_not_whole(self.lab) or self.load.why_no_append(self.lab.nodes)
+        why = why_not_whole(self.lab) or self.load.why_no_append(self.lab.nodes)
+        self.tell(why or "whole")
+        return why
 
     def await_whole(self):
         """The time counts from the end of the last fault."""
@@ -497,4 +511,3 @@ class Nemesis:
         self.waits["whole"].append(
             seconds_until(self.why_not_whole, self.seconds, "whole", self.ended))
         self.ended = self.to_add = None
-        self.tell("whole")
