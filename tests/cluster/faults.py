@@ -29,7 +29,8 @@ SPREAD_SECONDS = 0.5  # within which they begin
 LASTING_SECONDS = (0.05, 0.9)
 WATCH_SECONDS = 2  # for what a fault is aimed at
 STANDSTILL_SECONDS = 6  # a process that hangs for so long counts as dead
-BALLAST, BALLASTS = json.dumps("x" * 300_000), 7  # more than a log of 1 MiB keeps
+COPY_SECONDS = 4  # until a node that has been started begins to copy
+BALLAST = json.dumps("x" * 400_000)
 
 # What runs on a node; "keeper" starts a worker again.
 PROGRAMS = ["agent", "custodian", "worker", "keeper", "lighttpd", "gateway"]
@@ -337,10 +338,16 @@ class Fault:
         self.tell("wiped", node)
 
     def outrun(self, master):
-        """Append until the master's log no longer has what was its end."""
-        newest = max(master.store.glob("raft/*.log"), default=None)
-        if all(self.load.append(master.host, "ballast", BALLAST) for _ in range(BALLASTS)):
-            watch(lambda: not (newest and newest.exists()))
+        """Append until the master's log no longer has what was its end.  False: other
+        faults were in the way."""
+        newest = max(master.store.glob("raft/*.log"))
+
+        def is_gone():
+            if not self.load.append(master.host, "ballast", BALLAST):
+                time.sleep(0.05)
+            return watch(lambda: not newest.exists(), 0.05)
+
+        return watch(is_gone)
 
     @kind(needs="disk", is_change=True)
     def wipe(self):
@@ -357,13 +364,13 @@ class Fault:
         is_wiped = self.random.random() < 0.5 or not can_outrun
         (self.empty if is_wiped else self.put_down)(node)
         # A wiped node needs no copy while the master's log has its beginning.
-        if can_outrun and (not is_wiped or any(master.store.glob(f"raft/{'0' * 19}?.log"))):
-            self.outrun(master)
+        needs_copy = is_wiped and not any(master.store.glob(f"raft/{'0' * 19}?.log"))
+        needs_copy = needs_copy or can_outrun and self.outrun(master)
         self.bring_up(node)
         stage = self.random.choice(["*", "complete", "moving"])
-        if not watch(lambda: any((node.store / "copy").glob("*")), 2 * WATCH_SECONDS):
+        if not (needs_copy and watch(lambda: any(node.store.glob("copy/*")), COPY_SECONDS)):
             return "wipe" if is_wiped else "crash"
-        watch(lambda: any((node.store / "copy").glob(stage)), 1)
+        watch(lambda: any(node.store.glob(f"copy/{stage}")), 1)
         self.tell(f"copy/ has {sorted(path.name for path in node.store.glob('copy/*'))} at", node)
         time.sleep(self.random.choice([0, 0.01, 0.1]) * self.random.random())
         victim = self.random.choice([node, node, master])
