@@ -204,6 +204,14 @@ class Fault:
         for node in nodes:
             node.launch()
 
+    def bring_up_before(self, master, nodes):
+        """The old master follows when there is a new one."""
+        since = time.time_ns()
+        self.bring_up(*nodes)
+        watch(lambda: (new := latest_master(self.others(master))) and
+              master_file(new)[0] > since)
+        self.bring_up(master)
+
     @kind(2)
     def crash(self, count=1, is_power_cut=False):
         nodes = self.take(count)
@@ -215,9 +223,15 @@ class Fault:
     def power_cut(self):
         self.crash(self.minority(), is_power_cut=True)
 
-    @kind(2, needs="disk")
+    @kind(2, needs="disk", is_aimed=True)
     def power_cut_of_majority(self):
-        self.crash(self.majority(), is_power_cut=True)
+        """Half of the time the master comes back last, so that the replicas' disks must
+        have all that was acknowledged."""
+        if not self.is_at_master:
+            return self.crash(self.majority(), is_power_cut=True)
+        master, *others = self.take(self.majority(), master=True)
+        self.put_down(master, *others, is_power_cut=True)
+        return self.bring_up_before(master, others)
 
     @kind(2)
     def pause_machine(self):
@@ -247,15 +261,11 @@ class Fault:
     def replica_away(self):
         """Replicas miss one append.  The master dies, and they come back first."""
         master, *away = self.take(len(self.nodes) // 2 + 1, master=True)
-        others = self.others(master)
         with self.load.held():
             self.put_down(*away)
             missed = watch(lambda: self.load.append(master.host, "missed"), 1)
             self.put_down(master)
-            since = time.time_ns()
-            self.bring_up(*away)
-            watch(lambda: (new := latest_master(others)) and master_file(new)[0] > since)
-        self.bring_up(master)
+            self.bring_up_before(master, away)
         return None if missed else "crash"
 
     # The network between the agents
