@@ -525,6 +525,6 @@ class Nemesis:
         """The time counts from the end of the last fault."""
         if self.ended is None:
             return
-        self.waits["whole"].append(
-            seconds_until(self.why_not_whole, self.seconds, "whole", self.ended))
+        taken = seconds_until(self.why_not_whole, self.seconds, "whole", self.ended)
+        self.waits["whole"].append(taken)
         self.ended = self.to_add = None
