@@ -108,9 +108,8 @@ def busy(is_busy):
             loop.wait()
 
 
-def await_agreement(lab):
-    """All nodes have the same newest event."""
-    wait_until(lambda: len(found := {newest(node) for node in lab.nodes}) == 1 and
+def await_same_end(nodes):
+    wait_until(lambda: len(found := {newest(node) for node in nodes}) == 1 and
                None not in found, START_SECONDS, "all nodes have the same newest event")
 
 
@@ -135,7 +134,8 @@ class Run:
             self.found += self.load.troubles
             with self.noting():  # a cluster that was late may have lost something, too
                 self.check_history()
-                self.check_stores()
+                if not self.found:  # else the stores are kept as they are
+                    self.check_stores()
         finally:
             self.lab.close()
         return self.found
@@ -160,14 +160,19 @@ class Run:
         return [*consumer.operations, Drained(CONSUMED)]
 
     def check_history(self):
-        self.lab.await_whole(2 * self.plan.whole_seconds)
+        """Of the nodes that serve, if there is a master among them."""
+        with self.noting():
+            self.lab.await_whole(self.plan.whole_seconds)
+        nodes = [node for node in self.lab.nodes if node.role]
+        if self.found and not self.lab.find_master():
+            return
         drained = self.drain()
         # A node that has this event has the group's rows, too.
         wait_until(lambda: self.load.append(self.lab.master.host, "last"), START_SECONDS,
                    "the last append is acknowledged")
-        await_agreement(self.lab)
+        await_same_end(nodes)
         self.found += check(self.load.operations + drained,
-                            {node.data.name: read_all(node) for node in self.lab.nodes})
+                            {node.data.name: read_all(node) for node in nodes})
 
     def check_stores(self):
         nodes = self.lab.nodes

@@ -15,7 +15,9 @@ NODES = int(os.environ.get("RILL_CLUSTER_NODES", "3"))
 SEED = int(os.environ.get("RILL_SEED", random.SystemRandom().randrange(10**9)))
 SHOWN = 20  # complaints
 
-await_agreement = fault_runs.await_agreement
+
+def await_agreement(lab):
+    fault_runs.await_same_end(lab.nodes)
 
 
 def tell(capsys, lines):
