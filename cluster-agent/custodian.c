@@ -136,18 +136,14 @@ take_part(struct custodian *c)
 }
 
 static enum err
-prepare_cluster(struct custodian *c)
+check_restore(const char *dir)
 {
-	if (restore_is_unfinished(c->conf->data)) {
-		log_error("agent",
-		    "%s: a restore did not finish; empty the folder and "
-		    "restore again",
-		    c->conf->data);
-		return ERR_INVALID;
-	}
-	if (c->conf->cluster == NULL)
+	if (!restore_is_unfinished(dir))
 		return ERR_OK;
-	return cluster_new(&c->cluster, c->conf);
+	log_error("agent",
+	    "%s: a restore did not finish; empty the folder and restore again",
+	    dir);
+	return ERR_INVALID;
 }
 
 static void
@@ -184,7 +180,7 @@ take_office(struct custodian *c)
 		log_error("agent", "%s: %s", c->conf->data, strerror(errno));
 		return e;
 	}
-	if ((e = prepare_cluster(c)) != ERR_OK ||
+	if ((e = check_restore(c->conf->data)) != ERR_OK ||
 	    (e = custody_seize(c->custody, GRACE_MS)) != ERR_OK)
 		return e;
 	if (c->cluster != NULL)
@@ -314,6 +310,8 @@ custodian_run(const struct conf *conf)
 	enum err e;
 
 	c->conf = conf;
+	if (conf->cluster != NULL && cluster_new(&c->cluster, conf) != ERR_OK)
+		return EX_CONFIG;
 	if ((e = take_office(c)) != ERR_OK) {
 		if (e == ERR_RECOVERY)
 			advise(conf);

@@ -17,7 +17,8 @@ struct conf;
  * Look after the store until SIGTERM or SIGINT, both of which the caller has
  * blocked.  Returns an exit status: 0 after a stop; EX_TEMPFAIL when the
  * environment needs recovery, to be started again at once; EX_UNAVAILABLE
- * when it could not be recovered or opened, to be tried again later.
+ * when it could not be recovered or opened, to be tried again later;
+ * EX_CONFIG when the "cluster" section cannot be used, as the log says.
  *
  * After all but 0 its threads may still run, and use the conf: the caller ends
  * the process, with _exit(2).

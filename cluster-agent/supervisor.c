@@ -150,10 +150,11 @@ static int
 supervise(struct supervisor *s)
 {
 	const pid_t self = getpid();
+	bool is_first = true;
 	int64_t start;
 	int status;
 
-	while (!s->stopping) {
+	for (; !s->stopping; is_first = false) {
 		start = clock_mono_ms();
 		if ((s->child = fork()) == 0)
 			become_custodian(s, self);
@@ -162,6 +163,10 @@ supervise(struct supervisor *s)
 			return EX_OSERR;
 		}
 		status = await_child(s);
+		/* Later, the files that it names may just be being replaced. */
+		if (is_first && WIFEXITED(status) &&
+		    WEXITSTATUS(status) == EX_CONFIG)
+			return EX_CONFIG;
 		if (s->stopping && WIFEXITED(status))
 			return WEXITSTATUS(status) == EX_TEMPFAIL
 				   ? EX_OK
