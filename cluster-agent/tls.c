@@ -95,9 +95,6 @@ use_secret(struct tls *t, const char *path)
 	SSL_CTX_set_app_data(t->context, t);
 	SSL_CTX_set_psk_client_callback(t->context, offer_key);
 	SSL_CTX_set_psk_server_callback(t->context, give_key);
-	/* OpenSSL takes a key for a session to resume, which needs this. */
-	SSL_CTX_set_session_id_context(
-	    t->context, (const unsigned char *)IDENTITY, strlen(IDENTITY));
 	/* With these callbacks, TLS 1.3 needs a cipher suite with SHA-256. */
 	SSL_CTX_set_ciphersuites(t->context, "TLS_AES_128_GCM_SHA256");
 	return ERR_OK;
@@ -205,6 +202,11 @@ tls_handshake(
 	c->session = ssl;
 	if (ssl == NULL || !SSL_set_fd(ssl, c->fd))
 		return last_reason();
+	/* A key counts as a resumed session: only the server must name those.
+	 */
+	if (is_server)
+		SSL_set_session_id_context(
+		    ssl, (const unsigned char *)IDENTITY, strlen(IDENTITY));
 	while ((result = is_server ? SSL_accept(ssl) : SSL_connect(ssl)) != 1) {
 		error = SSL_get_error(ssl, result);
 		if (error != SSL_ERROR_WANT_READ &&
