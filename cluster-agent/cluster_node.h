@@ -17,6 +17,10 @@ struct cluster_node {
 	/* NULL until the node is a member and has the cluster's store. */
 	struct consensus *_Atomic consensus;
 	_Atomic int32_t priority;
+	/* The last entry in a copy that was sent, and until when that matters.
+	 */
+	_Atomic uint64_t copied_index;
+	_Atomic int64_t copy_kept_ms; /* in clock_mono_ms() */
 	atomic_bool wants_rebuild;
 	atomic_bool has_failed; /* the agent has to restart */
 };

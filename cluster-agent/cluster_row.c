@@ -57,12 +57,15 @@ cluster_row_read(struct txn *tx, void *arg)
 {
 	struct cluster_row *row = arg;
 	struct buf packed = {0};
+	uint64_t position = 0;
 	enum err e;
 
 	cluster_row_fini(row);
 	if ((e = tbl_cluster_get_applied(tx, &row->applied)) == ERR_OK &&
 	    (e = read_contents(tx, row)) == ERR_OK &&
 	    (e = tbl_cluster_get(tx, &packed)) == ERR_OK && packed.n > 0) {
+		e = tbl_cluster_get_position(tx, &position);
+		row->was_changed_alone = position != row->position;
 		row->cluster =
 		    pb__cluster__unpack(NULL, packed.n, (uint8_t *)packed.p);
 		if (row->cluster == NULL || !survey_is_cluster(row->cluster))

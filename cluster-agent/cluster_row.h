@@ -17,6 +17,7 @@ struct cluster_row {
 	/* It has no more than what the first start writes: the account admin.
 	 */
 	bool is_untouched;
+	bool was_changed_alone; /* an older version has added events since */
 };
 
 /*

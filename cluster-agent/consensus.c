@@ -60,9 +60,8 @@ write_entries(struct consensus *c, const struct raft_update *u)
 		e = raft_log_append(
 		    c->log, &(struct log_entry){entry->term, entry->type,
 				slice(entry->buf.base, entry->buf.len)});
-		raft_free(
-		    entry->batch); /* only libraft's own barrier has one */
 	}
+	raft_free(u->entries.batch->batch);
 	pthread_cond_signal(&c->unflushed);
 	return e;
 }
@@ -189,8 +188,8 @@ is_caught_up(struct consensus *c, int64_t now)
 		f->caught_up_ms = f->target_ms;
 		f->target_ms = 0;
 	}
-	return known_leader(c, now) != 0 && f->caught_up_ms != 0 &&
-	       now - f->caught_up_ms < BEHIND_MS;
+	return known_leader(c, now) != 0 && !f->has_diverged &&
+	       f->caught_up_ms != 0 && now - f->caught_up_ms < BEHIND_MS;
 }
 
 static void
@@ -282,9 +281,13 @@ keep_time(void *arg)
 	return NULL;
 }
 
+/* A node that lost a change of members might not know that it is one. */
 static bool
 waits_for_disk(const struct consensus *c)
 {
+	if (c->raft.configuration_uncommitted_index != 0 ||
+	    c->raft.configuration_committed_index > raft_log_flushed(c->log))
+		return true;
 	return c->conf->durability == CONF_DISK &&
 	       (leadership_is_held(c) ||
 		   c->conf->cluster->replica_durability == CONF_REPLICA_DISK);
@@ -432,6 +435,7 @@ consensus_start(struct consensus **out, const struct consensus_options *o)
 	    .snapshot = o->applied,
 	    .commit = o->applied.index,
 	    .applied = o->applied.index,
+	    .pinned = UINT64_MAX,
 	    .timeout = lease_first_timeout(o->conf->cluster->heartbeat_ms, now),
 	    .promised_ms = role_promise(o->role)};
 	/* A later time is one of before a reboot. */
@@ -606,6 +610,14 @@ compact_log(struct consensus *c, uint64_t keep_from, uint64_t durable)
 }
 
 void
+consensus_pin(struct consensus *c, uint64_t index)
+{
+	mutex_lock(&c->mutex);
+	c->pinned = index;
+	mutex_unlock(&c->mutex);
+}
+
+void
 consensus_tend_log(
     struct consensus *c, uint64_t needed, consensus_flush_f *flush, void *arg)
 {
@@ -620,6 +632,9 @@ consensus_tend_log(
 		    !c->is_halted;
 	first = raft_log_first(c->log);
 	keep_from = raft_log_keep_from(c->log, needed, max_bytes);
+	if (c->pinned < keep_from)
+		keep_from = raft_log_keep_from(c->log,
+		    needed > c->pinned ? needed : c->pinned, UINT64_MAX);
 	applied = c->applied;
 	mutex_unlock(&c->mutex);
 	has_spare = has_spare && raft_log_make_spare(folder);

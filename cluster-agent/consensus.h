@@ -116,6 +116,9 @@ void consensus_note_applied(struct consensus *, uint64_t index);
 /* A writer has committed its entry: let the replicas know without delay. */
 void consensus_hurry(struct consensus *);
 
+/* Keep what members lack from here on, however long the log; UINT64_MAX: no. */
+void consensus_pin(struct consensus *, uint64_t index);
+
 /*
  * Make a spare segment, and remove the entries before needed, or more if the
  * log is too long.  flush is called first, and makes the tables durable.  This

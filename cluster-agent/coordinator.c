@@ -34,6 +34,11 @@
 			    */
 #define COMPLAIN_MS   1000 /* a reason to wait that lasts so long is logged */
 #define COPY_AGAIN_MS 1000
+#define TWIN_MS       2000
+#define UNFORMED_MS   10000 /* without a leader, before the first write */
+#define ROOM_BYTES                                                 \
+	((uint64_t)256 << 20) /* or the log is not kept for a copy \
+			       */
 #define DIAL_MS       4000
 #define FILE_AGAIN_MS 1000
 #define ANSWER_MS     100 /* for the command that asked for a rebuild */
@@ -52,7 +57,7 @@ struct coordinator {
 	enum founding_step step;
 	int64_t step_ms; /* since when it is the same */
 	bool has_complained, has_admitted, is_removed;
-	int64_t member_ms, copy_due_ms;
+	int64_t started_ms, member_ms, led_ms, copy_due_ms;
 	uint64_t applied_before_copy;
 	struct role_view told; /* in the master file */
 	int64_t file_due_ms;   /* 0: that is written */
@@ -184,10 +189,13 @@ seek_cluster(struct coordinator *c)
 		    j, founding_voters_needed(&c->survey, c->conf));
 	if (step == FOUNDING_JOIN && !joining_needs_copy(j, leader->cluster))
 		return joining_join(j, leader->cluster);
+	/* An untouched cluster may yet be given up for another node's store. */
+	if ((step == FOUNDING_JOIN || step == FOUNDING_NOT_ADMITTED) &&
+	    !leader->is_untouched &&
+	    (e = joining_expect(j, leader->cluster)) != ERR_OK)
+		return e;
 	if (step == FOUNDING_JOIN)
-		return (e = joining_expect(j, leader->cluster)) == ERR_OK
-			   ? fetch_store(c, leader)
-			   : e;
+		return fetch_store(c, leader);
 	if (!c->has_complained && now - c->step_ms >= COMPLAIN_MS) {
 		explain_wait(c, leader);
 		c->has_complained = true;
@@ -202,14 +210,30 @@ flush_tables(void *env)
 	return env_flush(env) == ERR_OK;
 }
 
+/* The entries behind a copy are kept until its node has caught up. */
+static uint64_t
+index_behind_copy(struct coordinator *c)
+{
+	struct cluster_node *node = c->node;
+
+	if (c->needed > node->copied_index)
+		node->copy_kept_ms = 0;
+	return clock_mono_ms() < node->copy_kept_ms &&
+		       env_has_room(c->joining.env, ROOM_BYTES)
+		   ? node->copied_index
+		   : UINT64_MAX;
+}
+
 static void *
 tend_on(void *arg)
 {
 	struct coordinator *c = arg;
 
-	while (loop_rest(&c->tending, TEND_MS))
+	while (loop_rest(&c->tending, TEND_MS)) {
+		consensus_pin(c->node->consensus, index_behind_copy(c));
 		consensus_tend_log(c->node->consensus, c->needed, flush_tables,
 		    c->joining.env);
+	}
 	return NULL;
 }
 
@@ -232,9 +256,36 @@ start_consensus(struct coordinator *c)
 		return e;
 	role_raise_acked(store_role(node->store), j->row.position);
 	node->consensus = consensus;
-	c->member_ms = clock_mono_ms();
+	c->member_ms = c->led_ms = clock_mono_ms();
 	loop_start(&c->tending, tend_on, c, "cluster");
 	return transport_spawn(applier_run, node) ? ERR_OK : ERR_IO;
+}
+
+/*
+ * A member at a new address may be a copy of another's data folder.  It gives
+ * that one time to be heard: two nodes with one id would break Raft.
+ */
+static enum err
+start_if_member(struct coordinator *c)
+{
+	struct joining *j = &c->joining;
+	const Pb__ClusterMember *m;
+
+	if (j->log == NULL || c->node->consensus != NULL)
+		return ERR_OK;
+	m = survey_member(j->row.cluster, j->state.id);
+	if (m == NULL || strcmp(m->listen, j->listen) == 0)
+		return start_consensus(c);
+	if (peers_twin(c->node->peers) != PEERS_NO_TWIN) {
+		log_warn("cluster",
+		    "the data folder is a copy of that of the member at %s; "
+		    "joining as a new member",
+		    m->listen);
+		return joining_start_over(j);
+	}
+	peers_want(c->node->peers, m->listen);
+	return clock_mono_ms() - c->started_ms < TWIN_MS ? ERR_OK
+							 : start_consensus(c);
 }
 
 /* Keep in touch with all members, and keep the entries that they lack. */
@@ -283,6 +334,18 @@ consider_leaving(struct coordinator *c)
 		log_info("cluster",
 		    "giving up this unused cluster for that of %s",
 		    other->listen);
+		e = joining_give_up(&c->joining);
+	} else if (peers_twin(c->node->peers) == PEERS_TWIN_IS_MEMBER) {
+		log_error("cluster",
+		    "another node runs on a copy of this data folder; "
+		    "rejoining as a new member");
+		consensus_halt(consensus);
+		e = node_state_renew(&c->joining.state);
+	} else if (c->joining.row.cluster->voters_needed > 0 &&
+		   clock_mono_ms() - c->led_ms >= UNFORMED_MS &&
+		   consensus_halt_at(consensus, c->joining.row.applied.index)) {
+		log_info("cluster",
+		    "the founder is gone; giving up its unused cluster");
 		e = joining_give_up(&c->joining);
 	} else {
 		return ERR_OK;
@@ -349,6 +412,8 @@ attend_cluster(struct coordinator *c)
 	struct member_change change;
 	enum err e;
 
+	if (v.leader != 0)
+		c->led_ms = clock_mono_ms();
 	note_members(c);
 	note_removal(c, leader);
 	if (leader != NULL)
@@ -366,13 +431,15 @@ attend_cluster(struct coordinator *c)
 static enum err
 look_once(struct coordinator *c)
 {
-	enum err e = ERR_OK;
+	enum err e;
 
-	if (c->joining.log != NULL && c->node->consensus == NULL)
-		e = start_consensus(c);
-	if (e != ERR_OK || (e = take_survey(c)) != ERR_OK)
+	if ((e = start_if_member(c)) != ERR_OK ||
+	    (e = take_survey(c)) != ERR_OK)
 		return e;
-	e = c->node->consensus == NULL ? seek_cluster(c) : attend_cluster(c);
+	if (c->node->consensus != NULL)
+		e = attend_cluster(c);
+	else if (c->joining.log == NULL)
+		e = seek_cluster(c);
 	write_master_file(c);
 	return e;
 }
@@ -406,9 +473,15 @@ coordinator_new(struct coordinator **out, struct cluster_node *node,
 	c->custody = o->custody;
 	c->joining = (struct joining){.dir = node->conf->data,
 	    .listen = c->conf->nodes[c->conf->self].listen,
-	    .env = o->env};
+	    .env = o->env,
+	    .skips_flushes = node->conf->durability != CONF_DISK ||
+			     c->conf->replica_durability != CONF_REPLICA_DISK};
+	c->started_ms = clock_mono_ms();
+	/* Until the log fits the copy, the next agent must know of it too. */
 	if ((e = joining_open(&c->joining, o->was_copied)) == ERR_OK &&
-	    (c->joining.log == NULL || (e = start_consensus(c)) == ERR_OK))
+	    (!o->was_copied ||
+		(e = store_copy_finish(node->conf->data)) == ERR_OK) &&
+	    (e = start_if_member(c)) == ERR_OK)
 		e = take_survey(c);
 	if (e != ERR_OK)
 		log_error("cluster", "cannot take part: %s", err_text(e));

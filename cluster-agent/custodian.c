@@ -98,7 +98,8 @@ recover_store(struct custodian *c)
 	    (c->cluster == NULL && (e = leave_cluster(c)) != ERR_OK) ||
 	    (e = tbl_counters_check(c->env, &c->end)) != ERR_OK ||
 	    (e = env_checkpoint(c->env, 0)) != ERR_OK ||
-	    (c->was_copied && (e = store_copy_finish(c->conf->data)) != ERR_OK))
+	    (c->was_copied && c->cluster == NULL &&
+		(e = store_copy_finish(c->conf->data)) != ERR_OK))
 		return e;
 	tally_add(c->tally, TALLY_RECOVERIES, 1);
 	log_info("store", "%s: recovered in %lld ms", c->conf->data,
@@ -130,6 +131,7 @@ take_part(struct custodian *c)
 
 	if (e != ERR_OK)
 		return e;
+	custody_exclude_older(c->custody);
 	return cluster_start(
 	    c->cluster, &(struct cluster_options){
 			    c->env, c->custody, c->keeper, c->was_copied});

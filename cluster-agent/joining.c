@@ -18,13 +18,13 @@
 
 #define STAYS PB__CLUSTER__DEPARTURE__NONE
 
-/* The rows in the store of an older version are left over from a downgrade. */
+/* After a downgrade the rows are still there, but no longer true. */
 static enum err
 read_row(struct joining *j)
 {
 	enum err e = txn_run_once(j->env, TXN_READ, cluster_row_read, &j->row);
 
-	if (repmgr_store_exists(j->dir)) {
+	if (repmgr_store_exists(j->dir) || j->row.was_changed_alone) {
 		pb__cluster__free_unpacked(j->row.cluster, NULL);
 		j->row.cluster = NULL;
 	}
@@ -101,22 +101,27 @@ log_fits(const struct joining *j)
 static enum err
 open_log(struct joining *j, bool was_copied)
 {
+	bool may_go_on;
 	enum err e;
 
 	if (!j->state.is_member || j->row.cluster == NULL ||
 	    j->row.cluster->id != j->state.cluster)
 		return ERR_OK;
-	if ((e = raft_log_open(&j->log, j->folder)) != ERR_OK)
-		return e == ERR_CORRUPT ? ERR_OK : e;
-	if (log_fits(j))
+	if ((e = raft_log_open(&j->log, j->folder)) != ERR_OK &&
+	    e != ERR_CORRUPT)
+		return e;
+	if (e == ERR_OK && log_fits(j))
 		return ERR_OK;
-	/* A copy that is ahead of the log has all of it that was committed. */
-	was_copied =
-	    was_copied && raft_log_first(j->log) <= j->row.applied.index;
+	/* Tables that are ahead of the log have all of it that was committed.
+	 */
+	may_go_on = e == ERR_CORRUPT
+			? was_copied
+			: (was_copied || j->skips_flushes) &&
+			      raft_log_first(j->log) <= j->row.applied.index;
 	raft_log_close(&j->log);
-	return was_copied ? raft_log_create(
-				&j->log, j->folder, j->row.applied.index + 1)
-			  : ERR_OK;
+	return may_go_on ? raft_log_create(
+			       &j->log, j->folder, j->row.applied.index + 1)
+			 : ERR_OK;
 }
 
 static enum err
@@ -196,17 +201,19 @@ become_member(struct joining *j)
 
 /*
  * A cluster's log begins with an entry that stands for its origin.  While the
- * leader has that entry, a node with an equal store needs no copy.
+ * leader has that entry, a node with an equal store needs no copy.  Terms go
+ * on from the origin's, so that its stores rank below this cluster's.
  */
 static enum err
 begin_at_origin(struct joining *j, Pb__Cluster *cluster)
 {
-	const struct log_entry origin = {.term = 1, .type = RAFT_BARRIER};
+	const struct log_entry origin = {
+	    .term = cluster->origin->term + 1, .type = RAFT_BARRIER};
 	enum err e;
 
 	cluster->members_index = 1;
-	if ((e = write_cluster(j, cluster, (struct log_point){1, 1})) !=
-		ERR_OK ||
+	if ((e = write_cluster(
+		 j, cluster, (struct log_point){1, origin.term})) != ERR_OK ||
 	    (e = raft_log_create(&j->log, j->folder, 1)) != ERR_OK ||
 	    (e = raft_log_append(j->log, &origin)) != ERR_OK)
 		return e;
@@ -281,6 +288,13 @@ joining_join(struct joining *j, const Pb__Cluster *c)
 			    "began with, so it is not copied");
 	at_origin.n_members = 0; /* the entries that follow name them */
 	return begin_at_origin(j, &at_origin);
+}
+
+enum err
+joining_start_over(struct joining *j)
+{
+	raft_log_close(&j->log);
+	return node_state_renew(&j->state);
 }
 
 enum err

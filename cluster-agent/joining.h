@@ -24,6 +24,7 @@ struct joining {
 	const char *dir; /* the data folder */
 	const char *listen;
 	struct env *env;
+	bool skips_flushes; /* so a power cut may take the end of the log */
 
 	char *folder; /* Raft's */
 	struct node_state state;
@@ -50,6 +51,9 @@ enum err joining_expect(struct joining *, const Pb__Cluster *);
 
 /* Become a member of a cluster whose store the node has. */
 enum err joining_join(struct joining *, const Pb__Cluster *);
+
+/* Be a new node that waits for the same cluster; no consensus has run yet. */
+enum err joining_start_over(struct joining *);
 
 /* These two take effect when the agent has restarted. */
 

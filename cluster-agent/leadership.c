@@ -11,11 +11,12 @@
 #include "store/base/log.h"
 #include "store/node/agent_link.h"
 
-#define MAX_UNCOMMITTED 16    /* parts of one write set */
-#define ALL_ACKS_MS     1000  /* for the last node, with "acks": "all" */
-#define HUNG_DISK_MS    2000  /* for one flush */
-#define STUCK_MS        10000 /* for one entry to be applied */
-#define FORGETFUL_MS    1000
+#define MAX_UNCOMMITTED      16    /* parts of one write set */
+#define ALL_ACKS_MS          1000  /* for the last node, with "acks": "all" */
+#define HUNG_DISK_MS         2000  /* for one flush */
+#define STUCK_MS             10000 /* for one entry to be applied */
+#define HAND_OVER_HEARTBEATS 4
+#define FORGETFUL_MS         1000
 
 bool
 leadership_is_held(const struct consensus *c)
@@ -32,11 +33,17 @@ leadership_is_ready(const struct consensus *c)
 	       l->first_index != 0 && c->applied >= l->first_index;
 }
 
+static int64_t
+hand_over_ms(const struct consensus *c)
+{
+	return HAND_OVER_HEARTBEATS * c->timeout.heartbeat_ms;
+}
+
 bool
 leadership_is_mute(const struct consensus *c)
 {
 	return c->leading.resigned_ms != 0 &&
-	       clock_boot_ms() - c->leading.resigned_ms >= c->timeout.ms;
+	       clock_boot_ms() - c->leading.resigned_ms >= hand_over_ms(c);
 }
 
 static const struct raft_server *
@@ -112,7 +119,8 @@ submit_entry(struct consensus *c, enum raft_entry_type type, struct slice data)
 {
 	struct raft_entry entry = {.term = raft_current_term(&c->raft),
 	    .type = type,
-	    .buf = {(void *)(uintptr_t)data.p, data.n}};
+	    .buf = {(void *)(uintptr_t)data.p, data.n},
+	    .batch = raft_node_new_batch()};
 
 	return raft_node_step(c,
 	    &(struct raft_event){.type = RAFT_SUBMIT, .submit = {&entry, 1}});
@@ -149,9 +157,20 @@ resign_now(struct consensus *c, const char *why)
 	role_set_lease(c->role, 0);
 }
 
+static size_t
+count_voting(const struct consensus *c)
+{
+	const struct raft_configuration *all = &c->raft.configuration;
+	size_t i, n = 0;
+
+	for (i = 0; i < all->n; i++)
+		n += all->servers[i].role == RAFT_VOTER;
+	return n;
+}
+
 /*
  * libraft never lowers what a follower has confirmed.  If one has lost the end
- * of its log, as "replica_durability": "os" allows, only a new leader helps.
+ * of its log, as "replica_durability": "os" allows, only a new term helps.
  */
 static void
 note_rejection(struct consensus *c, struct follower *f, uint64_t its_last)
@@ -163,8 +182,7 @@ note_rejection(struct consensus *c, struct follower *f, uint64_t its_last)
 		f->forgetful_ms = 0;
 	else if (f->forgetful_ms == 0)
 		f->forgetful_ms = now;
-	else if (now - f->forgetful_ms >= FORGETFUL_MS &&
-		 c->advice.nsuccessors > 0)
+	else if (now - f->forgetful_ms >= FORGETFUL_MS && count_voting(c) > 1)
 		resign_now(c, "a replica has lost entries that it confirmed");
 }
 
@@ -189,29 +207,19 @@ leadership_note_result(struct consensus *c, const Pb__RaftMessage *m)
 		    now - (before > 0 ? before : c->leading.since_ms), now);
 }
 
-/* Whether the nodes that could take over are a majority without this one. */
-static bool
-is_dispensable(const struct consensus *c)
-{
-	const struct raft_configuration *all = &c->raft.configuration;
-	size_t i, voters = 0;
-
-	for (i = 0; i < all->n; i++)
-		voters += all->servers[i].role == RAFT_VOTER;
-	return c->advice.nsuccessors > voters / 2;
-}
-
 /* Why another node would be the better leader, or NULL. */
 static const char *
 find_trouble(struct consensus *c, int64_t now)
 {
 	struct leadership *l = &c->leading;
 
-	if (c->applied >= l->watched) {
+	if ((l->is_proposing ? raft_node_applicable(c) : c->applied) >=
+	    l->watched) {
 		l->watched = raft_log_last(c->log);
 		l->watched_ms = now;
 	}
-	if (!is_dispensable(c))
+	/* Those that could take over must be a majority without this node. */
+	if (c->advice.nsuccessors <= count_voting(c) / 2)
 		return NULL;
 	if (c->advice.is_disk_full)
 		return "the disk is full";
@@ -228,7 +236,7 @@ static void
 transfer_leadership(struct consensus *c, int64_t now)
 {
 	const bool takes_any =
-	    now - c->leading.resigned_ms >= c->timeout.ms / 2;
+	    now - c->leading.resigned_ms >= hand_over_ms(c) / 2;
 	struct raft_event event = {.type = RAFT_TRANSFER};
 	uint64_t id;
 	size_t i;

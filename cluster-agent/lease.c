@@ -40,7 +40,7 @@ struct election_timeout
 lease_first_timeout(int64_t heartbeat_ms, int64_t now)
 {
 	return (struct election_timeout){
-	    heartbeat_ms, SLOW_HEARTBEATS * heartbeat_ms, now + CALM_MS};
+	    heartbeat_ms, SLOW_HEARTBEATS * heartbeat_ms, now + CALM_MS, now};
 }
 
 int64_t
@@ -65,12 +65,19 @@ void
 lease_note_delay(struct election_timeout *t, int64_t delay_ms, int64_t now)
 {
 	const int64_t slow = SLOW_HEARTBEATS * t->heartbeat_ms;
-	int64_t needed = DELAY_FACTOR * delay_ms;
+	const int64_t needed = DELAY_FACTOR * delay_ms;
 
-	if (delay_ms > t->heartbeat_ms && needed < slow)
-		needed = slow;
-	if (delay_ms > t->heartbeat_ms && needed > t->ms / 2)
-		lease_adopt_timeout(t, needed > t->ms ? needed : t->ms, now);
-	else if (now >= t->shrink_ms)
-		lease_adopt_timeout(t, t->ms > slow ? slow : 0, now);
+	if (delay_ms <= t->heartbeat_ms || needed <= t->ms / 2) {
+		if (now >= t->shrink_ms)
+			lease_adopt_timeout(t, t->ms > slow ? slow : 0, now);
+	} else if (t->ms < slow) {
+		lease_adopt_timeout(t, slow, now);
+		t->grow_ms = now + t->ms;
+	} else if (needed > t->ms && now >= t->grow_ms) {
+		lease_adopt_timeout(
+		    t, needed < 2 * t->ms ? needed : 2 * t->ms, now);
+		t->grow_ms = now + t->ms;
+	} else {
+		t->shrink_ms = now + CALM_MS;
+	}
 }

@@ -39,6 +39,7 @@ struct election_timeout {
 	int64_t heartbeat_ms; /* the setting */
 	int64_t ms;
 	int64_t shrink_ms; /* when it may shrink */
+	int64_t grow_ms;   /* and grow again */
 };
 
 /* It begins as after a small delay: a node that has just started is slow. */
@@ -46,7 +47,10 @@ struct election_timeout lease_first_timeout(int64_t heartbeat_ms, int64_t now);
 
 int64_t lease_max_timeout(const struct election_timeout *);
 
-/* A majority took delay_ms to confirm the leader. */
+/*
+ * A majority took delay_ms to confirm the leader.  One long delay may have been
+ * a pause, so the timeout grows in steps, each of which has to prove too short.
+ */
 void lease_note_delay(struct election_timeout *, int64_t delay_ms, int64_t now);
 
 /* Take over the leader's timeout, as far as it is within this node's bounds. */

@@ -43,9 +43,11 @@ plan_removal(const struct survey *s, struct member_change *change)
 {
 	const Pb__Cluster *c = survey_self(s)->cluster;
 	const Pb__NodeStatus *there = survey_find_at(s, change->member.listen);
+	const Pb__ClusterMember *heir =
+	    there == NULL ? NULL : survey_member(c, there->id);
 
 	change->is_removed = true;
-	return there != NULL && survey_member(c, there->id) != NULL &&
+	return heir != NULL && strcmp(heir->listen, there->listen) == 0 &&
 	       survey_has_majority(s, c, change->member.id);
 }
 
@@ -55,11 +57,15 @@ plan_member(const struct survey *s, const Pb__ClusterMember *m,
 {
 	const Pb__Cluster *c = survey_self(s)->cluster;
 	const Pb__NodeStatus *node = survey_find(s, m->id);
+	const Pb__ClusterMember *former;
 
 	*change = (struct member_change){.member = *m};
 	if (node == NULL)
 		return plan_removal(s, change);
-	if (strcmp(node->listen, m->listen) != 0) {
+	former = survey_member_at(c, node->listen);
+	/* A silent member at the same address may be on the move as well. */
+	if (node->cluster != NULL && strcmp(node->listen, m->listen) != 0 &&
+	    (former == NULL || survey_find(s, former->id) != NULL)) {
 		change->member.listen = node->listen;
 		return true;
 	}

@@ -52,6 +52,7 @@ struct peers {
 	struct buf status;
 	uint64_t id;
 	int64_t announced_ms;
+	enum peers_twin twin; /* since the id was last changed */
 };
 
 static void
@@ -303,6 +304,8 @@ peers_announce(struct peers *ps, const Pb__NodeStatus *status)
 		old = ps->status;
 		ps->status = packed;
 		packed = old;
+		if (ps->id != status->id)
+			ps->twin = PEERS_NO_TWIN;
 		ps->id = status->id;
 		ps->announced_ms = now;
 		for (i = 0; i < SURVEY_MAX_NODES; i++)
@@ -331,7 +334,11 @@ keep_status(struct peer *p, const Pb__NodeStatus *status, struct slice bytes)
 {
 	struct peer *former = find_peer(p->peers, status->id);
 
-	if (former != NULL) { /* it may have moved */
+	/* A node that is not yet sure to have moved may be a twin. */
+	if (former != NULL && former != p && status->cluster == NULL &&
+	    clock_mono_ms() - former->heard_ms < SURVEY_SILENT_MS)
+		return;
+	if (former != NULL) {
 		former->id = 0;
 		buf_reset(&former->status);
 	}
@@ -355,14 +362,28 @@ peers_note(struct peers *ps, struct slice bytes)
 	if (status == NULL)
 		return false;
 	mutex_lock(&ps->mutex);
-	/* A seed may be this node itself. */
-	if (status->id != ps->id && (p = want_peer(ps, status->listen)) != NULL)
+	p = want_peer(ps, status->listen);
+	if (p != NULL && status->id != ps->id)
 		keep_status(p, status, bytes);
+	else if (p != NULL)
+		ps->twin = status->cluster == NULL ? PEERS_TWIN_WAITS
+						   : PEERS_TWIN_IS_MEMBER;
 	for (i = 0; i < status->n_known; i++)
 		want_peer(ps, status->known[i]);
 	mutex_unlock(&ps->mutex);
 	survey_free_status(status);
 	return true;
+}
+
+enum peers_twin
+peers_twin(struct peers *ps)
+{
+	enum peers_twin twin;
+
+	mutex_lock(&ps->mutex);
+	twin = ps->twin;
+	mutex_unlock(&ps->mutex);
+	return twin;
 }
 
 void

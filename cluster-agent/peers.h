@@ -36,6 +36,10 @@ void peers_announce(struct peers *, const Pb__NodeStatus *);
 /* Another node's status has come.  False: it is malformed. */
 bool peers_note(struct peers *, struct slice status);
 
+/* Whether a node at another address has claimed this node's id. */
+enum peers_twin { PEERS_NO_TWIN, PEERS_TWIN_WAITS, PEERS_TWIN_IS_MEMBER };
+enum peers_twin peers_twin(struct peers *);
+
 /* After the first peers_announce().  The caller calls survey_fini(). */
 void peers_survey(struct peers *, struct survey *);
 

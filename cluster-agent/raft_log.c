@@ -55,11 +55,12 @@ struct raft_log {
 	bool has_spare;
 	bool has_new_name; /* the folder has to be flushed */
 	uint64_t flushed;
+	bool has_skipped; /* a flush in this segment was left out */
 	struct buf record;
 
 	/* The flush that is under way. */
 	int flush_fd; /* -1: none */
-	bool flushes_names;
+	bool flushes_names, has_waited;
 	uint64_t flush_last;
 };
 
@@ -420,11 +421,13 @@ begin_segment(struct raft_log *l)
 	const uint64_t first = raft_log_last(l) + 1;
 	char *spare = xasprintf("%s/" SPARE_NAME, l->folder);
 	char *path = segment_path(l->folder, first);
-	int fd, error = l->flushed < raft_log_last(l) ? flush_now(l) : 0;
+	int fd, error = l->flushed < raft_log_last(l) || l->has_skipped
+			    ? flush_now(l)
+			    : 0;
 
 	l->is_allocated =
 	    error == 0 && l->has_spare && rename(spare, path) == 0;
-	l->has_spare = false;
+	l->has_spare = l->has_skipped = false;
 	free(spare);
 	free(path);
 	if (error != 0)
@@ -496,7 +499,7 @@ raft_log_begin_flush(struct raft_log *l)
 	l->flush_fd = l->fd;
 	l->flush_last = raft_log_last(l);
 	l->flushes_names = l->has_new_name;
-	l->has_new_name = false;
+	l->has_waited = l->has_new_name = false;
 }
 
 /*
@@ -508,6 +511,7 @@ raft_log_flush(struct raft_log *l)
 {
 	int error = fdatasync(l->flush_fd) == 0 ? 0 : errno;
 
+	l->has_waited = true;
 	if (error != 0)
 		posix_fadvise(l->flush_fd, 0, 0, POSIX_FADV_DONTNEED);
 	else if (l->flushes_names)
@@ -521,6 +525,10 @@ raft_log_end_flush(struct raft_log *l)
 	if (l->flush_fd != l->fd)
 		close(l->flush_fd);
 	l->flush_fd = -1;
+	if (!l->has_waited) {
+		l->has_skipped = true;
+		l->has_new_name = l->has_new_name || l->flushes_names;
+	}
 	if (l->flushed < l->flush_last)
 		l->flushed = l->flush_last;
 }
@@ -534,7 +542,8 @@ raft_log_keep_from(
 
 	while (s > l->segments && s->first > needed &&
 	       (bytes += s[-1].bytes) <= max_bytes &&
-	       raft_log_last(l) - s[-1].first < MAX_ENTRIES)
+	       (max_bytes == UINT64_MAX ||
+		   raft_log_last(l) - s[-1].first < MAX_ENTRIES))
 		s--;
 	return s->first;
 }

@@ -7,6 +7,7 @@
 #include "cluster-agent/raft_members.h"
 #include "cluster-agent/raft_node.h"
 #include "store/base/clock.h"
+#include "store/base/log.h"
 
 #define MAX_ENTRIES       32 /* in a message */
 #define MAX_MESSAGE_BYTES (4 * RAFT_NODE_PART_BYTES)
@@ -164,6 +165,10 @@ raft_messages_send(struct consensus *c, const struct raft_message *in)
 		break;
 	case RAFT_APPEND_ENTRIES_RESULT:
 		m.log_index = in->append_entries_result.last_log_index;
+		/* libraft leaves it uninitialized when it refuses an old term.
+		 */
+		if (m.log_index > raft_log_last(c->log))
+			m.log_index = raft_log_last(c->log);
 		m.rejected = in->append_entries_result.rejected;
 		if (in->server_id == c->following.leader) {
 			m.sent_ms = c->following.promise.sent_ms;
@@ -241,6 +246,50 @@ skip_applied(const struct consensus *c, struct raft_append_entries *a)
 	a->prev_log_term = c->snapshot.term;
 }
 
+static bool
+contradicts_tables(const struct consensus *c, uint64_t index, uint64_t term)
+{
+	const uint64_t ours = raft_node_term_of(c, index);
+
+	return index <= c->applied && ours != 0 && ours != term;
+}
+
+/*
+ * Whether the cluster has lost an entry that the tables hold.  That takes a
+ * power cut of replicas that do not wait for their disks.
+ */
+static bool
+has_diverged(const struct consensus *c, const Pb__RaftMessage *m)
+{
+	size_t i;
+
+	for (i = 0; i < m->n_entries; i++)
+		if (contradicts_tables(
+			c, m->log_index + 1 + i, m->entries[i]->term))
+			return true;
+	return contradicts_tables(c, m->log_index, m->log_term);
+}
+
+/* False: only a copy of the leader's store helps. */
+static bool
+can_follow(struct consensus *c, const Pb__RaftMessage *m, bool has_previous)
+{
+	struct following *f = &c->following;
+	const bool lacks_marker =
+	    m->type == RAFT_INSTALL_SNAPSHOT && !has_previous;
+
+	follow_sender(c, m);
+	if (!f->has_diverged && has_diverged(c, m)) {
+		log_error("cluster",
+		    "the other nodes have lost writes that this one "
+		    "has; replacing its store by the master's");
+		f->has_diverged = true;
+	}
+	f->needs_copy =
+	    f->has_diverged || lacks_marker || (f->needs_copy && !has_previous);
+	return !f->has_diverged && !lacks_marker;
+}
+
 static void
 receive_entries(struct consensus *c, const Pb__RaftMessage *m)
 {
@@ -249,6 +298,8 @@ receive_entries(struct consensus *c, const Pb__RaftMessage *m)
 	struct raft_append_entries *a = &out.append_entries;
 	const bool is_current = m->term >= raft_current_term(&c->raft);
 	bool has_previous;
+	unsigned int i;
+	void *batch;
 
 	*a = (struct raft_append_entries){.term = m->term,
 	    .prev_log_index = m->log_index,
@@ -265,18 +316,16 @@ receive_entries(struct consensus *c, const Pb__RaftMessage *m)
 	skip_applied(c, a);
 	has_previous =
 	    raft_node_term_of(c, a->prev_log_index) == a->prev_log_term;
-	if (is_current) {
-		follow_sender(c, m);
-		if (has_previous || m->type == RAFT_INSTALL_SNAPSHOT)
-			c->following.needs_copy = !has_previous;
-	}
-	if (is_current && m->type == RAFT_INSTALL_SNAPSHOT && !has_previous)
+	if (is_current && !can_follow(c, m, has_previous))
 		return;
 	/* A leader begins a change only when the one before is committed. */
 	if (a->n_entries > 0 && a->entries[0].type == RAFT_CHANGE &&
 	    has_previous &&
 	    c->raft.configuration_uncommitted_index <= a->prev_log_index)
 		raft_node_commit_members(c);
+	batch = a->n_entries > 0 ? raft_node_new_batch() : NULL;
+	for (i = 0; i < a->n_entries; i++)
+		a->entries[i].batch = batch;
 	deliver_message(c, m, &out);
 }
 

@@ -49,7 +49,7 @@ struct following {
 	struct promise promise;
 	uint64_t target; /* the leader's commit index at target_ms */
 	int64_t target_ms, caught_up_ms;
-	bool needs_copy;
+	bool needs_copy, has_diverged;
 };
 
 struct consensus {
@@ -66,7 +66,7 @@ struct consensus {
 	struct raft raft;
 	struct log_point snapshot; /* libraft's: all up to here is applied */
 	uint64_t commit;           /* unlike libraft's, it never goes back */
-	uint64_t applied;
+	uint64_t applied, pinned;
 	bool is_hurried, applier_sleeps;
 	int64_t flush_began_ms; /* 0: no flush is under way */
 	struct election_timeout timeout;
@@ -83,6 +83,16 @@ struct consensus {
 
 /* Give libraft an event, and do what it asks for.  Returns its error, or 0. */
 int raft_node_step(struct consensus *, struct raft_event *);
+
+/*
+ * libraft asserts that entries have a batch, which it frees if it does not take
+ * them.  If it does, raft_node_step() frees it.  Their data is not in it.
+ */
+static inline void *
+raft_node_new_batch(void)
+{
+	return raft_malloc(1);
+}
 
 /* After steps: commit changes of members, wake waiters, publish the role. */
 void raft_node_settle(struct consensus *);

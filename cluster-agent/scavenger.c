@@ -344,7 +344,7 @@ make_pass(struct scavenger *sc)
 
 	log_pass(&s, e);
 	/* After a failure, too, or it would be tried again and again. */
-	if (e != ERR_UNAVAILABLE)
+	if (e != ERR_UNAVAILABLE && e != ERR_NOT_MASTER && e != ERR_NOT_ACKED)
 		mark_note(sc->dir, FILE_NAME, scavenger_report(&s), "scavenge");
 	mutex_lock(&sc->loop.mutex);
 	sc->is_running = false;

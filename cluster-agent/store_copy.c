@@ -16,6 +16,7 @@
 #include "store/base/log.h"
 #include "store/bdb/env_copy.h"
 #include "store/bdb/repmgr_store.h"
+#include "store/bdb/tbl_cluster.h"
 #include "store/node/channel.h"
 #include "store/node/store.h"
 #include "store/upkeep/keeper.h"
@@ -25,14 +26,16 @@
 #define COMPLETE "complete"
 #define MOVING   "moving"
 
-#define PIECE_BYTES ((size_t)512 << 10)
-#define FLUSH_BYTES ((uint64_t)16 << 20) /* so that no flush takes long */
-#define SILENT_MS   30000
-#define LOOK_MS     100
-#define NAME_SIZE   32
+#define PIECE_BYTES     ((size_t)512 << 10)
+#define FLUSH_BYTES     ((uint64_t)16 << 20) /* so that no flush takes long */
+#define SILENT_MS       30000
+#define CATCH_UP_FACTOR 20 /* times as long as the tables took */
+#define LOOK_MS         100
+#define NAME_SIZE       32
 
 struct sending {
-	const struct cluster_node *node;
+	struct cluster_node *node;
+	int64_t began_ms;
 	struct channel *channel;
 	const char *name; /* of the file */
 	struct buf frame;
@@ -54,6 +57,25 @@ send_piece(struct sending *s, const void *bytes, size_t n)
 	    clock_mono_ms() + SILENT_MS);
 }
 
+/*
+ * A txn_body_f.  The copy will have this entry, and its node needs those that
+ * follow once it has recovered, however many they are by then.
+ */
+static enum err
+note_copied(struct txn *tx, void *arg)
+{
+	struct sending *s = arg;
+	const int64_t now = clock_mono_ms();
+	struct log_point applied;
+	enum err e = tbl_cluster_get_applied(tx, &applied);
+
+	if (now >= s->node->copy_kept_ms)
+		s->node->copied_index = applied.index;
+	s->node->copy_kept_ms =
+	    now + SILENT_MS + CATCH_UP_FACTOR * (now - s->began_ms);
+	return e;
+}
+
 /* The store is only entered for moments: the network may take its time. */
 enum copy_step { FIND_FIRST_LOG, READ_PAGES, FIND_LOG_END };
 
@@ -69,7 +91,7 @@ visit_for_copy(struct sending *s, enum copy_step step)
 		e = env_copy_first_log(env, &s->first_log);
 	else if (step == READ_PAGES)
 		e = env_copy_pages(env, &s->pages);
-	else
+	else if ((e = txn_run_once(env, TXN_READ, note_copied, s)) == ERR_OK)
 		e = env_copy_log_end(env, &s->last_log, &s->last_bytes);
 	store_exit(s->node->store, e);
 	return e;
@@ -135,9 +157,10 @@ send_files(struct sending *s)
 }
 
 enum err
-store_copy_send(const struct cluster_node *node, struct channel *c)
+store_copy_send(struct cluster_node *node, struct channel *c)
 {
 	struct sending s = {.node = node,
+	    .began_ms = clock_mono_ms(),
 	    .channel = c,
 	    .pages = {.bytes = xmalloc(PIECE_BYTES), .size = PIECE_BYTES}};
 	struct env *env;

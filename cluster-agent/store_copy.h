@@ -18,7 +18,7 @@ struct channel;
 struct cluster_node;
 
 /* Answer a FRAME_COPY.  After an error the channel must be closed. */
-enum err store_copy_send(const struct cluster_node *, struct channel *);
+enum err store_copy_send(struct cluster_node *, struct channel *);
 
 /* Asked several times a second while a copy is fetched.  False: give it up. */
 typedef bool store_copy_go_on_f(void *arg);

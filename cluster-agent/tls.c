@@ -34,7 +34,9 @@ last_reason(void)
 				 : ERR_reason_error_string(error);
 
 	ERR_clear_error();
-	return reason == NULL ? "the connection was closed" : reason;
+	if (ERR_GET_REASON(error) == SSL_R_UNEXPECTED_EOF_WHILE_READING)
+		return "";
+	return reason == NULL ? "" : reason;
 }
 
 static unsigned int
@@ -215,7 +217,7 @@ tls_handshake(
 		if (channel_await(c,
 			error == SSL_ERROR_WANT_READ ? POLLIN : POLLOUT,
 			deadline) != ERR_OK)
-			return "the handshake timed out";
+			return "";
 	}
 	return NULL;
 }

@@ -25,7 +25,8 @@ enum err tls_load(struct tls **out, const struct conf_cluster *);
 
 /*
  * Shake hands on a new channel, which is encrypted from then on.  Returns NULL,
- * or a static phrase that says why it failed.
+ * or a static phrase that says why it failed, which is empty if the other side
+ * only fell silent or hung up.
  */
 const char *tls_handshake(
     struct tls *, struct channel *, bool is_server, int64_t deadline);

@@ -96,19 +96,24 @@ tune_socket(int fd)
 	set_option(fd, IPPROTO_TCP, TCP_KEEPINTVL, KEEPALIVE_S);
 }
 
-static bool
-hears_hello(struct channel *c, int64_t deadline)
+/* Returns as greet_peer(). */
+static const char *
+await_hello(struct channel *c, int64_t deadline)
 {
 	struct frame f;
+	enum err e;
 
 	c->max_bytes = sizeof(HELLO);
-	if (channel_receive(c, &f, deadline) != ERR_OK)
-		return false;
+	e = channel_receive(c, &f, deadline);
 	c->max_bytes = FORWARD_MSG_MAX;
-	return f.kind == FRAME_HELLO && slice_is(f.bytes, HELLO);
+	if (e == ERR_OK && f.kind == FRAME_HELLO && slice_is(f.bytes, HELLO))
+		return NULL;
+	return e == ERR_OK || e == ERR_TOO_LARGE ? "it did not greet as one"
+						 : "";
 }
 
-/* Returns NULL, or why the other side is not a node of this cluster. */
+/* Returns NULL, or why the other side is not a node of this cluster; that is
+ * empty if it only fell silent or hung up. */
 static const char *
 greet_peer(struct channel *c, struct tls *tls, bool is_server, int64_t deadline)
 {
@@ -116,13 +121,12 @@ greet_peer(struct channel *c, struct tls *tls, bool is_server, int64_t deadline)
 	const char *why =
 	    tls == NULL ? NULL : tls_handshake(tls, c, is_server, deadline);
 
-	if (why != NULL)
+	if (why != NULL ||
+	    (is_server && (why = await_hello(c, deadline)) != NULL))
 		return why;
-	if ((!is_server || hears_hello(c, deadline)) &&
-	    channel_send(c, hello, deadline) == ERR_OK &&
-	    (is_server || hears_hello(c, deadline)))
-		return NULL;
-	return "it did not greet as one";
+	if (channel_send(c, hello, deadline) != ERR_OK)
+		return "";
+	return is_server ? NULL : await_hello(c, deadline);
 }
 
 static void
@@ -135,7 +139,7 @@ log_stranger(const struct peer_address *a, const char *why)
 	    .most = 4};
 	char text[TRANSPORT_TEXT_SIZE];
 
-	if (!log_burst_admit(&burst, clock_mono_ms()))
+	if (why[0] == '\0' || !log_burst_admit(&burst, clock_mono_ms()))
 		return;
 	transport_print(text, a);
 	log_warn("cluster",

@@ -36,7 +36,8 @@ void transport_print(
 
 /*
  * Connect to an agent; tls may be NULL.  ERR_UNAVAILABLE: nobody answers.
- * ERR_DENIED: what answers is not a node of this cluster, which is logged.
+ * ERR_DENIED: what answers hangs up, or is not a node of this cluster, which
+ * is logged.
  */
 enum err transport_dial(struct channel *, const struct peer_address *,
     struct tls *, int64_t deadline);

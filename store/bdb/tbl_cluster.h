@@ -4,7 +4,8 @@
  *
  * Two rows of the counters' table, which a lone node does not have:
  *
- *   key "applied"   index 8 | term 8 of the last entry that was applied
+ *   key "applied"   index 8 | term 8 of the last entry that was applied |
+ *                   position 8 of the next event then
  *   key "cluster"   a Cluster message, see protocol/cluster.proto
  *
  * They commit together with the entries' rows.  So a copy of the tables is a
@@ -24,6 +25,9 @@
  */
 enum err tbl_cluster_get_applied(struct txn *, struct log_point *);
 enum err tbl_cluster_put_applied(struct txn *, const struct log_point *);
+
+/* The counters' position when the row was written; 0 without the row. */
+enum err tbl_cluster_get_position(struct txn *, uint64_t *);
 
 /* The buf is empty without the row.  ERR_CORRUPT, ERR_NO_MEMORY. */
 enum err tbl_cluster_get(struct txn *, struct buf *);

@@ -144,6 +144,20 @@ try_body(struct txn *tx, txn_body_f *body, void *arg)
 	return e;
 }
 
+/*
+ * A read is repeated when it meets rows that a writer has not committed yet. In
+ * a cluster that can take seconds, so wait for the writer's lock on the
+ * counters.
+ */
+static void
+await_writer(struct env *env)
+{
+	struct txn without_snapshot = {.kind = TXN_READ, .env = env};
+	struct log_point applied;
+
+	tbl_cluster_get_applied(&without_snapshot, &applied);
+}
+
 enum err
 txn_repeat(struct txn *tx, txn_body_f *body, void *arg)
 {
@@ -152,6 +166,9 @@ txn_repeat(struct txn *tx, txn_body_f *body, void *arg)
 	for (tx->tries = 0; tx->tries < TRIES; tx->tries++) {
 		if (tx->tries > 0)
 			pause_before(tx->tries);
+		if (tx->tries > 0 && tx->kind == TXN_READ &&
+		    tx->env->propose != NULL)
+			await_writer(tx->env);
 		e = try_body(tx, body, arg);
 		if (tx->forget != NULL)
 			tx->forget(tx);

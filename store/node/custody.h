@@ -8,7 +8,8 @@
  *
  *   agent.lock, byte 0   an agent lives; held by its parent process
  *   agent.lock, byte 1   the environment is ready; held by the process that
- *                        recovered it, for as long as it may be used
+ *                        recovered it, for as long as it may be used; in a
+ *                        cluster byte 3, which older versions do not know
  *   agent.lock, byte 2   held by the agent that is in office, for its life
  *   env.lock             shared by whoever is inside, the agent included,
  *                        exclusive by the agent while it recovers
@@ -84,6 +85,10 @@ enum err custody_seize(struct custody *, int64_t grace_ms);
  * stays inside with them.  ERR_IO.
  */
 enum err custody_admit(struct custody *);
+
+/* Before that, in a cluster: keep out older versions, which would bypass Raft.
+ */
+void custody_exclude_older(struct custody *);
 
 /* For the agent: tell whoever is inside to leave. */
 void custody_dismiss(struct custody *);

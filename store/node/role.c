@@ -179,8 +179,8 @@ void
 role_set_lease(struct role *r, int64_t until_ms)
 {
 	atomic_store(&r->until_ms, until_ms);
-	if (until_ms == ROLE_FOR_EVER)
-		atomic_store(&r->until_mono_ms, until_ms);
+	atomic_store(
+	    &r->until_mono_ms, until_ms == ROLE_FOR_EVER ? until_ms : 0);
 }
 
 void

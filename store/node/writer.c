@@ -22,8 +22,10 @@
 #include "store/streams/indexing.h"
 #include "store/subscriptions/change.h"
 
-#define QUEUE_MAX_BYTES  ((size_t)256 << 20)
-#define BATCH_MAX_JOBS   1024 /* a tenth faster for BatchAppend than 256 */
+#define QUEUE_MAX_BYTES ((size_t)256 << 20)
+#define BATCH_MAX_JOBS  1024 /* a tenth faster for BatchAppend than 256 */
+#define BATCH_MAX_BYTES \
+	((size_t)16 << 20)    /* a cluster holds a batch in memory */
 #define BATCH_MAX_EVENTS 4096 /* unless one request alone has more */
 
 /* How often, and how long, the writer leaves its processor to others. */
@@ -48,7 +50,7 @@ struct job {
 struct lot {
 	struct job *jobs[BATCH_MAX_JOBS];
 	size_t n;
-	size_t events;
+	size_t events, bytes;
 	uint32_t round;
 };
 
@@ -74,7 +76,8 @@ static bool
 may_join(const struct lot *lot, const struct job *j)
 {
 	return lot->n == 0 || (lot->n < BATCH_MAX_JOBS &&
-				  lot->events + j->events <= BATCH_MAX_EVENTS);
+				  lot->events + j->events <= BATCH_MAX_EVENTS &&
+				  lot->bytes + j->bytes <= BATCH_MAX_BYTES);
 }
 
 /*
@@ -87,7 +90,7 @@ take_lot(struct writer *w, struct lot *lot)
 	struct job *j;
 
 	lot->n = 0;
-	lot->events = 0;
+	lot->events = lot->bytes = 0;
 	mutex_lock(&w->loop.mutex);
 	w->is_idle = true;
 	while (w->has_leader || (w->first == NULL && !w->loop.stopping))
@@ -96,6 +99,7 @@ take_lot(struct writer *w, struct lot *lot)
 	while ((j = w->first) != NULL && may_join(lot, j)) {
 		lot->jobs[lot->n++] = j;
 		lot->events += j->events;
+		lot->bytes += j->bytes;
 		w->bytes -= j->bytes;
 		if ((w->first = j->next) == NULL)
 			w->last = &w->first;

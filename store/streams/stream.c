@@ -96,9 +96,13 @@ enum err
 stream_find_id(struct txn *tx, const struct stream *s, const struct guid *id,
     int64_t *number)
 {
+	enum err e;
+
 	if (s->last == EVENT_NUMBER_NONE)
 		return ERR_NO_EVENT;
-	return tbl_event_ids_get(tx, s->id, id, number);
+	e = tbl_event_ids_get(tx, s->id, id, number);
+	/* The table has no versions, so the row may not be committed. */
+	return e == ERR_OK && *number > s->last ? ERR_NO_EVENT : e;
 }
 
 static struct events_range

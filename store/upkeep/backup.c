@@ -7,15 +7,21 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "protocol/cluster.pb-c.h"
 #include "store/base/alloc.h"
 #include "store/base/clock.h"
 #include "store/base/files.h"
 #include "store/bdb/env_copy.h"
+#include "store/bdb/tbl_cluster.h"
 #include "store/upkeep/backup.h"
 #include "store/upkeep/manifest.h"
 #include "store/upkeep/restore.h"
 
 #define PIECE_BYTES ((size_t)1 << 20)
+
+#define OTHER_FILES                                                           \
+	"the previous backup is of another node, or this one has copied the " \
+	"store since"
 
 /* A look at the names in the folder of backups. */
 struct look {
@@ -100,8 +106,10 @@ struct work {
 	struct backup *b;
 	struct manifest old, next;
 	bool has_old;
-	char *folder;     /* of next */
-	char reason[400]; /* why an increment does not fit */
+	bool continues_old; /* the store is that backup's cluster, and no older
+			     */
+	char *folder;       /* of next */
+	char reason[400];   /* why an increment does not fit */
 
 	/* What visits to the store read, and from which environment. */
 	uint64_t opening; /* see env_opening(); 0 at first */
@@ -379,6 +387,41 @@ finish_backup(struct work *w)
 	return end_file(w, dir, tidy_dir(dir, &w->next));
 }
 
+/*
+ * A txn_body_f.  Each node has files and a log of its own, and gets new ones
+ * with a copy of the store, so only the cluster's id says that it is the same
+ * store.
+ */
+static enum err
+look_at_cluster(struct txn *tx, void *arg)
+{
+	struct work *w = arg;
+	struct log_point applied;
+	struct buf packed = {0};
+	Pb__Cluster *c = NULL;
+	enum err e;
+
+	if ((e = tbl_cluster_get_applied(tx, &applied)) == ERR_OK &&
+	    (e = tbl_cluster_get(tx, &packed)) == ERR_OK && packed.n > 0)
+		c = pb__cluster__unpack(NULL, packed.n, (uint8_t *)packed.p);
+	buf_fini(&packed);
+	if (c == NULL || c->origin == NULL) {
+		pb__cluster__free_unpacked(c, NULL);
+		return e;
+	}
+	w->next.cluster = c->id & INT64_MAX; /* as JSON takes it */
+	w->next.applied = applied.index;
+	if (w->old.cluster != 0)
+		w->continues_old = w->old.cluster == w->next.cluster &&
+				   w->old.applied <= applied.index;
+	else
+		w->continues_old =
+		    c->origin->kind == PB__STORE_VERSION__KIND__REPMGR &&
+		    strcmp(c->origin->id, w->old.id) == 0;
+	pb__cluster__free_unpacked(c, NULL);
+	return ERR_OK;
+}
+
 /* Find out which store it is, and what a full backup needs first. */
 static enum err
 look_at_store(struct work *w, struct env *env)
@@ -388,6 +431,8 @@ look_at_store(struct work *w, struct env *env)
 
 	for (t = 0; t < tables_count(); t++)
 		w->next.tables[t] = env_table_bytes(env, t);
+	if (e == ERR_OK)
+		e = txn_run_once(env, TXN_READ, look_at_cluster, w);
 	return e == ERR_OK ? env_copy_first_log(env, &w->next.first_log) : e;
 }
 
@@ -495,6 +540,8 @@ find_reason(struct work *w)
 		snprintf(w->reason, sizeof(w->reason),
 		    "the log written since the previous backup is no longer "
 		    "available; see backup_log_mb in rill.json(5)");
+	else if (w->continues_old)
+		snprintf(w->reason, sizeof(w->reason), OTHER_FILES);
 	else if (w->b->may_replace)
 		snprintf(w->reason, sizeof(w->reason),
 		    "the store has diverged from the previous backup");
@@ -517,17 +564,21 @@ copy_since(struct work *w)
 
 	w->b->is_increment = true;
 	w->folder = manifest_folder(&w->old, w->b->dir);
-	if (strcmp(w->old.id, w->next.id) != 0)
+	if (strcmp(w->old.id, w->next.id) != 0 && w->continues_old)
+		snprintf(w->reason, sizeof(w->reason), OTHER_FILES);
+	else if (strcmp(w->old.id, w->next.id) != 0)
 		return FAIL(w, ERR_WRONG_VERSION,
 		    "%s is the backup of another store: choose another folder, "
 		    "or replace it with --full.",
 		    w->b->dir);
-	if (has_all_files(w) && (e = find_reason(w)) != ERR_OK)
+	else if (has_all_files(w) && (e = find_reason(w)) != ERR_OK)
 		return e;
 	if (w->reason[0] != '\0') {
 		free(w->folder);
 		return copy_all(w);
 	}
+	w->old.cluster = w->next.cluster;
+	w->old.applied = w->next.applied;
 	w->next = w->old;
 	w->next.sums = json_copy(w->old.sums);
 	e = copy_logs(w, w->old.last_log, w->old.last_bytes);

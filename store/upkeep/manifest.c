@@ -101,6 +101,10 @@ manifest_write(const struct manifest *m, const char *dir)
 	    print_tables(m), "firstLog", (json_int_t)m->first_log, "lastLog",
 	    (json_int_t)m->last_log, "lastLogBytes", (json_int_t)m->last_bytes,
 	    "sha256", m->sums);
+	if (m->cluster != 0)
+		json_object_update_new(o,
+		    json_pack("{s:I, s:I}", "cluster", (json_int_t)m->cluster,
+			"applied", (json_int_t)m->applied));
 	sum_members(sum, o);
 	json_object_set_new(o, OWN_SUM, json_string(sum));
 	text = json_dumps(o, JSON_INDENT(2));
@@ -159,6 +163,9 @@ read_files(struct manifest *m, const json_t *o)
 	    folder > INT32_MAX ||
 	    !read_number(o, "lastLogBytes", 1, &m->last_bytes))
 		return false;
+	if (!read_number(o, "cluster", 1, &m->cluster) ||
+	    !read_number(o, "applied", 1, &m->applied))
+		m->cluster = m->applied = 0;
 	m->folder = (unsigned int)folder;
 	m->first_log = (uint32_t)first;
 	m->last_log = (uint32_t)last;

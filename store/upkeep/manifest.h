@@ -35,8 +35,11 @@ struct sha256_ctx; /* nettle's */
 struct manifest {
 	unsigned int folder;  /* the number in its name, from 1 on */
 	char id[ENV_ID_SIZE]; /* of the store */
-	int64_t full_at;      /* ticks: when the tables had been copied */
-	int64_t at;           /* ticks: what was committed then is in it */
+	/* In a cluster: its id, and the last entry that is surely in it; else
+	 * 0. */
+	uint64_t cluster, applied;
+	int64_t full_at; /* ticks: when the tables had been copied */
+	int64_t at;      /* ticks: what was committed then is in it */
 	uint32_t first_log, last_log;
 	uint64_t last_bytes;          /* of the last log file */
 	uint64_t tables[TABLES_MOST]; /* bytes of files; 0: not there yet */

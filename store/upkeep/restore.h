@@ -4,8 +4,8 @@
  * While it is being made the data folder has the file `restoring`, and no agent
  * starts on it.
  *
- * The backup stays as it is.  Nothing of a cluster is in one: what was
- * restored is a node's own store.
+ * The backup stays as it is.  One of a cluster's node says which cluster
+ * that was, but has no Raft log: what was restored is no member.
  */
 #ifndef STORE_UPKEEP_RESTORE_H
 #define STORE_UPKEEP_RESTORE_H
