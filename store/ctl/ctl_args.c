@@ -82,6 +82,9 @@ const struct ctl_option ctl_args_options[] = {
     {"dry-run", NULL, FLAG(dry_run), TAKES_CHOICE,
 	"write nothing; report what could not be copied"},
     {"to", "DIR", TEXT(to), TAKES_TO, "restore into this data folder"},
+    {"no-vote", NULL, FLAG(no_vote), TAKES_VOTE,
+	"the node serves as a replica, but does not vote and\n"
+	"never becomes master"},
     {"help", NULL, FLAG(help), 0, "print this help and exit"},
     {"version", NULL, FLAG(version), 0, "print the version and exit"},
     {.name = NULL},

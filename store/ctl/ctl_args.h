@@ -33,6 +33,7 @@
 #define TAKES_EMIT      (1u << 18)
 #define TAKES_MODE      (1u << 19) /* of a new projection */
 #define TAKES_EMITTED   (1u << 20)
+#define TAKES_VOTE      (1u << 21)
 
 struct conf;
 
@@ -62,7 +63,7 @@ struct ctl_args {
 	int64_t from, count; /* -1: not given */
 	bool full, json, bytes, backwards, follow, verify, dry_run;
 	bool with_groups, closed, help, version;
-	bool hard, all, emit, track, once, disabled, with_streams;
+	bool hard, all, emit, track, once, disabled, with_streams, no_vote;
 	bool is_completing; /* be quick, and ask for no password */
 };
 

@@ -62,6 +62,12 @@ int ctl_cluster_remote(struct ctl_remote *);
 int ctl_step_down(const struct ctl_args *);
 int ctl_forget(const struct ctl_args *);
 
+/* So do these.  EX_DATAERR: it refuses, and asking again will not help. */
+int ctl_add_node(const struct ctl_args *);
+int ctl_remove_node(const struct ctl_args *);
+int ctl_replace_node(const struct ctl_args *);
+int ctl_rebuild_cluster(const struct ctl_args *);
+
 /*
  * Waits until the pass is over, and on a terminal shows how it gets on.
  * EX_TEMPFAIL: there was one already.

@@ -13,6 +13,7 @@
 #include <sysexits.h>
 
 #include "store/base/alloc.h"
+#include "store/base/conf.h"
 #include "store/ctl/ctl_args.h"
 #include "store/ctl/ctl_commands.h"
 #include "store/ctl/ctl_quoting.h"
@@ -20,9 +21,11 @@
 #include "store/ctl/ctl_settings.h"
 #include "store/ctl/ctl_syntax.h"
 #include "store/ctl/ctl_text.h"
+#include "store/node/control.h"
 
-#define MOST_NAMES "200"
-#define FILES      "\tfiles" /* no name with a control character is offered */
+#define MOST_NAMES  "200"
+#define PATIENCE_MS 1000
+#define FILES       "\tfiles" /* no name with a control character is offered */
 
 struct completion {
 	struct ctl_quoting line;
@@ -170,6 +173,31 @@ offer_existing(
 		offer_listed(c, "/users/", "data", "loginName");
 }
 
+/* The addresses of the nodes that the local agent knows: members, or others. */
+static void
+offer_nodes(const struct completion *c, bool are_members)
+{
+	json_t *request, *m;
+	struct control_call call = {.patience_ms = PATIENCE_MS};
+	char why[CONF_WHY_SIZE];
+	struct conf *conf = NULL;
+	size_t i;
+
+	if (conf_read(&conf, conf_path(c->args.config), why) != ERR_OK)
+		return;
+	call.dir = conf->data;
+	call.request = request = json_pack("{s:s}", "command", "cluster");
+	control_ask(&call);
+	json_array_foreach(json_object_get(call.result, "members"), i, m) {
+		if (ctl_text_of(m, "listen")[0] != '\0' &&
+		    json_is_true(json_object_get(m, "isMember")) == are_members)
+			ctl_quoting_offer(&c->line, ctl_text_of(m, "listen"));
+	}
+	json_decref(call.result);
+	json_decref(request);
+	conf_free(&conf);
+}
+
 /* The arguments are those after the command and its action. */
 static void
 offer_argument(struct completion *c, const struct ctl_command *command)
@@ -187,6 +215,10 @@ offer_argument(struct completion *c, const struct ctl_command *command)
 	else if (slice_is(kind, "SETTING=VALUE") ||
 		 slice_is(kind, "NAME=VALUE"))
 		offer_settings(c, command);
+	else if (slice_is(kind, "HOST:PORT") || slice_is(kind, "OLD") ||
+		 slice_is(kind, "NEW"))
+		offer_nodes(c,
+		    command->run == ctl_remove_node || slice_is(kind, "OLD"));
 	else if (slice_is(kind, "PREFIX") ||
 		 (slice_is(kind, "STREAM") && !has_groups))
 		offer_streams(c);

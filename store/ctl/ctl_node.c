@@ -25,7 +25,6 @@
 #include "store/node/store.h"
 
 #define OPEN_PATIENCE_MS     3000
-#define ASK_PATIENCE_MS      5000
 #define SCAVENGE_PATIENCE_MS 30000 /* a pass tells of itself more often */
 
 /* A files_each_f: add the bytes that a file takes on the disk to its kind's. */
@@ -194,70 +193,6 @@ ctl_status(const struct ctl_args *args)
 	if (alive && e != ERR_OK)
 		ctl_text_fail(0, "%s", err_text(e));
 	return e == ERR_OK ? EX_OK : EX_UNAVAILABLE;
-}
-
-/*
- * Send the request to the agent, and free it.  Returns the result, for the
- * caller to free, or NULL: it was refused, and the user has been told.
- */
-static json_t *
-ask_agent(const struct ctl_args *args, json_t *request)
-{
-	struct control_call call = {.dir = args->conf->data,
-	    .request = request,
-	    .patience_ms = ASK_PATIENCE_MS};
-	enum err e = control_ask(&call);
-
-	json_decref(request);
-	if (e != ERR_OK)
-		ctl_text_fail(0, "%s", call.why);
-	return call.result;
-}
-
-int
-ctl_cluster(const struct ctl_args *args)
-{
-	json_t *result =
-	    ask_agent(args, json_pack("{s:s}", "command", "cluster"));
-
-	if (result == NULL)
-		return EX_UNAVAILABLE;
-	ctl_report_cluster(json_object_get(result, "members"), args->json);
-	json_decref(result);
-	return EX_OK;
-}
-
-int
-ctl_step_down(const struct ctl_args *args)
-{
-	json_t *result =
-	    ask_agent(args, json_pack("{s:s}", "command", "step_down"));
-
-	if (result == NULL)
-		return EX_UNAVAILABLE;
-	puts(args->json ? "{\"isSteppingDown\":true}"
-			: "this node is stepping down; rillctl cluster shows "
-			  "the new master");
-	json_decref(result);
-	return EX_OK;
-}
-
-int
-ctl_forget(const struct ctl_args *args)
-{
-	json_t *request = json_pack("{s:s}", "command", "forget"), *result;
-
-	/* NULL, if the word is no UTF-8: the agent refuses it then. */
-	json_object_set_new(request, "address", json_string(args->words[0]));
-	if ((result = ask_agent(args, request)) == NULL)
-		return EX_UNAVAILABLE;
-	json_object_set_new(result, "forgotten", json_string(args->words[0]));
-	if (args->json)
-		ctl_text_print_document(result);
-	else
-		printf("%s is no longer a member\n", args->words[0]);
-	json_decref(result);
-	return EX_OK;
 }
 
 /* A control_progress_f. */

@@ -24,6 +24,7 @@
 
 #define BACKUP       "/admin/backup"
 #define SCAVENGE     "/admin/scavenge"
+#define READ_ONLY    "ReadOnlyReplica" /* the state of one that does not vote */
 #define POLL_MS      200
 #define PATIENCE_MS  30000 /* for a node that fails while we wait for it */
 #define TICKS_PER_MS (CLOCK_TICKS_PER_S / 1000)
@@ -34,7 +35,9 @@ role_of(const char *state)
 {
 	if (strcasecmp(state, "master") == 0)
 		return "master";
-	return strcasecmp(state, "slave") == 0 ? "replica" : NULL;
+	if (strcasecmp(state, "slave") == 0 || strcmp(state, READ_ONLY) == 0)
+		return "replica";
+	return NULL;
 }
 
 /* What status shows of /metrics. */
@@ -141,6 +144,32 @@ last_seen(const json_t *member)
 		   : 0;
 }
 
+static json_t *
+join_address(const char *scheme, const char *host, long long port)
+{
+	bool is_ipv6 = strchr(host, ':') != NULL;
+
+	return json_sprintf("%s%s%s%s:%lld", scheme, is_ipv6 ? "[" : "", host,
+	    is_ipv6 ? "]" : "", port);
+}
+
+/* Gossip tells whether a node votes only while it serves. */
+static void
+add_membership(json_t *member, const json_t *m)
+{
+	const char *state = ctl_text_of(m, "state");
+	long long port = ctl_text_number(m, "internalTcpPort");
+
+	if (port == 0)
+		return; /* it is alone */
+	json_object_set_new(member, "listen",
+	    join_address("", ctl_text_of(m, "internalTcpIp"), port));
+	if (role_of(state) != NULL)
+		json_object_update_new(
+		    member, json_pack("{s:b, s:b}", "isMember", 1, "isVoter",
+				strcmp(state, READ_ONLY) != 0));
+}
+
 /* Gossip does not say whether a node uses TLS: assume that all are alike. */
 static json_t *
 translate_member(const struct ctl_remote *r, const json_t *m, int64_t now)
@@ -148,16 +177,15 @@ translate_member(const struct ctl_remote *r, const json_t *m, int64_t now)
 	const char *host = ctl_text_of(m, "externalHttpIp");
 	long long port = ctl_text_number(m, "externalHttpPort"),
 		  last = ctl_text_number(m, "lastCommitPosition");
-	bool is_ipv6 = strchr(host, ':') != NULL;
 	bool has_tls =
 	    slice_starts(slice_str(ctl_http_node(r->http)), "https:");
 	json_t *member = json_pack("{s:o, s:s*, s:b}", "url",
-	    json_sprintf("http%s://%s%s%s:%lld", has_tls ? "s" : "",
-		is_ipv6 ? "[" : "", host, is_ipv6 ? "]" : "", port),
-	    "role", role_of(ctl_text_of(m, "state")), "isSelf",
+	    join_address(has_tls ? "https://" : "http://", host, port), "role",
+	    role_of(ctl_text_of(m, "state")), "isSelf",
 	    strcmp(host, ctl_text_of(r->document, "serverIp")) == 0 &&
 		port == ctl_text_number(r->document, "serverPort"));
 
+	add_membership(member, m);
 	if (last >= 0 && last < INT64_MAX)
 		json_object_update_new(member,
 		    json_pack("{s:I, s:I}", "position", (json_int_t)last + 1,

@@ -2,6 +2,7 @@
 
 #include <jansson.h>
 #include <stdio.h>
+#include <string.h>
 
 #include "store/ctl/ctl_report.h"
 #include "store/ctl/ctl_table.h"
@@ -40,19 +41,31 @@ add_lag(json_t *m, const json_t *master)
 		    m, "behind", json_integer(lag > 0 ? lag : 0));
 }
 
-/* A node that is not in the configuration has no URL that anybody knows. */
+/* What sets a node apart from a member that votes. */
+static const char *
+note_on(const json_t *m)
+{
+	if (json_is_false(json_object_get(m, "isMember")))
+		return " (not a member)";
+	return json_is_false(json_object_get(m, "isVoter")) ? " (does not vote)"
+							    : "";
+}
+
+/* An unlisted node is shown by the address that "forget" takes. */
 static void
 add_cells(json_t *m)
 {
-	const char *url = ctl_text_of(m, "url");
+	const char *url = ctl_text_of(m, "url"), *role = ctl_text_of(m, "role");
 
-	if (ctl_text_of(m, "role")[0] == '\0')
+	if (url[0] == '\0' || strcmp(role, "unlisted") == 0)
+		url = ctl_text_of(m, "listen");
+	if (role[0] == '\0')
 		json_object_set_new(m, "role", json_string("unknown"));
 	json_object_set_new(m, "where",
-	    json_sprintf("%s%s",
-		url[0] == '\0' ? ctl_text_of(m, "listen") : url,
+	    json_sprintf("%s%s%s", url,
 		json_is_true(json_object_get(m, "isSelf")) ? " (this node)"
-							   : ""));
+							   : "",
+		note_on(m)));
 }
 
 static void
@@ -86,12 +99,15 @@ print_members_for_script(const json_t *members)
 void
 ctl_report_cluster(json_t *members, bool as_json)
 {
+	bool is_alone =
+	    ctl_text_of(json_array_get(members, 0), "listen")[0] == '\0';
 	struct ctl_table table = {.as_json = as_json,
 	    .columns = {{"ROLE", "role", CTL_TABLE_TEXT},
 		{"POSITION", "position", CTL_TABLE_NUMBER},
 		{"BEHIND", "behind", CTL_TABLE_NUMBER},
 		{"SEEN (MS AGO)", "ageMs", CTL_TABLE_NUMBER},
-		{"URL", "where", CTL_TABLE_TEXT}}};
+		{"URL", "where", CTL_TABLE_TEXT},
+		{is_alone ? NULL : "ADDRESS", "listen", CTL_TABLE_TEXT}}};
 	const json_t *master = position_of_master(members);
 	json_t *m;
 	size_t i;
