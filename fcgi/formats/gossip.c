@@ -2,9 +2,9 @@
 
 #include <ctype.h>
 #include <inttypes.h>
-#include <stdlib.h>
 
 #include "fcgi/formats/gossip.h"
+#include "fcgi/formats/header.h"
 #include "fcgi/formats/json_out.h"
 #include "fcgi/formats/xml_out.h"
 #include "store/base/buf.h"
@@ -26,6 +26,7 @@ enum value {
 	SECURE_PORT,
 	HTTP_PORT,
 	POSITION,
+	PRIORITY,
 	ZERO,
 	VALUES
 };
@@ -55,16 +56,23 @@ static const struct field {
     {"epochPosition", ZERO},
     {"epochNumber", ZERO},
     {"epochId", NO_EPOCH},
-    {"nodePriority", ZERO},
+    {"nodePriority", PRIORITY},
 };
 
 #define FIELDS (sizeof(fields) / sizeof(fields[0]))
+
+/* The reference's words; it has no read-only replicas, so that is KurrentDB's.
+ */
+static const char *const states[] = {[GOSSIP_UNKNOWN] = "Unknown",
+    [GOSSIP_MASTER] = "Master",
+    [GOSSIP_REPLICA] = "Slave",
+    [GOSSIP_READ_ONLY] = "ReadOnlyReplica"};
 
 /* Of one member, as JSON and XML have them. */
 struct values {
 	struct slice text[VALUES];
 	char id[GUID_TEXT_LEN + 1], seen[CLOCK_TEXT_SIZE];
-	char numbers[5][BUF_INT_SIZE];
+	char numbers[6][BUF_INT_SIZE];
 };
 
 static struct gossip_endpoint
@@ -76,8 +84,10 @@ address_of(struct slice host_port, int64_t default_port)
 
 	colon = memchr(host_port.p + from, ':', host_port.n - from);
 	if (colon != NULL) {
-		a.port = strtoll(colon + 1, NULL, 10);
 		a.host.n = (size_t)(colon - host_port.p);
+		if (!header_number(
+			slice_from(host_port, a.host.n + 1), &a.port))
+			a.port = 0;
 	}
 	if (a.host.n >= 2 && a.host.p[0] == '[')
 		a.host = slice(a.host.p + 1, a.host.n - 2);
@@ -93,6 +103,14 @@ gossip_endpoint(struct slice url)
 	return address_of(slice_take(&rest, '/'), is_https ? 443 : 80);
 }
 
+struct gossip_endpoint
+gossip_member_endpoint(const struct gossip_member *m)
+{
+	if (m->url.n > 0)
+		return gossip_endpoint(m->url);
+	return (struct gossip_endpoint){address_of(m->listen, 0).host, 0};
+}
+
 static struct slice
 print_number(char room[BUF_INT_SIZE], int64_t n)
 {
@@ -103,7 +121,7 @@ print_number(char room[BUF_INT_SIZE], int64_t n)
 static void
 find_values(struct values *v, const struct gossip_member *m)
 {
-	struct gossip_endpoint http = gossip_endpoint(m->url),
+	struct gossip_endpoint http = gossip_member_endpoint(m),
 			       tcp = {http.host, 0};
 	struct guid id;
 
@@ -113,7 +131,7 @@ find_values(struct values *v, const struct gossip_member *m)
 	guid_print(v->id, &id);
 	v->text[ID] = slice(v->id, GUID_TEXT_LEN);
 	v->text[SEEN] = slice(v->seen, clock_print(v->seen, m->seen));
-	v->text[STATE] = slice_str(m->state);
+	v->text[STATE] = slice_str(states[m->state]);
 	v->text[TCP_HOST] = tcp.host;
 	v->text[HTTP_HOST] = http.host;
 	v->text[NO_EPOCH] = slice_str("00000000-0000-0000-0000-000000000000");
@@ -124,6 +142,7 @@ find_values(struct values *v, const struct gossip_member *m)
 	v->text[CLIENT_HOST] = m->tcp.host;
 	v->text[CLIENT_PORT] = print_number(v->numbers[3], m->tcp.port);
 	v->text[SECURE_PORT] = print_number(v->numbers[4], m->tcp.secure_port);
+	v->text[PRIORITY] = print_number(v->numbers[5], m->priority);
 	v->text[ZERO] = slice_str("0");
 }
 

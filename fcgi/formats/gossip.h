@@ -23,14 +23,22 @@ struct gossip_tcp {
 	int64_t port, secure_port;
 };
 
+enum gossip_state {
+	GOSSIP_UNKNOWN, /* it does not serve, as far as is known */
+	GOSSIP_MASTER,
+	GOSSIP_REPLICA,
+	GOSSIP_READ_ONLY /* a replica that does not vote */
+};
+
 struct gossip_member {
 	struct slice listen; /* HOST:PORT; empty: the node is alone */
-	struct slice url;    /* what clients call it */
+	struct slice url;    /* what clients call it; empty: not known */
 	struct gossip_tcp tcp;
-	const char *state; /* "Master", "Slave", "Unknown" */
+	enum gossip_state state;
 	bool is_alive;
 	int64_t seen;     /* when that was known, in ticks */
 	int64_t position; /* of its last event, -1: none, or not known */
+	int64_t priority;
 };
 
 struct gossip {
@@ -45,6 +53,9 @@ struct gossip_endpoint {
 	int64_t port;
 };
 struct gossip_endpoint gossip_endpoint(struct slice url);
+
+/* That of its url; of a member without one, the host of listen and port 0. */
+struct gossip_endpoint gossip_member_endpoint(const struct gossip_member *);
 
 /* Append it in one of the types of media_gossip. */
 void gossip_print(struct buf *, const struct gossip *, enum media);

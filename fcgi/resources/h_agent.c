@@ -8,6 +8,7 @@
 #include <stdlib.h>
 
 #include "fcgi/formats/gossip.h"
+#include "fcgi/formats/header.h"
 #include "fcgi/formats/media.h"
 #include "fcgi/resources/members.h"
 #include "fcgi/resources/operating.h"
@@ -92,6 +93,29 @@ back_up(struct request *r)
 		    202);
 }
 
+static void
+resign(struct request *r)
+{
+	if (operating_may(r) && operating_resign(r))
+		reply_status(&r->reply, 200, "OK");
+}
+
+static void
+set_priority(struct request *r)
+{
+	int64_t priority;
+
+	if (!operating_may(r))
+		return;
+	if (!header_int64(r->args[0], &priority) || priority < INT32_MIN ||
+	    priority > INT32_MAX)
+		reply_refuse_why(&r->reply, 400, "Bad Request",
+		    "The priority must be an integer from -2147483648 to "
+		    "2147483647.");
+	else if (operating_set_priority(r, (int32_t)priority))
+		reply_status(&r->reply, 200, "OK");
+}
+
 /*
  * For clients of the TCP protocol, which ask with format=json.  That of Node.js
  * has known no state "Master" since version 20, and takes the first member.
@@ -102,7 +126,7 @@ put_master_first(struct gossip_member *members, size_t n)
 	struct gossip_member first = members[0];
 	size_t i = 0;
 
-	while (i < n && strcmp(members[i].state, "Master") != 0)
+	while (i < n && members[i].state != GOSSIP_MASTER)
 		i++;
 	if (i == n)
 		return;
@@ -114,7 +138,7 @@ static void
 gossip(struct request *r)
 {
 	const struct conf *conf = r->server->conf;
-	struct gossip_member members[CONF_MAX_NODES];
+	struct gossip_member members[MEMBERS_MOST];
 	struct gossip g = {.members = members, .url = slice_str(conf->url)};
 	enum err e = members_find(r, members, &g.n);
 
@@ -131,6 +155,9 @@ gossip(struct request *r)
 const struct resource h_agent_resources[] = {
     {"/admin/backup", "GET, POST, OPTIONS",
 	{GET(NULL, show_backup), POST(NULL, NULL, back_up)}},
+    {"/admin/node/priority/*", "POST, OPTIONS",
+	{POST(NULL, NULL, set_priority)}},
+    {"/admin/node/resign", "POST, OPTIONS", {POST(NULL, NULL, resign)}},
     {"/admin/scavenge", "GET, POST, OPTIONS",
 	{GET(NULL, show_scavenge), POST(NULL, &media_info, scavenge)}},
     {"/gossip", "GET, OPTIONS", {GET(&media_gossip, gossip)}},

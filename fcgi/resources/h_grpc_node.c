@@ -118,22 +118,21 @@ struct told {
 	struct message_guid id;
 };
 
-static Pb__NodeState
-state_of(const struct gossip_member *m)
-{
-	if (strcmp(m->state, "Master") == 0)
-		return PB__NODE_STATE__NODE_LEADER;
-	return strcmp(m->state, "Slave") == 0 ? PB__NODE_STATE__NODE_FOLLOWER
-					      : PB__NODE_STATE__NODE_UNKNOWN;
-}
+static const Pb__NodeState states[] = {
+    [GOSSIP_UNKNOWN] = PB__NODE_STATE__NODE_UNKNOWN,
+    [GOSSIP_MASTER] = PB__NODE_STATE__NODE_LEADER,
+    [GOSSIP_REPLICA] = PB__NODE_STATE__NODE_FOLLOWER,
+    [GOSSIP_READ_ONLY] = PB__NODE_STATE__NODE_READ_ONLY_REPLICA};
 
 static void
 set_member(
     struct told *t, const struct request *r, const struct gossip_member *m)
 {
-	struct gossip_endpoint at = members_endpoint(r, m->url);
+	struct gossip_endpoint at = gossip_member_endpoint(m);
 	struct guid id;
 
+	if (m->url.n > 0)
+		at = members_endpoint(r, m->url);
 	guid_from_name(&id, m->listen.n > 0 ? m->listen : m->url);
 	message_guid_set(&t->id, &id, false);
 	t->address = (Pb__Address)PB__ADDRESS__INIT;
@@ -142,7 +141,7 @@ set_member(
 	t->member = (Pb__Member)PB__MEMBER__INIT;
 	t->member.id = &t->id.uuid;
 	t->member.seen = m->seen;
-	t->member.state = state_of(m);
+	t->member.state = states[m->state];
 	t->member.is_alive = m->is_alive;
 	t->member.address = &t->address;
 }
@@ -151,9 +150,9 @@ static void
 gossip(struct request *r)
 {
 	Pb__ClusterInfo m = PB__CLUSTER_INFO__INIT;
-	struct gossip_member members[CONF_MAX_NODES];
-	Pb__Member *list[CONF_MAX_NODES];
-	struct told told[CONF_MAX_NODES];
+	struct gossip_member members[MEMBERS_MOST];
+	Pb__Member *list[MEMBERS_MOST];
+	struct told told[MEMBERS_MOST];
 	enum err e;
 	size_t i;
 

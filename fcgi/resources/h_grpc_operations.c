@@ -64,6 +64,31 @@ restart_groups(struct request *r)
 		refuse_right(r);
 }
 
+static void
+resign(struct request *r)
+{
+	if (!call_read_only(r, MOST_BYTES))
+		return;
+	if (operating_may(r) && operating_resign(r))
+		message_add_nothing(&r->reply.body);
+	else
+		refuse_right(r);
+}
+
+static void
+set_priority(struct request *r)
+{
+	const Pb__PriorityRequest *m =
+	    call_message(r, &pb__priority_request__descriptor, MOST_BYTES);
+
+	if (m == NULL)
+		return;
+	if (operating_may(r) && operating_set_priority(r, m->priority))
+		message_add_nothing(&r->reply.body);
+	else
+		refuse_right(r);
+}
+
 /* Say what to do instead of what Rill does not do by gRPC. */
 static void
 refuse_operation(struct request *r)
@@ -73,9 +98,6 @@ refuse_operation(struct request *r)
 	} others[] = {
 	    {"StopScavenge", "Scavenging cannot be stopped; appends and reads "
 			     "continue while it runs."},
-	    {"SetNodePriority", "Nodes have no priorities; use rillctl "
-				"step-down to hand over the master role."},
-	    {"ResignNode", "Run rillctl step-down on the node."},
 	    {"Shutdown", "Stop the node's services on its machine."},
 	    {"MergeIndexes", "There is nothing to merge."},
 	};
@@ -170,6 +192,8 @@ const struct resource h_grpc_operations_resources[] = {
     {OPERATIONS "StartScavenge", CALL(RESOURCE_WAITS, start_scavenge)},
     {OPERATIONS "RestartPersistentSubscriptions",
 	CALL(RESOURCE_READS, restart_groups)},
+    {OPERATIONS "ResignNode", CALL(RESOURCE_WAITS, resign)},
+    {OPERATIONS "SetNodePriority", CALL(RESOURCE_WAITS, set_priority)},
     {OPERATIONS "*", CALL(RESOURCE_READS, refuse_operation)},
     {"/event_store.client.monitoring.Monitoring/Stats",
 	CALL(RESOURCE_READS, tell_statistics)},

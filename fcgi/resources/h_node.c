@@ -10,6 +10,7 @@
 
 #include "fcgi/formats/json_out.h"
 #include "fcgi/formats/media.h"
+#include "fcgi/resources/members.h"
 #include "fcgi/resources/projector.h"
 #include "fcgi/resources/resource.h"
 #include "fcgi/server/caching.h"
@@ -17,7 +18,6 @@
 #include "fcgi/server/server.h"
 #include "store/base/address.h"
 #include "store/base/conf.h"
-#include "store/base/conf_cluster.h"
 #include "store/base/identity.h"
 #include "store/node/role.h"
 #include "store/node/store.h"
@@ -169,8 +169,26 @@ add_addresses(struct buf *b, const struct address_list *all)
 }
 
 static void
-add_value(struct buf *b, const struct option *o, const struct conf *c)
+add_nodes(struct buf *b, const struct request *r)
 {
+	struct gossip_member members[MEMBERS_MOST];
+	size_t i, n;
+
+	if (members_find(r, members, &n) != ERR_OK) {
+		buf_fail(b);
+		return;
+	}
+	for (i = 0; i < n; i++) {
+		if (i > 0)
+			buf_add_char(b, ',');
+		buf_add_slice(b, members[i].listen);
+	}
+}
+
+static void
+add_value(struct buf *b, const struct option *o, const struct request *r)
+{
+	const struct conf *c = r->server->conf;
 	const void *p = (const char *)c + o->at;
 	const char *text;
 	size_t i;
@@ -194,8 +212,7 @@ add_value(struct buf *b, const struct option *o, const struct conf *c)
 			add_to_list(b, c->hosts[i]);
 		break;
 	case NODES:
-		for (i = 0; c->cluster != NULL && i < c->cluster->nnodes; i++)
-			add_to_list(b, c->cluster->nodes[i].listen);
+		add_nodes(b, r);
 		break;
 	case DURABILITY:
 		buf_add_str(b, durabilities[c->durability != CONF_DISK]);
@@ -207,12 +224,13 @@ add_value(struct buf *b, const struct option *o, const struct conf *c)
 }
 
 static void
-print_option(struct json_out *out, const struct option *o, const struct conf *c)
+print_option(
+    struct json_out *out, const struct option *o, const struct request *r)
 {
 	const char *const *choice = o->choices;
 	struct buf value = {0};
 
-	add_value(&value, o, c);
+	add_value(&value, o, r);
 	json_out_open_item(out, '{');
 	json_out_string_member(out, "name", slice_str(o->name));
 	json_out_string_member(out, "description", slice_str(o->text));
@@ -248,7 +266,7 @@ show_options(struct request *r)
 	caching_never(r);
 	json_out_open(&out, '[');
 	for (i = 0; i < sizeof(options) / sizeof(options[0]); i++)
-		print_option(&out, &options[i], r->server->conf);
+		print_option(&out, &options[i], r);
 	json_out_close(&out, ']');
 }
 

@@ -25,4 +25,13 @@ void operating_refuse(struct request *, const char *why);
  */
 bool operating_scavenge(struct request *, int64_t *pass);
 
+/*
+ * For who may: have the node hand over the master role, or set its priority.
+ * As in KurrentDB, it succeeds where there is nothing to do: a replica does not
+ * resign, and a node that is alone stays master.  False: the reply says why
+ * not.
+ */
+bool operating_resign(struct request *);
+bool operating_set_priority(struct request *, int32_t priority);
+
 #endif

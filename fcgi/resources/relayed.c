@@ -54,10 +54,11 @@ relayed_is_replica(const struct request *r)
 
 /* False: it has no port for this protocol. */
 static bool
-set_master(Pb__TcpMaster *m, const struct request *r, struct slice url)
+set_master(Pb__TcpMaster *m, const struct request *r, struct slice url,
+    char host[CONF_TEXT_MAX + 1])
 {
 	struct gossip_endpoint http = gossip_endpoint(url);
-	struct gossip_tcp tcp = members_tcp(r, url);
+	struct gossip_tcp tcp = members_tcp(r, url, host);
 
 	m->host = m->secure_host = message_bytes(tcp.host);
 	m->port = (int32_t)tcp.port;
@@ -73,13 +74,14 @@ relayed_name_master(struct request *r, uint64_t note)
 {
 	Pb__TcpNotHandled m = PB__TCP_NOT_HANDLED__INIT;
 	Pb__TcpMaster master = PB__TCP_MASTER__INIT;
+	char host[CONF_TEXT_MAX + 1];
 	struct role_view v;
 
 	if (find_master(r, &v)) {
 		m.reason = PB__TCP_NOT_HANDLED__REASON__NOT_MASTER;
 		m.master = &master;
 	}
-	if (m.master == NULL || set_master(&master, r, slice_str(v.url)))
+	if (m.master == NULL || set_master(&master, r, slice_str(v.url), host))
 		tcp_answer_add(&r->reply.body,
 		    (struct relay){.command = TCP_NOT_HANDLED, .note = note},
 		    &m.base);

@@ -51,7 +51,7 @@ export const tending = {
   async "what needs attention stands on top with what to do"(v) {
     await change(v, /\/admin\/default-password$/, inJson((d) => { d.isInUse = false; }));
     await change(v, /\/gossip$/, inJson((d) => d.members.push({ ...d.members[0], externalHttpPort: 9, isAlive: false, state: "Unknown" },
-      { ...d.members[0], externalHttpIp: "::1", externalHttpPort: 8, state: "Slave" })));
+      { ...d.members[0], externalHttpIp: "::1", externalHttpPort: 8, state: "ReadOnlyReplica" })));
     await change(v, /\/info$/, inJson((d) => { d.state = "slave"; }));
     await change(v, /\/metrics$/, (text) => text.replace(/^rill_disk_free_bytes .*/m, "rill_disk_free_bytes 1048576"));
     await change(v, /\/admin\/backup$/, inJson((d) => { d.last = { begunAt: daysAgo(9), endedAt: daysAgo(9), isIncrement: false, bytes: 1, error: null }; }));
@@ -65,7 +65,7 @@ export const tending = {
     assert.match(found[1], /^The disk is nearly full: 1 MiB of .* Free up space/);
     assert.match(found[2], /rillctl backup .*from cron every hour/);
     await v.page.locator(".facts").getByText("replica").waitFor();
-    assert.equal(await v.page.getByRole("row", { name: "replica" }).getByRole("link").getAttribute("href"), "http://[::1]:8/web/#/node");
+    assert.equal(await v.page.getByRole("row", { name: "read-only replica" }).getByRole("link").getAttribute("href"), "http://[::1]:8/web/#/node");
     assert.deepEqual(await v.hindrances(), []);
     await v.shot("attention");
     await v.go();

@@ -1,11 +1,12 @@
-"""/gossip on a node that is alone: a cluster of one."""
+"""/gossip and /admin/node on a node that is alone: a cluster of one."""
 
 import re
 import xml.etree.ElementTree as ElementTree
 
 import pytest
 
-from events import BRIEFLY, event, get, new_name, write
+from events import ADMIN, BRIEFLY, event, get, new_name, write
+from users import make_user
 
 FIELDS = """instanceId timeStamp state isAlive internalTcpIp internalTcpPort
     internalSecureTcpPort externalTcpIp externalTcpPort externalSecureTcpPort
@@ -76,3 +77,24 @@ def test_text_has_the_same_fields(node):
 def test_other_types_and_methods_are_refused(node):
     assert get(node, "/gossip", "text/html").status == 406
     assert node.request("POST", "/gossip", "{}").status == 405
+
+
+@pytest.mark.parametrize("path", ["/admin/node/resign", "/admin/node/priority/-2147483648",
+                                  "/admin/node/priority/2147483647"])
+def test_it_accepts_what_is_meant_for_a_cluster_and_stays_master(node, path):
+    assert node.request("POST", path, headers=ADMIN).status == 200
+    assert get(node, "/gossip").json()["members"][0]["state"] == "Master"
+
+
+@pytest.mark.parametrize("path", ["/admin/node/resign", "/admin/node/priority/1"])
+def test_only_operators_may_resign_or_set_the_priority(node, path):
+    _, ann = make_user(node)
+    assert node.request("POST", path).status == 401
+    assert node.request("POST", path, headers=ann).status == 401
+
+
+@pytest.mark.parametrize("priority", ["high", "1.5", "2147483648", "-2147483649"])
+def test_a_priority_is_an_integer_of_32_bits(node, priority):
+    answer = node.request("POST", f"/admin/node/priority/{priority}", headers=ADMIN)
+    assert answer.status == 400
+    assert b"must be an integer" in answer.body

@@ -48,7 +48,7 @@ def test_scavenging_begins_or_is_under_way(client):
 
 
 @pytest.mark.parametrize("name,instead", [
-    ("ResignNode", "rillctl step-down"), ("Shutdown", "on its machine"),
+    ("MergeIndexes", "nothing to merge"), ("Shutdown", "on its machine"),
     ("StopScavenge", "continue while it runs"), ("NoSuchThing", "no such operation")])
 def test_what_rill_does_not_do_is_refused_with_what_to_do_instead(client, name, instead):
     error = refused(operate, client, name)
@@ -59,7 +59,8 @@ def test_what_rill_does_not_do_is_refused_with_what_to_do_instead(client, name, 
 def test_what_is_not_there_is_not_among_the_supported_methods(client):
     methods = {each.method for each in client.features().methods
                if each.service == "event_store.client.operations.operations"}
-    assert methods == {"startscavenge", "restartpersistentsubscriptions"}
+    assert methods == {"startscavenge", "restartpersistentsubscriptions",
+                       "resignnode", "setnodepriority"}
 
 
 def test_statistics_come_again_and_again(client):
@@ -88,15 +89,21 @@ def test_statistics_do_not_come_before_their_time(client):
     assert len(told) == 1
 
 
-def test_only_operators_may(node, client):
+@pytest.mark.parametrize("name", ["StartScavenge", "RestartPersistentSubscriptions",
+                                  "ResignNode", "SetNodePriority"])
+def test_only_operators_may(node, client, name):
     _, ann = make_user(node)
-    own = [("authorization", ann["Authorization"])]
-    for headers in ((), own):
-        for error in (refused(operate, client, "StartScavenge", headers=headers),
-                      refused(operate, client, "RestartPersistentSubscriptions",
-                              headers=headers)):
-            assert error.code() == CODE.PERMISSION_DENIED
-            assert trailers(error)["exception"] == "access-denied"
+    for headers in ((), [("authorization", ann["Authorization"])]):
+        error = refused(operate, client, name, headers=headers)
+        assert error.code() == CODE.PERMISSION_DENIED
+        assert trailers(error)["exception"] == "access-denied"
+
+
+@pytest.mark.parametrize("name", ["ResignNode", "SetNodePriority"])
+def test_a_single_node_accepts_what_is_meant_for_a_cluster_and_stays_master(
+        node, client, name):
+    assert operate(client, name) == pb.Nothing()
+    assert node.request("GET", "/info").json()["state"] == "master"
 
 
 def test_there_is_nothing_to_restart(client):

@@ -186,7 +186,7 @@ def fill_in(node, path):
     values = {"stream": stream, "consumers": "billing", "login": login, "guid": new_id(), "event": 0,
               "count": 1, "position": 32 * "0", "group": "es", "group2": "queue",
               "group3": "writer", "projection": "%24by_category",
-              "command": "enable", "parked": 0}
+              "command": "enable", "parked": 0, "priority": 0}
     return NAME.sub(lambda match: str(values[match[1]]), path)
 
 

@@ -16,9 +16,9 @@
 
 static const struct gossip_member members[] = {
     {{"10.0.0.1:7001", 13}, {"http://a.example:2113", 21},
-	{{"192.0.2.1", 9}, 1113, 1115}, "Master", true, SEEN, 2074},
+	{{"192.0.2.1", 9}, 1113, 1115}, GOSSIP_MASTER, true, SEEN, 2074, 0},
     {{"[fd00::2]:7001", 14}, {"https://[fd00::2]/es", 20},
-	{{"fd00::2", 7}, 0, 0}, "Slave", false, SEEN, -1},
+	{{"fd00::2", 7}, 0, 0}, GOSSIP_REPLICA, false, SEEN, -1, 0},
 };
 
 static const struct gossip cluster = {members, 2, {"https://[fd00::2]/es", 20}};
@@ -138,7 +138,7 @@ a_lone_node_is_one_member(void **state)
 {
 	static const struct gossip_member alone = {{"", 0},
 	    {"http://127.0.0.1:2113", 21}, {{"127.0.0.1", 9}, 1113, 0},
-	    "Master", true, SEEN, 7};
+	    GOSSIP_MASTER, true, SEEN, 7, 0};
 	static const struct gossip g = {&alone, 1, {"http://127.0.0.1", 16}};
 	const char *text = print(&g, MEDIA_JSON);
 
@@ -146,6 +146,55 @@ a_lone_node_is_one_member(void **state)
 	assert_non_null(strstr(text, "\"internalTcpPort\": 0"));
 	assert_non_null(strstr(text, "\"externalHttpPort\": 2113"));
 	assert_non_null(strstr(text, "\"serverPort\": 80"));
+}
+
+static const char *
+print_member(const struct gossip_member *m)
+{
+	return print(&(struct gossip){m, 1, cluster.url}, MEDIA_JSON);
+}
+
+static void
+a_member_that_does_not_vote_is_a_read_only_replica(void **state)
+{
+	struct gossip_member m = members[0];
+
+	(void)state;
+	m.state = GOSSIP_READ_ONLY;
+	assert_non_null(
+	    strstr(print_member(&m), "\"state\": \"ReadOnlyReplica\""));
+}
+
+static void
+a_member_has_its_priority(void **state)
+{
+	struct gossip_member m = members[0];
+
+	(void)state;
+	m.priority = INT32_MIN;
+	assert_non_null(
+	    strstr(print_member(&m), "\"nodePriority\": -2147483648"));
+}
+
+static void
+a_member_without_a_url_has_its_host_and_no_port(void **state)
+{
+	struct gossip_member m = members[1];
+	const char *text;
+
+	(void)state;
+	m.url = slice_str("");
+	text = print_member(&m);
+	assert_non_null(strstr(text, "\"externalHttpIp\": \"fd00::2\""));
+	assert_non_null(strstr(text, "\"externalHttpPort\": 0"));
+}
+
+static void
+a_port_ends_with_its_url(void **state)
+{
+	(void)state;
+	assert_int_equal(
+	    gossip_endpoint(slice("http://a:211310.0.0.1", 13)).port, 2113);
 }
 
 int
@@ -157,6 +206,11 @@ main(void)
 	    cmocka_unit_test(xml_is_the_references),
 	    cmocka_unit_test(text_is_the_references),
 	    cmocka_unit_test(a_lone_node_is_one_member),
+	    cmocka_unit_test(
+		a_member_that_does_not_vote_is_a_read_only_replica),
+	    cmocka_unit_test(a_port_ends_with_its_url),
+	    cmocka_unit_test(a_member_has_its_priority),
+	    cmocka_unit_test(a_member_without_a_url_has_its_host_and_no_port),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, drop);

@@ -12,7 +12,7 @@ const MOST_POINTS = 150;
  */
 
 /** Event Store's protocol calls a replica a slave. @param {string} state */
-export const roleOf = (state) => state.toLowerCase().replace("slave", "replica");
+export const roleOf = (state) => state.toLowerCase().replace("slave", "replica").replace("readonlyreplica", "read-only replica");
 
 /** @param {Member} member */
 export const addressOf = ({ externalHttpIp: host, externalHttpPort: port }) => `${host.includes(":") ? `[${host}]` : host}:${port}`;
