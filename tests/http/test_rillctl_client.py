@@ -7,6 +7,7 @@ import signal
 import socket
 import subprocess
 import threading
+import time
 
 import pytest
 
@@ -17,6 +18,7 @@ from test_rillctl_user import Terminal
 
 RILLCTL = str(BUILD / "store/rillctl")
 SECONDS = 60
+BUSY_SECONDS = 8  # longer than a connection between nodes may stall
 
 
 def environment(node, **more):
@@ -369,6 +371,25 @@ def test_all_tries_have_one_id(mock):
     assert said(rillctl(mock, "append", "a", text="{}")) == ["7@a"]
     assert len(mock.asked) == 3
     assert len({headers["ES-EventId"] for _, headers in mock.asked}) == 1
+
+
+class Busy(http.server.BaseHTTPRequestHandler):
+    """Leaves the body unread for a while, so that the client cannot send."""
+
+    def do_POST(self):
+        self.server.asked.append(self.path)
+        time.sleep(BUSY_SECONDS)
+        self.rfile.read(int(self.headers["Content-Length"]))
+        self.wfile.write(b"HTTP/1.1 201 Created\r\nLocation: /streams/scans/0\r\n"
+                         b"Content-Length: 0\r\n\r\n")
+
+
+def test_a_large_event_waits_for_a_busy_server_on_one_connection(mock, tmp_path):
+    mock.RequestHandlerClass = Busy
+    mock.socket.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, 65536)
+    (tmp_path / "scan").write_bytes(b"x" * 3_000_000)
+    said(rillctl(mock, "append", "scans", tmp_path / "scan", "--bytes"))
+    assert mock.asked == ["/streams/scans"]
 
 
 def test_a_redirect_is_followed_within_http(mock, node):
