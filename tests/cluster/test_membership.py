@@ -1,203 +1,208 @@
-"""How a cluster comes to be, and what becomes of its nodes' stores."""
+"""Members are added, removed and replaced while a client appends."""
 
+import json
 import re
-import signal
 
-from node import START_SECONDS, wait_until
-from lab import AGENT_PORT
-from netns import PRIVATE
-from recorder import ADMIN, read_all
+from calls import Client
+from members import (Appender, address, await_cluster, await_heard, await_stream, command,
+                     configure, form, gossip, launch, listed, refusal)
+from netns import run
+from node import BUILD, START_SECONDS, wait_until
 
-
-def test_a_lone_nodes_store_becomes_the_clusters_and_its_own_again(make_lab):
-    lab = make_lab(alone=True)
-    first, *others = lab.nodes
-    first.start()
-    first.store_event("before", {"n": 0})
-    first.stop()
-
-    for node in lab.nodes:
-        node.configure([n.member for n in lab.nodes])
-    lab.start()
-    position = first.store_event("during", {"n": 0}).headers["es-position"]
-    for node in others:
-        for stream in ("before", "during"):
-            answer = node.request("GET", f"/streams/{stream}/0", headers={
-                "ES-MinimumPosition": position})
-            assert answer.status == 200, answer.body
-    wait_until(lambda: read_all(first) == read_all(others[0]), START_SECONDS,
-               "all have the same")
-
-    for node in lab.nodes:
-        node.stop()
-    first.configure([])
-    first.start()
-    wait_until(lambda: first.role == "master", START_SECONDS, "it is alone")
-    for stream in ("before", "during"):
-        assert first.request("GET", f"/streams/{stream}/0").status == 200
-    first.store_event("after", {"n": 0})
+READ_ONLY_REPLICA = 14  # in gossip over gRPC
+NOWHERE = "10.77.0.99:7001"  # on the lab's private network
 
 
-def test_who_has_no_copy_of_the_store_yet_is_not_elected(make_lab):
-    """Whose master dies meanwhile: the others would get an empty store."""
-    lab = make_lab(alone=True)
-    first, second, _ = lab.nodes
-    first.start()
-    first.store_event("before", {"n": 0})
-    first.stop()
-
-    for node in lab.nodes:
-        node.configure([n.member for n in lab.nodes])
-    lab.networks.slow_down([second.machine], PRIVATE)
-    first.launch()
-    second.launch()
-    wait_until(lambda: "joined the group" in second.output, START_SECONDS,
-               "the second is let in")
-    first.crash()
-    lab.networks.heal()
-    lab.start()
-    position = first.store_event("after", {"n": 0}).headers["es-position"]
-    for node in lab.nodes:
-        answer = node.request("GET", "/streams/before/0", headers={
-            "ES-MinimumPosition": position})
-        assert answer.status == 200, answer.body
+def launch_newcomer(new, members, **section):
+    """It knows the members, but their rill.json does not name it."""
+    launch([new], among=[*members, new], **section)
+    await_heard(members[0], new)
 
 
-def test_a_node_with_a_new_disk_gets_everything(lab):
-    for n in range(3):
-        lab.master.store_event("kept", {"n": n})
-    node = lab.followers[0]
-    node.stop()
-    node.wipe()
-    lab.master.store_event("kept", {"n": 3})
-    node.start()
-    wait_until(lambda: node.role == "replica" and
-               node.request("GET", "/streams/kept/3").status == 200,
-               START_SECONDS, "it has all")
-    wait_until(lambda: node.request(
-        "GET", "/streams/%24all", headers=ADMIN).status == 200, START_SECONDS,
-        "it knows the administrator")
-    assert read_all(node) == read_all(lab.master)
+def line_of(node, other):
+    """The line that rillctl cluster prints there for the other."""
+    return next(line for line in command(node, "cluster").splitlines() if other.base in line)
 
 
-def test_a_node_that_alone_is_left_of_a_new_group_lets_the_others_in(lab):
-    """Members by the list, which cannot vote: what is left of nodes that die
-    again and again while they are let in."""
-    first, *others = lab.nodes
-    first.store_event("kept", {"n": 0})
-    wait_until(lambda: first.request("GET", "/streams/kept/0").status == 200,
-               START_SECONDS, "the first node has it, too")
-    for node in lab.nodes:
-        node.stop()
-    for node in others:
-        node.wipe()
-    (first.store / "settled").unlink(missing_ok=True)  # after a minute
-    lab.start()
-    assert "all other nodes are empty" in first.output
-    assert first.request("GET", "/streams/kept/0").status == 200
-    for node in others:
-        wait_until(lambda: read_all(node) == read_all(first), START_SECONDS,
-                   "it has everything")
+def offered(node, *words):
+    """What the shell offers as the next word."""
+    line = " ".join(["rillctl", "--config", str(node.config), *words, ""])
+    return set(run(BUILD / "store/rillctl", "complete", "--", line, "").split())
 
 
-def told(node):
-    """What rillctl cluster says: the role of each URL."""
-    _, said = node.rillctl("cluster")
-    return {url: role for role, url in
-            re.findall(r"^(\w+) .*(http://\S+)", said, re.M)}
+def test_a_node_that_no_member_names_is_a_member_once_it_is_added(make_lab):
+    *three, new = nodes = make_lab(count=4).nodes
+    master = form(three)
+    launch_newcomer(new, three)
+    assert line_of(three[0], new).endswith(f"{new.base} (not a member)")
+    assert new.base not in gossip(three[0])
+    assert new.request_once("GET", "/streams/any").status == 503
+
+    replica = next(node for node in three if node is not master)
+    with Appender(three) as appender:
+        said = command(replica, "add-node", address(new), "--json")
+        await_cluster(nodes)
+    assert json.loads(said) == {"added": address(new), "votes": True}
+    appender.check(nodes)
+    assert list(gossip(three[0])) == [node.base for node in nodes]
 
 
-def refusal(node, address):
-    """What rillctl says to forgetting what it must not."""
-    status, said = node.rillctl("forget", address)
-    assert status != 0
-    return said
+def test_a_node_that_does_not_vote_serves_as_a_read_only_replica(make_lab):
+    *three, new = make_lab(count=4).nodes
+    form(three)
+    launch_newcomer(new, three)
+    command(three[0], "add-node", address(new), "--no-vote")
+    await_cluster(three, others=[new])
+    with Appender([new]) as appender:
+        assert line_of(three[0], new).endswith(f"{new.base} (does not vote)")
+        assert gossip(three[0])[new.base]["state"] == "ReadOnlyReplica"
+        with Client(f"{new.host}:{new.port}") as client:
+            assert client.gossip().members[3].state == READ_ONLY_REPLICA
+    appender.check([new])
 
 
-def test_a_node_that_was_replaced_is_forgotten(make_lab):
-    """Until then its machine counts: three and a dead one are four."""
-    lab = make_lab(count=4)
-    *kept, new = lab.nodes
-    *_, old = kept
-    for node in kept:
-        node.configure([n.member for n in kept])
+def test_a_node_that_does_not_vote_makes_no_majority(make_lab):
+    *two, reader = nodes = make_lab().nodes
+    launch(two, among=nodes)
+    launch([reader], among=nodes, votes=False)
+    master = await_cluster(two, others=[reader])
+    next(node for node in two if node is not master).crash()
+    assert master.once.append("lost", {}).status == 503
+
+
+def test_a_member_loses_its_vote_and_gets_it_back(make_lab):
+    *two, third = nodes = make_lab().nodes
+    form(nodes)
+    with Appender(nodes) as appender:
+        command(two[0], "add-node", address(third), "--no-vote")
+        await_cluster(two, others=[third])
+        command(two[0], "add-node", address(third))
+        await_cluster(nodes)
+    appender.check(nodes)
+
+
+def test_the_master_is_removed_and_stays_out_until_it_is_added_again(make_lab):
+    nodes = make_lab().nodes
+    removed = form(nodes)
+    two = [node for node in nodes if node is not removed]
+    with Appender(two) as appender:
+        command(two[0], "remove-node", address(removed))
+        await_cluster(two)
+        removed.stop()
+        removed.launch()
+        await_heard(removed, two[0])
+        appender.await_more()
+        assert not await_heard(two[0], removed)["isMember"]
+        assert gossip(two[0])[removed.base]["state"] == "Unknown"
+        assert removed.once.append("refused", {}).status == 503
+
+        command(two[0], "add-node", address(removed))
+        await_cluster(nodes)
+    appender.check(nodes)
+
+
+def test_a_removed_node_no_longer_counts_towards_a_majority(make_lab):
+    *three, dead = make_lab(count=4).nodes
+    form([*three, dead])
+    dead.crash()
+    await_cluster(three, dead=[dead])
+    with Appender(three[:2]) as appender:
+        command(three[0], "remove-node", address(dead))
+        await_cluster(three)
+        three[2].crash()
+    appender.check(three[:2])
+
+
+def test_a_node_with_a_new_disk_takes_its_old_place_without_a_command(make_lab):
+    *two, wiped = nodes = make_lab().nodes
+    form(nodes)
+    with Appender(two) as appender:
+        wiped.crash()
+        wiped.wipe()
+        appender.await_more()
+        wiped.launch()
+        await_cluster(nodes)
+    appender.check(nodes)
+
+
+def test_a_dead_node_is_replaced_by_one_at_another_address(make_lab):
+    *two, dead, new = make_lab(count=4).nodes
+    form([*two, dead])
+    dead.crash()
+    await_cluster(two, dead=[dead])
+    with Appender(two) as appender:
+        launch_newcomer(new, two)
+        assert offered(two[0], "replace-node") == set(map(address, [*two, dead]))
+        assert offered(two[0], "replace-node", address(dead)) == {address(new)}
+        command(two[0], "replace-node", address(dead), address(new))
+        await_cluster([*two, new])
+    appender.check([*two, new])
+
+
+def test_a_dead_nodes_successor_may_be_listed_before_it_runs(make_lab):
+    """Two of the four that rill.json names are still a majority of the members."""
+    *two, dead, new = nodes = make_lab(count=4).nodes
+    form([*two, dead])
+    dead.crash()
+    with Appender(two) as appender:
+        for node in two:
+            node.stop()
+            launch([node], among=nodes)
+            await_cluster(two, dead=[dead])
+            appender.await_more()
+        launch([new], among=nodes)
+        await_cluster([*two, new], dead=[dead])
+    appender.check([*two, new])
+
+
+def test_only_a_member_that_is_no_longer_listed_is_forgotten(make_lab):
+    *two, dead = nodes = make_lab().nodes
+    form(nodes)
+    for node in nodes:
+        node.crash()
+    launch(two)
+    await_cluster(two, dead=[dead])
+    wait_until(lambda: re.search(rf"^unlisted .* {address(dead)}$",
+                                 command(two[0], "cluster"), re.M),
+               START_SECONDS, "it is shown as unlisted")
+    assert [each["isAlive"] for each in gossip(two[0]).values()] == [True, True, False]
+    for wrong in (address(two[1]), NOWHERE):
+        assert "unlisted" in refusal(two[0], "forget", wrong)
+    command(two[0], "forget", address(dead))
+    await_cluster(two)
+    assert list(gossip(two[0])) == [node.base for node in two]
+
+
+def test_a_change_that_makes_no_sense_is_refused_and_changes_nothing(make_lab):
+    one, other, _ = nodes = make_lab().nodes
+    form(nodes)
+    for words in (["add-node", "no address"], ["add-node", "\udcff"], ["remove-node", NOWHERE],
+                  ["replace-node", NOWHERE, address(other)],
+                  ["replace-node", address(other), "no address"]):
+        status, said = one.rillctl(*words)
+        assert status == 65, (words, said)
+    assert [row["isVoter"] for row in listed(one).values()] == [True] * 3
+
+
+def test_the_last_member_that_votes_cannot_leave(make_lab):
+    only, = nodes = make_lab(count=1).nodes
+    form(nodes)
+    refusal(only, "remove-node", address(only))
+    refusal(only, "add-node", address(only), "--no-vote")
+    only.store_event("after", {})
+
+
+def test_seeds_let_in_no_more_nodes_than_the_size(make_lab):
+    *two, extra = nodes = make_lab().nodes
+    for node in nodes:
+        configure(node, seeds=[two[0].member["listen"]], size=2)
+    for node in two:
         node.launch()
-    wait_until(lambda: [n.role for n in kept].count("replica") == 2,
-               START_SECONDS, "three are up")
-    kept[0].store_event("kept", {"n": 0})
-    old.crash()
-
-    now = [node for node in lab.nodes if node is not old]
-    for node in now:
-        node.stop()
-        node.configure([n.member for n in now])
-        node.launch()
-    wait_until(lambda: [n.role for n in now].count("replica") == 2,
-               START_SECONDS, "the new one has joined")
-    # An agent that has just joined may begin anew, and know nobody then.
-    unlisted = f"{old.machine.address(PRIVATE)}:{AGENT_PORT}"
-    wait_until(lambda: re.search(
-        rf"^unlisted .* {unlisted}$", now[0].rillctl("cluster")[1], re.M),
-        START_SECONDS, "it is shown")
-    for wrong in (now[1].member["listen"], "10.9.9.9:1", "\udcff"):
-        wait_until(lambda: "unlisted" in refusal(now[0], wrong), START_SECONDS,
-                   "it says what can be forgotten")
-    wait_until(lambda: now[0].rillctl("forget", unlisted)[0] == 0,
-               START_SECONDS, "it is put out")
-    wait_until(lambda: not any("unlisted" in n.rillctl("cluster")[1]
-                               for n in now), START_SECONDS, "it is forgotten")
-    # Two of three are more than half again, and elect one of them.
-    lab.master.crash()
-    left = next(node for node in now if node.is_up)
-    left.store_event("kept", {"n": 1})  # two go on alone
-
-
-def test_a_master_that_steps_down_is_followed_by_another(lab):
-    old = lab.master
-    # One that cannot write its master file meanwhile.
-    hindered = lab.followers[0]
-    (hindered.store / "master.new").mkdir()
-    wait_until(lambda: "not the master" in hindered.rillctl("step-down")[1],
-               START_SECONDS, "it says that it is not the master")
-    assert old.rillctl("step-down")[0] == 0
-    wait_until(lambda: lab.find_master() not in (None, old), START_SECONDS,
-               "there is another master")
-    lab.await_whole()
-    for node in lab.nodes:
-        wait_until(lambda: told(node) == {
-            n.base: n.role for n in lab.nodes}, START_SECONDS,
-            "rillctl cluster says what they are")
-    wait_until(lambda: "master: Is a directory" in hindered.output,
-               START_SECONDS, "it could not")
-    (hindered.store / "master.new").rmdir()
-    for node in lab.nodes:
-        wait_until(node.says_who_is_master, START_SECONDS,
-                   "the master file says what it is")
-
-
-def test_log_files_that_were_made_in_advance_are_replicated_and_recovered(lab):
-    master, (killed, wiped) = lab.master, lab.followers
-    large = {"p": "x" * (3 << 20)}
-    for n in range(3):
-        master.store_event(f"large-{n}", large)
-    spares = [node.store / "__db.spare-log" for node in lab.nodes]
-    wait_until(lambda: all(spare.exists() for spare in spares), START_SECONDS,
-               "each node has its next log file")
-    inodes = [spare.stat().st_ino for spare in spares]
-    for n in range(3, 12):
-        last = master.store_event(f"large-{n}", large).headers["es-position"]
-
-    def has_all(node):
-        return node.request("GET", "/streams/large-11/0", headers={
-            "ES-MinimumPosition": last, "Accept": "application/json"}).json() == large
-
-    assert all(map(has_all, lab.nodes))
-    assert inodes == [(node.store / "log.0000000002").stat().st_ino for node in lab.nodes]
-    wiped.stop()
-    wiped.wipe()
-    recoveries = killed.output.count("recovered in")
-    killed.signal("custodian", signal.SIGKILL)
-    wait_until(lambda: killed.output.count("recovered in") > recoveries, START_SECONDS,
-               "it is recovered")
-    lab.start()
-    assert all(map(has_all, lab.nodes))
+    master = await_cluster(two)
+    extra.launch()
+    await_heard(master, extra)
+    with Appender(two):
+        pass
+    assert not listed(master)[address(extra)]["isMember"]
+    command(master, "add-node", address(extra))
+    await_stream([extra], Appender.STREAM)

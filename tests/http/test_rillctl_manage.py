@@ -259,6 +259,27 @@ def test_status_and_cluster_need_only_a_url(own):
     assert remote(own, "clients") == []
 
 
+def test_cluster_shows_each_nodes_address_and_who_does_not_vote(mock):
+    members = [{"state": state, "internalTcpIp": host, "internalTcpPort": 7001,
+                "externalHttpIp": host, "externalHttpPort": 2113, "lastCommitPosition": -1}
+               for state, host in [("Master", "a"), ("ReadOnlyReplica", "::1"), ("Unknown", "c")]]
+    mock.page = lambda _: (200, "application/json", json.dumps({"members": members}))
+    assert [(row.get("role"), row["listen"], row.get("isVoter"))
+            for row in remote(mock, "cluster")] == [
+        ("master", "a:7001", True), ("replica", "[::1]:7001", False), (None, "c:7001", None)]
+    assert said(admin(mock, "cluster", "--url", mock.base))[2].endswith(
+        "  http://[::1]:2113 (does not vote)")
+    assert [line.split()[-1] for line in on_a_terminal(mock, "cluster")] == [
+        "ADDRESS", "a:7001", "[::1]:7001", "c:7001"]
+
+
+@pytest.mark.parametrize("words", [["add-node", "a:1"], ["remove-node", "a:1"],
+                                   ["replace-node", "a:1", "b:1"], ["rebuild-cluster"]])
+def test_a_single_node_refuses_changes_of_its_cluster(own, words):
+    run = rillctl(own, *words, RILL_CONFIG=str(own.data / "run/rill.json"))
+    assert_refused(run, 65, "not in a cluster")
+
+
 def test_a_remote_backup_is_complete_when_the_command_ends(own, tmp_path):
     fill(own, new_name(), 3)
     status, = remote(own, "status")
