@@ -18,7 +18,7 @@ struct identity;
 
 #define MSG_VERSION 2 /* a node that does not know it refuses */
 
-/* The kinds, beside PULSE_MSG: see pulse_msg.h. */
+/* The kinds. */
 #define FORWARD_MSG    1
 #define FORWARD_LIST   3
 #define FORWARD_TASK   4

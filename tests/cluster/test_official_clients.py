@@ -4,13 +4,17 @@ Node's and Go's do not require the leader for their writes, and are left out.
 """
 
 import contextlib
+import os
 import re
+import sys
 import uuid
 
 import pytest
 
-from clients.applications import Application
 from node import START_SECONDS, wait_until
+
+sys.path.append(os.path.join(os.path.dirname(__file__), "../clients"))
+from applications import Application  # noqa: E402
 
 READS = 20
 
