@@ -1,11 +1,11 @@
 """The suites of this folder run in a network namespace of their own."""
 
+import signal
+
 import pytest
 
 from lab import CALM, Lab
 from netns import Client
-from skips import machine_cannot
-from versions import RELEASED, append, start_released, upgrade
 
 
 @pytest.fixture(scope="session")
@@ -40,13 +40,25 @@ def lab(make_lab):
     return three
 
 
+@pytest.fixture(scope="module")
+def cluster(client_namespace, tmp_path_factory):
+    """Like lab, but all tests of a file share it, and can have no other."""
+    three = Lab(tmp_path_factory.mktemp("lab"), **CALM)
+    try:
+        three.start()
+        yield three
+    finally:
+        three.tell()
+        three.close()
+
+
 @pytest.fixture
-def mixed(make_lab):
-    """Two nodes of the release, and one of today, which is no master."""
-    if RELEASED is None:
-        machine_cannot("upgrade: RILL_RELEASED names no build of a release")
-    lab = make_lab(**CALM)
-    start_released(lab)
-    append(lab)
-    upgrade(lab, lab.followers[0])
-    return lab
+def healed(cluster):
+    """The same, for a test that cuts networks or stops nodes."""
+    yield cluster
+    cluster.tell()
+    cluster.networks.heal()
+    for node in cluster.nodes:
+        node.machine.signal_all(signal.SIGCONT)
+        node.launch()
+    cluster.await_whole()

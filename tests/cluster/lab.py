@@ -47,6 +47,8 @@ class ClusterNode(PatientNode):
         self.host = machine.address(PUBLIC)
         self.agent = self.front = self.gateway = None
         self.more_environment = {}  # before configure()
+        self.listen = f"{machine.address(PRIVATE)}:{AGENT_PORT}"  # likewise
+        self.wrapper = []  # a command that runs each of its programs
         self.data.mkdir(parents=True)
         self.use(BUILD)
         self.clock = WallClock(self.data / "clock")
@@ -82,8 +84,7 @@ class ClusterNode(PatientNode):
     @property
     def member(self):
         """Its entry in the list of nodes."""
-        return {"listen": f"{self.machine.address(PRIVATE)}:{AGENT_PORT}",
-                "url": self.base}
+        return {"listen": self.listen, "url": self.base}
 
     def store_event(self, stream, data):
         """Append it; the answer."""
@@ -125,7 +126,8 @@ class ClusterNode(PatientNode):
             '"127.0.0.1"', BIND % f"{self.lab.sockets}/{self.data.name}.http"))
 
     def keep(self, *command):
-        return Kept(self.machine.enter(*command), self.data / "run", self.log)
+        return Kept(self.machine.enter(*self.wrapper, *command),
+                    self.data / "run", self.log)
 
     def launch(self):
         """Start what is not running."""
@@ -239,9 +241,10 @@ class ClusterNode(PatientNode):
 
     @property
     def has_copy(self):
-        """A replica is one before it has all of the store, and until then the
-        others cannot elect a master with it."""
-        return self.role == "master" or (self.store / "whole").exists()
+        """Up to 0.3 a node says that it is a replica before it has the store."""
+        if self.build != BUILD and self.role == "replica":
+            return (self.store / "whole").exists()
+        return self.role is not None
 
     def says_who_is_master(self):
         """Whether its master file does, which is for others than Rill."""

@@ -4,48 +4,13 @@ import json
 import time
 import uuid
 
-import pytest
-
-from events import basic
-from lab import CALM, Lab
+from events import FOREVER, basic, link
 from netns import PRIVATE
 from node import START_SECONDS, wait_until
 from recorder import ADMIN, ATOM_JSON, BATCH_JSON
 
 REQUIRED = {"ES-RequireMaster": "True"}
 TEXT = "text/plain; charset=utf-8"
-
-
-def await_joined(lab):
-    """While members join, who is master may be unknown for a moment."""
-    def joined():
-        members = lab.master.request("GET", "/gossip").json()["members"]
-        return (len(members) == len(lab.nodes)
-                and all(member["isAlive"] for member in members)
-                and all(post(node, "first", {}).status == 201
-                        for node in lab.nodes))
-    wait_until(joined, START_SECONDS, "all have joined")
-    lab.await_whole()
-
-
-@pytest.fixture(scope="module")
-def cluster(client_namespace, tmp_path_factory):
-    lab = Lab(tmp_path_factory.mktemp("lab"), **CALM)
-    try:
-        lab.start()
-        await_joined(lab)
-        yield lab
-    finally:
-        lab.tell()
-        lab.close()
-
-
-@pytest.fixture
-def healed(cluster):
-    """For a test that cuts networks."""
-    yield cluster
-    cluster.networks.heal()
-    cluster.await_whole()
 
 
 def batch(*data):
@@ -187,6 +152,27 @@ def test_a_read_waits_for_its_minimum_position(cluster):
             assert answer.json()["title"] == f"{n}@waited"
 
 
+def test_caches_may_keep_an_event_as_soon_as_any_node_shows_it(cluster):
+    for n, writer in enumerate(cluster.nodes * 2):
+        position = write(writer, "cached", {"n": n})
+        for node in (writer, *cluster.nodes):
+            page = get(node, "/streams/cached", **up_to(position))
+            assert "etag" in page.headers
+            answer = get(node, f"/streams/cached/{n}")
+            assert answer.headers["cache-control"] == FOREVER
+
+
+def test_every_node_has_a_category_with_its_events_and_links(cluster):
+    wanted = []
+    for n, node in enumerate(cluster.nodes):
+        write(node, f"order-{n}", {})
+        position = link(node, "order-all", f"0@order-{n}").headers["es-position"]
+        wanted += [f"0@order-{n}"] * 2
+    for node in cluster.nodes:
+        page = get(node, "/streams/%24ce-order/0/forward/20", **up_to(position))
+        assert [e["title"] for e in reversed(page.json()["entries"])] == wanted
+
+
 def test_gossip_knows_every_member(cluster):
     write(cluster.master, "gossip", {})
     for node in cluster.nodes:
@@ -231,6 +217,17 @@ def test_without_a_quorum_nothing_is_promised(healed):
             assert answer.status == 503, (answer.status, answer.body)
             assert int(answer.headers["retry-after"]) > 0
         assert get(node, "/streams/cut").status == 200
+
+
+def test_what_no_quorum_has_is_shown_by_nobody(healed):
+    old = healed.master
+    write(old, "unconfirmed", {"n": 0})
+    healed.networks.cut_off([old.machine], PRIVATE)
+    assert post(old.once, "unconfirmed", {"n": 1}).status == 503
+    for node in healed.nodes:
+        assert get(node, "/streams/unconfirmed/1").status == 404
+    page = get(old, "/streams/unconfirmed").json()
+    assert [entry["title"] for entry in page["entries"]] == ["0@unconfirmed"]
 
 
 def test_a_master_that_is_cut_off_is_followed_by_another(healed):

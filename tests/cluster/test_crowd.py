@@ -1,4 +1,4 @@
-"""More connections to each node's worker than the library's select() takes."""
+"""Thousands of long polls at each node, while one node leaves and comes back."""
 
 import re
 import selectors
@@ -8,8 +8,8 @@ import time
 from events import event, path, post
 from node import START_SECONDS, wait_until
 
-POLLS = 1500  # at each node; select() takes descriptors up to 1023
-MORE = 50  # that take the numbers of the connections to a node that has gone
+POLLS = 1500  # at each node
+MORE = 50  # that come while the node is away
 SECONDS = 120  # the processors are shared by all nodes and clients
 STREAM = "crowded"
 FIRST_LINE = re.compile(rb"HTTP/1\.[01] (\d+) ")
@@ -54,7 +54,6 @@ class Polls:
         for key in list(self.sockets.get_map().values()):
             key.fileobj.close()
         self.sockets.close()
-
 
     def all_wait(self):
         said = self.node.request("GET", "/metrics", seconds=SECONDS)

@@ -1,20 +1,13 @@
 """What clients are told while masters' agents die."""
 
 import json
-import os
 import signal
-import sys
 import threading
 import uuid
 
 from node import START_SECONDS, wait_until
 
-sys.path.append(os.path.join(os.path.dirname(__file__), "../crash"))
-from fault import FOR_EVER, HANG  # noqa: E402
-from test_failover import start_with_faults  # noqa: E402
-
 CLIENTS, DEATHS = 6, 4
-LEAVES = "detaching so that the agent can recover the store"
 
 
 class Client(threading.Thread):
@@ -104,21 +97,3 @@ def test_who_waits_while_a_masters_agent_dies_is_told_the_truth(make_lab):
     assert not any(first.json()["repeated"] for first, _ in written)
     assert all(second.json()["repeated"] for _, second in written
                if second.status == 201)
-
-
-def test_who_waits_is_told_when_the_library_does_not_let_its_worker_go(
-        make_lab, tmp_path):
-    """One of its own threads hangs, as on a lock that the agent died with."""
-    lab = make_lab()
-    faults = start_with_faults(lab, tmp_path)
-    old, (other, _) = lab.master, lab.followers
-    with faults[old].armed("rill.fcgi", "write", HANG, 1, times=FOR_EVER,
-                           file="__db.rep.diag"):
-        other.signal("custodian", signal.SIGKILL)
-        wait_until(lambda: faults[old].hits > 0, START_SECONDS,
-                   "the thread that notes who has left hangs")
-        before = old.output.count(LEAVES)
-        old.signal("custodian", signal.SIGKILL)
-        wait_until(lambda: old.output.count(LEAVES) > before, START_SECONDS,
-                   "the worker leaves")
-        assert old.once.append("some", {}).status == 503

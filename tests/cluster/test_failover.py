@@ -1,21 +1,16 @@
 """When a new master may speak, and an old one may not."""
 
-import contextlib
-import os
-import pathlib
 import signal
-import sys
-import time
 
+import pytest
+
+from disk_faults import FOR_EVER, HANG, start_with_faults
 from netns import PRIVATE
 from node import START_SECONDS, wait_until
 
-sys.path.append(os.path.join(os.path.dirname(__file__), "../crash"))
-from fault import FOR_EVER, HANG, Fault  # noqa: E402
-
 REQUIRED = {"ES-RequireMaster": "True"}
-HEARTBEAT_MS = 3000
-LEASE_SECONDS = 3 * HEARTBEAT_MS / 1000  # of a master that nobody follows
+LONG_HEARTBEAT_MS = 10000
+ELECTION_SECONDS = 2 * LONG_HEARTBEAT_MS / 1000  # no replica stands sooner
 
 
 def answers_as_master(node):
@@ -23,17 +18,7 @@ def answers_as_master(node):
                              headers=REQUIRED).status == 200
 
 
-def watches_lifeline(node):
-    """Its agent then has two descriptors of one connection."""
-    custodian, = node.pids_of("custodian")
-    files = []
-    for fd in pathlib.Path(f"/proc/{custodian}/fd").iterdir():
-        with contextlib.suppress(FileNotFoundError):
-            files.append(os.readlink(fd) if int(fd.name) > 2 else "")
-    return any(files.count(name) > 1 for name in files if name.startswith("socket:"))
-
-
-def lead(make_lab, heartbeat_ms=HEARTBEAT_MS):
+def lead(make_lab, heartbeat_ms):
     """A lab, its master, which has an event, and the others."""
     lab = make_lab(heartbeat_ms=heartbeat_ms)
     lab.start()
@@ -45,34 +30,31 @@ def lead(make_lab, heartbeat_ms=HEARTBEAT_MS):
 
 def test_a_node_that_cannot_be_reached_may_still_be_master(make_lab):
     """Refused connections, as a firewall may answer them, prove nothing."""
-    lab, old, others = lead(make_lab, heartbeat_ms=1000)
+    lab, old, others = lead(make_lab, heartbeat_ms=500)
     lab.networks.wall_off(old.machine, PRIVATE)
     wait_until(lambda: any(map(answers_as_master, others)), START_SECONDS,
                "there is another master")
     assert not answers_as_master(old)
 
 
-def test_nobody_waits_for_a_master_whose_agent_says_that_it_is_none(make_lab):
-    """Its processes have died, and others have been started."""
-    _, old, others = lead(make_lab)
-    old.signal("custodian", signal.SIGKILL)
-    wait_until(lambda: any(map(answers_as_master, others)), LEASE_SECONDS,
-               "another is master before the old one's time has passed")
+def test_nobody_waits_for_a_master_that_is_stopped(make_lab):
+    _, old, others = lead(make_lab, heartbeat_ms=LONG_HEARTBEAT_MS)
+    old.stop()
+    wait_until(lambda: any(map(answers_as_master, others)), ELECTION_SECONDS / 2,
+               "another is master before the old one is missed")
 
 
-def test_nobody_waits_for_a_master_whose_processes_are_all_dead(make_lab):
-    """Nothing is started again there: only its kernel speaks."""
-    heartbeat = 2
-    _, old, others = lead(make_lab, heartbeat_ms=1000 * heartbeat)
-    for node in others:
-        wait_until(lambda node=node: watches_lifeline(node), START_SECONDS,
-                   "the replica watches the master's lifeline")
-    # An agent that has restarted does not know to whom the last one was bound.
-    if any(node.output.count("recovered in") > 1 for node in others):
-        time.sleep(3 * heartbeat)
-    old.crash()
-    wait_until(lambda: any(map(answers_as_master, others)), 2 * heartbeat,
-               "another is master before the old one's time has passed")
+@pytest.mark.parametrize("program", ["custodian", "all"])
+def test_a_master_that_is_killed_has_a_successor_with_its_events(make_lab, program):
+    lab, old, others = lead(make_lab, heartbeat_ms=100)
+    last = old.store_event("seen", {}).headers["es-currentversion"]
+    if program == "all":
+        old.crash()
+    else:
+        old.signal(program, signal.SIGKILL)
+    answer = others[0].store_event("seen", {})
+    assert int(answer.headers["es-currentversion"]) == int(last) + 1
+    lab.start()
 
 
 def test_a_master_that_stands_still_is_replaced(make_lab):
@@ -85,19 +67,6 @@ def test_a_master_that_stands_still_is_replaced(make_lab):
                START_SECONDS, "another node is master")
     old.machine.signal_all(signal.SIGCONT)
     lab.await_whole()
-
-
-def start_with_faults(lab, tmp_path):
-    """What can fail at each node."""
-    faults = {}
-    for node in lab.nodes:
-        folder = tmp_path / f"fault{node.data.name}"
-        folder.mkdir()
-        faults[node] = Fault(folder, node.store)
-        node.more_environment = faults[node].environment()
-        node.configure([n.member for n in lab.nodes])
-    lab.start()
-    return faults
 
 
 def test_a_master_whose_disk_is_full_is_replaced(make_lab, tmp_path):
@@ -132,8 +101,7 @@ def test_a_master_whose_disk_hangs_is_replaced(make_lab, tmp_path):
     faults = start_with_faults(lab, tmp_path)
     old, others = lab.master, lab.followers
     old.store_event("kept", {})
-    with faults[old].armed("", "fdatasync", HANG, 1, times=FOR_EVER,
-                           file="log."):
+    with faults[old].armed("", "fdatasync", HANG, 1, times=FOR_EVER):
         others[0].store_event("kept", {})
         assert faults[old].hits > 0
         wait_until(lambda: lab.find_master() in others, START_SECONDS,

@@ -1,5 +1,6 @@
 """make cluster: what it prints, and how it starts and stops."""
 
+import json
 import os
 import signal
 
@@ -23,7 +24,6 @@ def test_it_prints_url_and_role_of_each_and_stops_them(started):
         (started.port + n, str(started.folder / str(n))) for n in (1, 2, 3)]
     assert sorted(role for _, role, _ in printed) == [
         "master", "replica", "replica"]
-    # A replica that has just joined may begin anew, and know no master then.
     wait_until(lambda: [started.state(node) for node in started.nodes] ==
                [role.replace("replica", "slave") for _, role, _ in printed],
                START_SECONDS, "each is what was printed")
@@ -33,6 +33,15 @@ def test_it_prints_url_and_role_of_each_and_stops_them(started):
     for n in (1, 2, 3):
         assert (started.folder / f"{n}.log").read_text().endswith(
             "rill: stopped\n")
+
+
+def test_the_nodes_share_a_secret_that_only_the_owner_can_read(started):
+    started.await_greeting()
+    secret = started.folder / "secret"
+    assert secret.stat().st_mode & 0o077 == 0
+    for n in (1, 2, 3):
+        settings = json.loads((started.folder / f"{n}/run/rill.json").read_text())
+        assert settings["cluster"]["secret_file"] == str(secret)
 
 
 def test_a_node_that_dies_ends_all(started):

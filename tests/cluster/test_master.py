@@ -18,7 +18,6 @@ class Pair:
     """The master, and a node that follows it."""
 
     def __init__(self, cluster):
-        # One that has just joined may begin anew, and be neither.
         states = wait_until(lambda: self.look(cluster), START_SECONDS,
                             "each node has a role")
         self.master, self.replica = states["master"], states["slave"]

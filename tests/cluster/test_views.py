@@ -1,10 +1,16 @@
 """What the nodes say of each other while their master changes."""
 
+import re
 import threading
 
-from test_membership import told
-
 from node import START_SECONDS, wait_until
+
+
+def told(node):
+    """What rillctl cluster says: the role of each URL."""
+    _, said = node.rillctl("cluster")
+    return {url: role for role, url in
+            re.findall(r"^(\w+) .*(http://\S+)", said, re.M)}
 
 
 class Onlooker(threading.Thread):

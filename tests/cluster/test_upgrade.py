@@ -1,0 +1,244 @@
+"""Clusters of earlier releases get today's programs, and lose nothing.
+
+releases.py says where their programs come from.
+"""
+
+import contextlib
+import json
+import time
+
+import pytest
+
+from events import (ADMIN, ATOM, JSON, basic, event, fill, get, link, path, post,
+                    stored_ids)
+from groups import answer_for, make, take
+from lab import CALM
+from netns import PRIVATE
+from node import BUILD
+from releases import released
+from rolling import Clients, restart
+from stores import (EventsFile, append_each, assert_sound, await_agent,
+                    await_events, await_master_among, rillctl)
+
+ANN = "ann", "battery staple"
+KNOCKING_SECONDS = 2  # long enough for a node to call the others many times
+# A worker of a release that stops may cut off requests that are coming in.
+CUT_OFF = (400, 500)
+
+
+def start_anew(lab, build, kept=None):
+    """Under load a release now and then never forms its cluster.  That cannot be
+    mended any more, so it gets empty disks and a second try."""
+    for node in lab.nodes:
+        node.use(build)
+    try:
+        lab.start()
+    except AssertionError:
+        for node in lab.nodes:
+            node.crash()
+            if node is not kept:
+                node.wipe()
+        lab.start()
+
+
+def category(node):
+    page = get(node, path("$ce-order", 0, "forward", 100), ATOM)
+    assert page.status == 200, page.body
+    return [entry["title"] for entry in reversed(page.json()["entries"])]
+
+
+class Belongings:
+    """What users had in the cluster before the upgrade."""
+
+    def __init__(self, lab):
+        self.lab, master = lab, lab.master
+        answer = master.request(
+            "POST", "/users/", json.dumps({"loginName": ANN[0], "password": ANN[1]}),
+            {"Content-Type": JSON, **ADMIN})
+        assert answer.status == 201, answer.body
+        make(master, "order-1", messageTimeoutMilliseconds=1000)
+        self.ids = fill(master, "order-1", 6)
+        assert take(master, "order-1", 6) == self.ids
+        assert answer_for(master, "order-1", self.ids[::2]).status == 202
+        link(master, "order-all", "0@order-1")
+        self.category = category(master)
+        last = fill(master, "last", 1)
+        for node in lab.nodes:
+            await_events(node, "last", last)
+
+    def assert_kept(self):
+        """At every node; and each takes new events."""
+        assert_sound(self.lab)
+        for node in self.lab.nodes:
+            assert stored_ids(node, "order-1") == self.ids
+            assert category(node) == self.category
+            assert get(node, "/users/%24current", headers=basic(*ANN)).status == 200
+        again = []
+        while len(again) < len(self.ids[1::2]):
+            some = take(self.lab.followers[0], "order-1",
+                        headers={"ES-LongPoll": "20"})
+            assert some, "messages that nobody acknowledged come again"
+            assert answer_for(self.lab.master, "order-1", some).status == 202
+            again += some
+        assert again == self.ids[1::2]
+        for n, node in enumerate(self.lab.nodes):
+            fill(node, "order-2", 1)
+            assert category(self.lab.master)[-1] == f"{n}@order-2"
+
+
+@pytest.fixture(params=["0.2", "0.3"])
+def release(request):
+    return released(request.param)
+
+
+@pytest.fixture
+def old(release, make_lab):
+    """Three nodes of the release, up and with a master."""
+    lab = make_lab(**CALM)
+    start_anew(lab, release)
+    return lab
+
+
+@pytest.fixture
+def belongings(old):
+    return Belongings(old)
+
+
+def stop_all(lab):
+    """The master last, so that no other is elected."""
+    for node in [*lab.followers, lab.master]:
+        node.stop()
+
+
+def launch_upgraded(*nodes):
+    for node in nodes:
+        node.use(BUILD)
+        node.launch()
+
+
+def upgrade_in_place(node):
+    restart(node, agent_is_back=lambda: await_agent(node))
+
+
+def test_all_nodes_are_upgraded_at_once_and_none_copies_the_store(old, belongings):
+    stop_all(old)
+    with contextlib.ExitStack() as stack:
+        files = [stack.enter_context(EventsFile(node)) for node in old.nodes]
+        launch_upgraded(*old.nodes)
+        belongings.assert_kept()
+        assert [file.was_replaced for file in files] == [False] * 3
+
+
+@pytest.mark.parametrize("master", ["first", "last"])
+def test_nodes_are_upgraded_one_at_a_time_under_appends(old, belongings, master):
+    """Appends go on after each: first at the old nodes, then at the new ones."""
+    order = old.followers
+    order.insert(0 if master == "first" else len(order), old.master)
+    with Clients(old, count=4, forgives=CUT_OFF) as clients:
+        for node in order:
+            clients.await_progress()
+            upgrade_in_place(node)
+        old.await_whole()
+        clients.await_progress()
+    belongings.assert_kept()
+    clients.assert_stored_once(old.master)
+
+
+def test_an_upgraded_node_waits_and_leaves_the_old_majority_in_peace(old):
+    master, (upgraded, replica) = old.master, old.followers
+    await_events(replica, "s", fill(replica, "s", 1))
+    upgrade_in_place(upgraded)
+
+    def processes():
+        return [node.pids_of(program) for node in (master, replica)
+                for program in ("custodian", "worker")]
+
+    before, end = processes(), time.monotonic() + KNOCKING_SECONDS
+    while time.monotonic() < end:
+        assert master.once.append("s", {}).status == 201
+        assert upgraded.once.append("s", {}).status == 503
+    assert processes() == before
+    await_events(replica, "s", stored_ids(master, "s"))
+    for node in (master, replica):
+        status, output, errors = rillctl(node, "verify")
+        assert status == 0, output + errors
+
+
+@pytest.mark.parametrize("end", ["stop", "crash"])
+def test_a_node_that_was_behind_gets_the_store_of_one_that_was_not(
+        old, belongings, end):
+    """Although it was started last, which made its log the longer one."""
+    master, (behind, ahead) = old.master, old.followers
+    behind.stop()
+    ids = fill(master, "missed", 1)
+    getattr(ahead, end)()
+    master.stop()
+    behind.launch()
+    await_agent(behind)
+    behind.stop()
+
+    launch_upgraded(behind, ahead)
+    assert stored_ids(await_master_among([behind, ahead]), "missed") == ids
+    await_events(behind, "missed", ids)
+    launch_upgraded(master)
+    belongings.assert_kept()
+
+
+@pytest.mark.parametrize("unacknowledged", [1, 50], ids=["as_many", "more"])
+def test_what_a_deposed_master_wrote_alone_gives_way_to_its_successors_events(
+        old, belongings, unacknowledged):
+    deposed, others = old.master, old.followers
+    old.networks.cut_off([deposed.machine], PRIVATE)
+    events = [event() for _ in range(unacknowledged)]
+    assert post(deposed.once, path("contested"), events).status == 503
+    assert len(stored_ids(deposed, "contested")) == unacknowledged
+    deposed.crash()
+    old.networks.heal()
+    successor = await_master_among(others)
+    witness, = (node for node in others if node is not successor)
+    ids = append_each(successor, "contested", 1)
+    witness.stop()
+    successor.stop()
+
+    launch_upgraded(deposed, witness)
+    assert stored_ids(await_master_among([deposed, witness]), "contested") == ids
+    await_events(deposed, "contested", ids)
+    launch_upgraded(successor)
+    belongings.assert_kept()
+
+
+def test_an_upgraded_cluster_can_go_back_with_its_new_events(old, belongings, release):
+    stop_all(old)
+    launch_upgraded(*old.nodes)
+    old.await_whole()
+    first, *others = old.nodes
+    ids = append_each(old.master, "since", 3)
+    await_events(first, "since", ids)
+    stop_all(old)
+
+    first.configure([])
+    first.launch()
+    await_master_among([first])
+    first.stop()
+    first.configure([node.member for node in old.nodes])
+    for node in others:
+        node.wipe()
+    start_anew(old, release, kept=first)
+    belongings.assert_kept()
+    for node in old.nodes:
+        assert stored_ids(node, "since") == ids
+
+
+def test_a_cluster_of_the_first_release_gets_indexes_and_groups(make_lab):
+    build = released("0.1")
+    lab = make_lab(**CALM)
+    start_anew(lab, build)
+    ids = append_each(lab.master, "order-1", 5)
+    stop_all(lab)
+    launch_upgraded(*lab.nodes)
+    lab.await_whole()
+    for node in lab.nodes:
+        assert category(node) == [f"{n}@order-1" for n in range(5)]
+    make(lab.followers[0], "order-1")
+    assert take(lab.followers[1], "order-1") == ids
+    assert_sound(lab)
