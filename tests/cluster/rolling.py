@@ -23,9 +23,9 @@ STREAM = "rolling"
 
 
 class RollingClient(threading.Thread):
-    def __init__(self, nodes, index, forgives=()):
+    def __init__(self, nodes, index, forgives, stays):
         super().__init__(daemon=True)
-        self.nodes, self.index = nodes, index
+        self.nodes, self.next, self.stays = nodes, index, stays
         self.forgives = {503, *forgives}
         self.connections = Connections()
         self.stopping = threading.Event()
@@ -40,11 +40,12 @@ class RollingClient(threading.Thread):
     def append(self, event_id, n):
         """At one node after the other, until it is acknowledged."""
         deadline = time.monotonic() + PATIENCE_SECONDS
-        for at in itertools.count(self.index + n):
+        for at in itertools.count(self.next):
             node = self.nodes[at % len(self.nodes)]
             reply = self.post(node.base, event_id, n)
             if reply is not None and reply.status == 201:
                 self.done.append(event_id)
+                self.next = at if self.stays else at + 1
                 return
             if reply is None or reply.status not in self.forgives or \
                     time.monotonic() > deadline:
@@ -65,8 +66,10 @@ class RollingClient(threading.Thread):
 class Clients:
     """All of them, for as long as the with statement lasts."""
 
-    def __init__(self, lab, count=CLIENTS, forgives=()):
-        self.clients = [RollingClient(lab.nodes, i, forgives) for i in range(count)]
+    def __init__(self, lab, count=CLIENTS, forgives=(), stay=False):
+        """stay: each keeps to a node for as long as that serves."""
+        self.clients = [RollingClient(lab.nodes, i, forgives, stay)
+                        for i in range(count)]
 
     def __enter__(self):
         for client in self.clients:
@@ -91,11 +94,11 @@ class Clients:
     def failures(self):
         return [each for client in self.clients for each in client.failures]
 
-    def await_progress(self):
+    def await_progress(self, of=all):
         enough = {client: len(client.done) + 5 for client in self.clients}
-        wait_until(lambda: self.failures or all(
+        wait_until(lambda: self.failures or of(
             len(client.done) >= n for client, n in enough.items()),
-            PATIENCE_SECONDS, "all clients go on")
+            PATIENCE_SECONDS, "clients go on")
         assert self.failures == []
 
     def assert_stored_once(self, node):

@@ -11,9 +11,15 @@ from node import START_SECONDS, Node, wait_until
 from stores import (EventsFile, append_each, append_mib, assert_sound, await_events,
                     await_master_among, rillctl)
 
-LOG_KEEP_MB = 64  # the least
-MISSED_MB = LOG_KEEP_MB + 32  # the log is removed in whole files
+LOG_KEEP_MB = 4
+MISSED_MB = 2 * LOG_KEEP_MB  # the log is removed in whole files
 STREAM = "kept"
+STEPS_OF_A_COPY = [
+    ("fsync", "events.db"),  # some tables have come
+    ("rename", "complete"),  # all files have
+    ("unlink", "events.db"),  # the old store is being removed
+    ("rename", "events.db"),  # the new one is being moved in
+    ("unlink", "moving")]  # it is recovered
 
 
 @pytest.fixture
@@ -22,17 +28,12 @@ def lab(make_lab):
     return make_lab(log_keep_mb=LOG_KEEP_MB, **CALM)
 
 
-def stall(node, fault, call, file=""):
-    """Start it, and wait until its agent hangs in the first such call."""
+def stall(node, fault, call, file):
+    """Start it, and wait until its agent hangs in such a call, amid a copy."""
     fault.forget()
     fault.arm("rill-agent", call, HANG, 1, times=FOR_EVER, file=file)
     node.launch()
     wait_until(lambda: fault.hits, START_SECONDS, f"it hangs in {call}")
-
-
-def stall_in_copy(node, fault):
-    """The events are copied, and not yet on its disk."""
-    stall(node, fault, "fdatasync", "events.db")
     assert (node.store / "copy").is_dir()
 
 
@@ -50,7 +51,7 @@ def test_a_node_that_was_away_briefly_copies_nothing(lab):
     node = lab.followers[0]
     with EventsFile(node) as file:
         node.crash()
-        append_mib(lab.master, "large", 8)
+        append_mib(lab.master, "large", LOG_KEEP_MB // 2)
         ids = append_each(lab.master, STREAM, 3)
         node.launch()
         assert_serves(node, ids)
@@ -66,8 +67,7 @@ def test_a_node_that_was_away_too_long_copies_the_store_however_often_it_is_kill
     with EventsFile(node) as file:
         node.stop()
         append_mib(master, "large", MISSED_MB)
-        for call, name in [("pwrite", "events.db"), ("fdatasync", "events.db"),
-                           ("rename", "events.db")]:
+        for call, name in STEPS_OF_A_COPY:
             ids += append_each(master, STREAM, 1)
             stall(node, faults[node], call, name)
             node.crash()
@@ -87,7 +87,7 @@ def test_a_copy_that_meets_a_new_master_ends_in_a_sound_store(lab, tmp_path, dea
     ids = append_each(old, STREAM, 3)
     node.crash()
     node.wipe()
-    stall_in_copy(node, faults[node])
+    stall(node, faults[node], "fsync", "events.db")
     append_mib(old, "large", 18)
     ids += append_each(old, STREAM, 3)
     if death == "agent":

@@ -79,7 +79,7 @@ def test_a_node_with_a_damaged_raft_log_becomes_a_voter_again(lab, damage):
     await_events(up, STREAM, ids + append_each(up, STREAM, 1))
 
 
-@pytest.mark.parametrize("damage", [remove_folder, remove_segments])
+@pytest.mark.parametrize("damage", [remove_folder, garble_first_entry])
 def test_a_node_that_lost_its_raft_log_elects_nobody_who_lacks_events(make_lab, damage):
     """Of the two nodes that had them one is down, and this is the other."""
     lab = make_lab()

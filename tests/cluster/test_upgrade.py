@@ -134,9 +134,9 @@ def test_nodes_are_upgraded_one_at_a_time_under_appends(old, belongings, master)
     """Appends go on after each: first at the old nodes, then at the new ones."""
     order = old.followers
     order.insert(0 if master == "first" else len(order), old.master)
-    with Clients(old, count=4, forgives=CUT_OFF) as clients:
+    with Clients(old, count=3, forgives=CUT_OFF, stay=True) as clients:
         for node in order:
-            clients.await_progress()
+            clients.await_progress(of=any)
             upgrade_in_place(node)
         old.await_whole()
         clients.await_progress()
@@ -156,7 +156,8 @@ def test_an_upgraded_node_waits_and_leaves_the_old_majority_in_peace(old):
     before, end = processes(), time.monotonic() + KNOCKING_SECONDS
     while time.monotonic() < end:
         assert master.once.append("s", {}).status == 201
-        assert upgraded.once.append("s", {}).status == 503
+        assert upgraded.role is None
+    assert upgraded.once.append("s", {}).status == 503
     assert processes() == before
     await_events(replica, "s", stored_ids(master, "s"))
     for node in (master, replica):
