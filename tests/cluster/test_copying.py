@@ -5,7 +5,7 @@ import signal
 import pytest
 
 from disk_faults import FOR_EVER, HANG, start_with_faults
-from events import ATOM, get, path
+from events import ATOM, get, path, stored_ids
 from lab import CALM
 from node import START_SECONDS, Node, wait_until
 from stores import (EventsFile, append_each, append_mib, assert_sound, await_events,
@@ -39,9 +39,9 @@ def stall(node, fault, call, file):
 
 def assert_serves(node, ids):
     """It has them, takes another, and makes a majority with one other node."""
-    await_events(node, STREAM, ids)
     lab = node.lab
     assert_sound(lab)
+    assert stored_ids(node, STREAM) == ids
     next(other for other in (lab.master, *lab.nodes) if other is not node).crash()
     await_events(node, STREAM, ids + append_each(node, STREAM, 1))
 
@@ -87,6 +87,7 @@ def test_a_copy_that_meets_a_new_master_ends_in_a_sound_store(lab, tmp_path, dea
     ids = append_each(old, STREAM, 3)
     node.crash()
     node.wipe()
+    append_mib(old, "large", MISSED_MB)
     stall(node, faults[node], "fsync", "events.db")
     append_mib(old, "large", 18)
     ids += append_each(old, STREAM, 3)
@@ -103,7 +104,7 @@ def test_a_copy_that_meets_a_new_master_ends_in_a_sound_store(lab, tmp_path, dea
 def test_a_copy_whose_source_dies_is_made_again(lab, tmp_path):
     faults = start_with_faults(lab, tmp_path)
     node, *others = *lab.followers, lab.master
-    append_mib(others[0], "large", 18)  # more than a connection holds
+    append_mib(lab.master, "large", 18)  # more than a connection holds
     ids = append_each(others[0], STREAM, 3)
     node.crash()
     node.wipe()
@@ -118,7 +119,7 @@ def test_a_copy_whose_source_dies_is_made_again(lab, tmp_path):
 
 
 def test_a_backup_from_before_a_copy_is_made_anew_and_then_added_to(lab, tmp_path):
-    """The node's transaction log does not go on where the backup's ends."""
+    """Nobody asked for the copy, so a backup by cron must go on by itself."""
     for each in lab.nodes:
         each.configure([n.member for n in lab.nodes], backup_log_mb=1024)
     lab.start()
@@ -132,10 +133,12 @@ def test_a_backup_from_before_a_copy_is_made_anew_and_then_added_to(lab, tmp_pat
         return "incremental" in output
 
     assert not back_up()
-    node.stop()
-    node.wipe()
-    lab.start()
-    back_up()
+    with EventsFile(node) as file:
+        node.stop()
+        append_mib(lab.master, "large", MISSED_MB)
+        node.start()
+        assert not back_up()
+        assert file.was_replaced
     assert back_up()
     restored = Node(tmp_path / "restored")
     restored.data.mkdir()

@@ -72,8 +72,8 @@ def test_a_node_with_a_damaged_raft_log_becomes_a_voter_again(lab, damage):
     damage(node.store / "raft")
     ids += append_each(old, STREAM, 2)
     node.launch()
-    await_events(node, STREAM, ids)
     assert_sound(lab)
+    assert stored_ids(node, STREAM) == ids
     lab.master.crash()
     up = next(each for each in lab.nodes if each.is_up)
     await_events(up, STREAM, ids + append_each(up, STREAM, 1))
