@@ -8,7 +8,6 @@
 #include "store/base/name.h"
 #include "store/base/page.h"
 #include "store/node/forward_msg.h"
-#include "store/node/pulse_msg.h"
 #include "store/node/task_msg.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t n);
@@ -119,23 +118,6 @@ check_status(struct slice message)
 }
 
 static void
-check_pulse(struct slice message)
-{
-	struct buf again = {0};
-	struct pulse p;
-
-	if (pulse_msg_decode(&p, message) != ERR_OK)
-		return;
-	assert(pulse_msg_is(message));
-	pulse_msg_encode(&again, &p);
-	/* What a later version adds is passed over. */
-	if (p.version == PULSE_MSG_FIRST)
-		expect_same(&again, message);
-	else
-		buf_fini(&again);
-}
-
-static void
 check_identity(struct slice text)
 {
 	struct identity *who = NULL;
@@ -158,7 +140,6 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t n)
 	check_answers(message);
 	check_outcomes(message);
 	check_status(message);
-	check_pulse(message);
 	check_identity(message);
 	return 0;
 }

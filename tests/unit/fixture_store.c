@@ -1,6 +1,6 @@
 #include "config.h"
 
-#include <dirent.h>
+#include <ftw.h>
 #include <stdio.h>
 #include <stdatomic.h>
 #include <stdlib.h>
@@ -36,21 +36,21 @@ fixture_make_dir(struct fixture *f)
 	assert_non_null(mkdtemp(f->dir));
 }
 
+static int
+remove_found(const char *path, const struct stat *st, int kind, struct FTW *at)
+{
+	(void)st, (void)at;
+	if (kind == FTW_DP)
+		rmdir(path);
+	else
+		unlink(path);
+	return 0;
+}
+
 void
 fixture_remove_dir(struct fixture *f)
 {
-	DIR *d = opendir(f->dir);
-	struct dirent *entry;
-	char *path;
-
-	while (d != NULL && (entry = readdir(d)) != NULL) {
-		path = xasprintf("%s/%s", f->dir, entry->d_name);
-		unlink(path);
-		free(path);
-	}
-	if (d != NULL)
-		closedir(d);
-	rmdir(f->dir);
+	nftw(f->dir, remove_found, 4, FTW_DEPTH | FTW_PHYS);
 }
 
 static enum err

@@ -205,7 +205,7 @@ look_at_restored(struct copied *c)
 
 	assert_int_equal(env_open(&env, &o), ERR_OK);
 	e = txn_run_once(env, TXN_READ, get_new_row, NULL);
-	assert_int_equal(env_close(&env), ERR_OK);
+	env_close(&env);
 	return e;
 }
 
@@ -248,7 +248,7 @@ an_increment_brings_a_table_that_came_since(void **state)
 static void
 lose_first_log(struct copied *c)
 {
-	struct env_log_need need = {.from_file = UINT32_MAX};
+	struct env_log_need need = {0};
 	unsigned int n = 0;
 
 	while (n == 0) {
@@ -284,26 +284,28 @@ make_table(struct child *self, void *arg)
 	struct env *env;
 
 	(void)self;
-	return env_open(&env, &o) == ERR_OK &&
-		       env_make_table(env, TABLE_NEW) == ERR_OK &&
-		       env_close(&env) == ERR_OK
-		   ? 0
-		   : 1;
+	if (env_open(&env, &o) != ERR_OK ||
+	    env_make_table(env, TABLE_NEW) != ERR_OK)
+		return 1;
+	env_close(&env);
+	return 0;
 }
 
-/* As in a cluster whose master does not have the table yet. */
+/* As a worker that is upgraded before its agent. */
 static void
 a_store_without_a_later_table_is_used_and_then_finds_it(void **state)
 {
 	struct copied *c = *state;
+	struct env_options joining = {
+	    .dir = c->f->dir, .cache_bytes = 8u << 20};
 	int64_t deadline = clock_mono_ms() + WAIT_MS;
 	struct child maker;
 	enum err e;
 
 	append(c, MORE);
-	env_close_tables(c->f->env);
+	env_close(&c->f->env);
 	fixture_table_set(true);
-	assert_int_equal(env_open_tables(c->f->env, false), ERR_OK);
+	assert_int_equal(env_open(&c->f->env, &joining), ERR_OK);
 	assert_int_equal(
 	    fixture_run(c->f, TXN_READ, get_new_row, NULL), ERR_UNAVAILABLE);
 	assert_int_equal(env_table_bytes(c->f->env, TABLE_NEW), 0);

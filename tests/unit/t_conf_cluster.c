@@ -20,6 +20,11 @@
 #define B "{\"listen\": \"10.0.0.2:7001\", \"url\": \"http://b:2113\"}"
 #define C "{\"listen\": \"[fd00::3]:7001\", \"url\": \"http://c:2113\"}"
 
+#define SEEDED "\"listen\": \"h:1\", \"seeds\": [\"s:1\"], \"size\": 3"
+#define CERTIFICATES                                                        \
+	"\"certificate_file\": \"/c\", \"key_file\": \"/k\", \"ca_file\": " \
+	"\"/a\""
+
 static enum err
 read_text(struct conf_cluster **c, struct conf_fault *fault, const char *text)
 {
@@ -50,12 +55,9 @@ three_nodes_and_which_of_them_this_is(void **state)
 	(void)state;
 	assert_int_equal(c->nnodes, 3);
 	assert_int_equal(c->self, 1);
-	assert_string_equal(c->nodes[0].host, "10.0.0.1");
-	assert_int_equal(c->nodes[0].port, 7001);
 	assert_string_equal(c->nodes[1].url, "http://b:2113");
 	assert_string_equal(c->nodes[2].listen, "[fd00::3]:7001");
-	assert_string_equal(c->nodes[2].host, "fd00::3");
-	assert_int_equal(conf_cluster_quorum(c), 2);
+	assert_int_equal(c->size, 3);
 	conf_cluster_free(&c);
 	assert_null(c);
 }
@@ -89,6 +91,10 @@ what_is_left_out_has_defaults(void **state)
 	assert_int_equal(c->replica_durability, CONF_REPLICA_DISK);
 	assert_int_equal(c->heartbeat_ms, 100);
 	assert_int_equal(c->log_keep_mb, 2048);
+	assert_true(c->votes);
+	assert_int_equal(c->priority, 0);
+	assert_int_equal(c->nseeds, 0);
+	assert_null(c->secret_file);
 	conf_cluster_free(&c);
 }
 
@@ -105,8 +111,90 @@ all_can_be_said(void **state)
 	assert_int_equal(c->replica_durability, CONF_REPLICA_OS);
 	assert_int_equal(c->heartbeat_ms, 20);
 	assert_int_equal(c->log_keep_mb, 1048576);
-	assert_int_equal(conf_cluster_quorum(c), 2);
 	conf_cluster_free(&c);
+}
+
+static void
+with_seeds_the_list_has_only_this_node(void **state)
+{
+	struct conf_cluster *c =
+	    accepted("{\"listen\": \"h:1\", \"size\": 5, "
+		     "\"seeds\": [\"rill.example:7001\", \"[fd00::3]:1\"]}");
+
+	(void)state;
+	assert_int_equal(c->size, 5);
+	assert_int_equal(c->nseeds, 2);
+	assert_string_equal(c->seeds[1], "[fd00::3]:1");
+	assert_int_equal(c->nnodes, 1);
+	assert_ptr_equal(conf_cluster_find(c, "h:1"), &c->nodes[c->self]);
+	assert_null(conf_cluster_find(c, "rill.example:7001"));
+	conf_cluster_free(&c);
+}
+
+static void
+a_node_has_a_priority_and_need_not_vote(void **state)
+{
+	struct conf_cluster *c = accepted(
+	    "{" SEEDED ", \"votes\": false, \"priority\": -2147483648}");
+
+	(void)state;
+	assert_false(c->votes);
+	assert_true(c->priority == INT32_MIN);
+	conf_cluster_free(&c);
+}
+
+static void
+credentials_are_a_secret_or_certificates(void **state)
+{
+	struct conf_cluster *c =
+	    accepted("{" SEEDED ", \"secret_file\": \"/s\"}");
+
+	(void)state;
+	assert_string_equal(c->secret_file, "/s");
+	conf_cluster_free(&c);
+	c = accepted("{" SEEDED ", " CERTIFICATES "}");
+	assert_string_equal(c->certificate_file, "/c");
+	assert_string_equal(c->key_file, "/k");
+	assert_string_equal(c->ca_file, "/a");
+	conf_cluster_free(&c);
+}
+
+static void
+wrong_seeds_and_credentials_are_refused(void **state)
+{
+	static const struct {
+		const char *text, *why;
+	} wrong[] = {
+	    {"{\"listen\": \"h:1\", \"seeds\": [\"s:1\"]}", "needs \"size\""},
+	    {"{" SEEDED ", \"nodes\": [" A "]}", "replaces \"nodes\""},
+	    {"{\"seeds\": [\"s:1\"], \"size\": 3}", "must have both"},
+	    {"{\"size\": 3, \"nodes\": [" A "]}", "only goes with \"seeds\""},
+	    {"{\"seeds\": []}", "1 to 9 addresses"},
+	    {"{\"seeds\": \"s:1\"}", "1 to 9 addresses"},
+	    {"{\"seeds\": [\"s:1\", \"s\"]}", "1 to 9 addresses"},
+	    {"{\"seeds\": [\"s:1\", \"s:2\", \"s:3\", \"s:4\", \"s:5\", "
+	     "\"s:6\", \"s:7\", \"s:8\", \"s:9\", \"s:10\"]}",
+		"1 to 9 addresses"},
+	    {"{\"size\": 0}", "from 1 to 9"},
+	    {"{\"size\": 10}", "from 1 to 9"},
+	    {"{\"votes\": \"true\"}", "true or false"},
+	    {"{\"priority\": 2147483648}", "\"priority\" must be"},
+	    {"{\"secret_file\": \"s\"}", "an absolute path"},
+	    {"{" SEEDED ", \"key_file\": \"/k\"}", "takes either"},
+	    {"{" SEEDED ", " CERTIFICATES ", \"secret_file\": \"/s\"}",
+		"takes either"},
+	};
+	struct conf_fault fault;
+	struct conf_cluster *c;
+	size_t i;
+
+	(void)state;
+	for (i = 0; i < COUNT(wrong); i++) {
+		assert_int_equal(
+		    read_text(&c, &fault, wrong[i].text), ERR_INVALID);
+		if (strstr(fault.why, wrong[i].why) == NULL)
+			fail_msg("%s: %s", wrong[i].text, fault.why);
+	}
 }
 
 static void
@@ -192,6 +280,10 @@ main(void)
 	    cmocka_unit_test(all_can_be_said),
 	    cmocka_unit_test(what_is_wrong_is_refused_with_its_place),
 	    cmocka_unit_test(there_is_a_limit_to_the_nodes),
+	    cmocka_unit_test(with_seeds_the_list_has_only_this_node),
+	    cmocka_unit_test(a_node_has_a_priority_and_need_not_vote),
+	    cmocka_unit_test(credentials_are_a_secret_or_certificates),
+	    cmocka_unit_test(wrong_seeds_and_credentials_are_refused),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -10,9 +10,7 @@
 #include "cluster-agent/archivist.h"
 #include "cluster-agent/control.h"
 #include "cluster-agent/master_file.h"
-#include "cluster-agent/peers.h"
 #include "cluster-agent/scavenger.h"
-#include "cluster-agent/tenure.h"
 #include "fcgi/auth/checks.h"
 #include "fcgi/formats/json_out.h"
 #include "fcgi/server/reply.h"
@@ -22,7 +20,6 @@
 #include "store/base/name.h"
 #include "store/base/settings.h"
 #include "store/bdb/env_copy.h"
-#include "store/bdb/group.h"
 #include "store/node/control.h"
 #include "store/node/custody.h"
 #include "store/node/role.h"
@@ -203,40 +200,9 @@ open_store(struct fixture *f)
 }
 
 static void
-open_tables_of_a_store_that_does_it_itself(void *arg)
+shut_a_store_that_was_not_adopted(void *arg)
 {
-	store_open_tables(open_store(arg), false);
-}
-
-static void
-rule_a_group_that_is_none(void *arg)
-{
-	struct fixture *f = arg;
-
-	if (fixture_env_open(f) == ERR_OK)
-		group_rule(f->env);
-}
-
-static void
-say_yes_to_oneself(void *arg)
-{
-	const struct conf_cluster conf = {.nnodes = 3, .self = 1};
-	struct tenure t;
-
-	(void)arg;
-	tenure_begin(&t, &conf, 0);
-	tenure_confirm(&t, &(struct tenure_yes){.node = 1}, 0);
-}
-
-static void
-count_supporters_before_an_election(void *arg)
-{
-	const struct conf_cluster conf = {.nnodes = 1};
-	const bool is_connected[CONF_MAX_NODES] = {false};
-	bool may_begin;
-
-	(void)arg;
-	peers_support(peers_new(&conf), is_connected, &may_begin);
+	store_shut(open_store(arg), 0);
 }
 
 static void
@@ -403,7 +369,7 @@ release_logs_that_nobody_holds(void *arg)
 	struct fixture *f = arg;
 
 	if (fixture_env_open(f) == ERR_OK)
-		keeper_release_logs(keeper_start(f->env, NULL, NULL));
+		keeper_release_logs(keeper_start(f->env, 0));
 }
 
 #define DEED(function)              \
@@ -432,10 +398,7 @@ static const struct {
     DEED(rule_without_an_address),
     DEED(name_a_master_where_there_is_none),
     DEED(tell_of_no_streams),
-    DEED(open_tables_of_a_store_that_does_it_itself),
-    DEED(rule_a_group_that_is_none),
-    DEED(say_yes_to_oneself),
-    DEED(count_supporters_before_an_election),
+    DEED(shut_a_store_that_was_not_adopted),
     DEED(release_scavenging_that_nobody_holds),
     DEED(resume_backups_that_go_on),
     DEED(answer_no_command),

@@ -143,13 +143,9 @@ ask(struct ask *a, const char *dir, const char *command)
 static int
 connect_to(const struct side *s)
 {
-	struct sockaddr_un address;
-	int folder, fd = socket(AF_UNIX, SOCK_STREAM, 0);
+	int fd = control_connect(s->dir, CONTROL_SOCKET, false);
 
-	assert_int_equal(control_address(s->dir, &address, &folder), ERR_OK);
-	assert_int_equal(
-	    connect(fd, (struct sockaddr *)&address, sizeof(address)), 0);
-	close(folder);
+	assert_true(fd >= 0);
 	return fd;
 }
 

@@ -67,7 +67,7 @@ run_custodian(const struct conf *conf)
 	sigemptyset(&stop);
 	sigaddset(&stop, SIGTERM);
 	sigprocmask(SIG_BLOCK, &stop, NULL);
-	status = custodian_run(conf, false);
+	status = custodian_run(conf);
 	clear_stack();
 	return status;
 }
@@ -88,13 +88,15 @@ be_custodian(struct child *self, void *arg)
 	return status;
 }
 
+/* Only for a store that does not open: the node never listens. */
 static int
 be_custodian_of_cluster(struct child *self, void *arg)
 {
 	struct fixture *f = arg;
-	char host[] = "127.0.0.1", address[] = "127.0.0.1:1";
-	struct conf_cluster cluster = {.nodes = {{address, host, 1, url}},
+	char address[] = "127.0.0.1:1";
+	struct conf_cluster cluster = {.nodes = {{address, url}},
 	    .nnodes = 1,
+	    .size = 1,
 	    .heartbeat_ms = 100};
 	struct conf conf = {.data = f->dir,
 	    .url = url,
@@ -180,7 +182,7 @@ a_store_of_another_layout_is_refused(void **state)
 	custodian = child_start(be_custodian, f);
 	assert_int_equal(child_end(&custodian), EX_UNAVAILABLE);
 	custodian = child_start(be_custodian_of_cluster, f);
-	assert_int_equal(child_end(&custodian), CUSTODIAN_STANDS_BACK);
+	assert_int_equal(child_end(&custodian), EX_UNAVAILABLE);
 }
 
 /* The library's, for its own tests: the next transaction has the id after it.

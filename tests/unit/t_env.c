@@ -1,9 +1,6 @@
 #include "config.h"
 
 #include <errno.h>
-#include <pthread.h>
-#include <sched.h>
-#include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <unistd.h>
@@ -124,23 +121,11 @@ after_a_panic_every_call_asks_for_recovery(void **state)
 }
 
 static void
-the_library_tells_that_the_node_was_put_out(void **state)
-{
-	struct fixture *f = *state;
-	DB_ENV *h = f->env->handle;
-
-	h->db_event_func(h, DB_EVENT_REP_MASTER, NULL);
-	assert_false(f->env->is_out);
-	h->db_event_func(h, DB_EVENT_REP_LOCAL_SITE_REMOVED, NULL);
-	assert_true(f->env->is_out);
-}
-
-static void
 a_checkpoint_lets_old_logs_go(void **state)
 {
 	struct fixture *f = *state;
-	struct env_log_need nobody = {.from_file = UINT32_MAX};
-	struct env_log_need all = {.keep_bytes = UINT64_MAX};
+	struct env_log_need nobody = {0};
+	struct env_log_need all = {.backup_bytes = UINT64_MAX};
 	unsigned int removed;
 	int i;
 
@@ -165,7 +150,7 @@ static void
 a_log_that_cannot_be_removed_is_removed_later(void **state)
 {
 	struct fixture *f = *state;
-	struct env_log_need nobody = {.from_file = UINT32_MAX};
+	struct env_log_need nobody = {0};
 	unsigned int removed;
 	int i;
 
@@ -214,70 +199,6 @@ a_fault_comes_once_and_when_it_was_asked_for(void **state)
 	assert_int_equal(env_fault(f->env), 0);
 }
 
-/* What the agent's own threads do, which do not come through a gate. */
-struct caretaker {
-	struct fixture *f;
-	pthread_t thread;
-	atomic_bool stopping;
-	atomic_uint done;
-	unsigned int refused;
-	enum err failure;
-};
-
-static enum err
-count_streams(struct txn *tx, void *arg)
-{
-	return stream_next(tx, arg);
-}
-
-static void *
-take_care(void *arg)
-{
-	struct caretaker *c = arg;
-	struct env *env = c->f->env;
-	DB_COMPACT data = {0};
-	struct tbl_span all = {0};
-	uint64_t end;
-	enum err e;
-
-	while (!atomic_load(&c->stopping) && c->failure == ERR_OK) {
-		if ((e = txn_run_once(env, TXN_READ, count_streams, &end)) ==
-		    ERR_OK)
-			e = tbl_compact(env, TABLE_EVENTS, &all, &data);
-		env_table_bytes(env, TABLE_EVENTS);
-		if (e == ERR_STALE)
-			c->refused++;
-		else if (e != ERR_DEADLOCK)
-			c->failure = e;
-		atomic_fetch_add(&c->done, 1);
-	}
-	return NULL;
-}
-
-/* As when a master steps down while it tidies. */
-static void
-who_works_on_tables_that_are_replaced_is_told(void **state)
-{
-	struct fixture *f = *state;
-	struct caretaker c = {.f = f};
-	unsigned int i, seen;
-
-	post(f, "abc");
-	assert_int_equal(pthread_create(&c.thread, NULL, take_care, &c), 0);
-	for (i = 0; i < 200; i++) {
-		env_close_tables(f->env);
-		for (seen = atomic_load(&c.done);
-		     i % 4 == 0 && atomic_load(&c.done) < seen + 2;)
-			sched_yield();
-		assert_int_equal(env_open_tables(f->env, false), ERR_OK);
-	}
-	atomic_store(&c.stopping, true);
-	pthread_join(c.thread, NULL);
-	assert_int_equal(c.failure, ERR_OK);
-	assert_true(c.refused > 0);
-	assert_string_equal(fixture_ids(f, "s"), "abc");
-}
-
 /* Asked for more, a node would not recover on a disk that is nearly full. */
 static void
 as_much_room_is_asked_for_as_the_regions_take(void **state)
@@ -312,10 +233,8 @@ main(void)
 	    FIXTURE_TEST(what_was_written_is_there_after_closing),
 	    FIXTURE_TEST(an_environment_that_is_there_can_be_joined),
 	    FIXTURE_TEST(after_a_panic_every_call_asks_for_recovery),
-	    FIXTURE_TEST(the_library_tells_that_the_node_was_put_out),
 	    FIXTURE_TEST(a_checkpoint_lets_old_logs_go),
 	    FIXTURE_TEST(a_log_that_cannot_be_removed_is_removed_later),
-	    FIXTURE_TEST(who_works_on_tables_that_are_replaced_is_told),
 	    FIXTURE_TEST(as_much_room_is_asked_for_as_the_regions_take),
 	    FIXTURE_TEST(a_fault_comes_once_and_when_it_was_asked_for),
 	    cmocka_unit_test(the_librarys_errors_become_ours),

@@ -13,7 +13,6 @@
 #include "store/base/identity.h"
 #include "store/node/forward_msg.h"
 #include "store/node/msg.h"
-#include "store/node/pulse_msg.h"
 
 #define COUNT(a) (sizeof(a) / sizeof((a)[0]))
 
@@ -182,7 +181,7 @@ what_breaks_a_rule_is_refused(void **state)
 	} wrong[] = {
 	    {0, MSG_VERSION + 1},    /* a version to come */
 	    {0, MSG_VERSION - 1},    /* one whose records were others */
-	    {1, PULSE_MSG},          /* another kind of message */
+	    {1, FORWARD_MSG + 1},    /* another kind of message */
 	    {2, 4},                  /* no kind of append */
 	    {2, APPEND_SOFT_DELETE}, /* which has no events */
 	    {3, 4},                  /* no flag */
@@ -358,113 +357,6 @@ a_master_that_does_not_understand_is_not_available(void **state)
 	buf_fini(&b);
 }
 
-static void
-a_pulse_arrives_as_it_was_sent(void **state)
-{
-	struct pulse sent = {.role = ROLE_REPLICA,
-	    .follows = true,
-	    .wants_word = true,
-	    .gen = 7,
-	    .position = 123456789012,
-	    .log_file = 42,
-	    .listen = "10.0.0.1:7001",
-	    .version = PULSE_MSG_FIRST};
-	struct pulse got;
-	struct buf b = {0};
-	size_t n;
-
-	(void)state;
-	pulse_msg_encode(&b, &sent);
-	assert_true(pulse_msg_is(buf_slice(&b)));
-	assert_int_equal(pulse_msg_decode(&got, buf_slice(&b)), ERR_OK);
-	assert_int_equal(got.role, ROLE_REPLICA);
-	assert_true(got.follows);
-	assert_false(got.is_acked);
-	assert_true(got.wants_word);
-	assert_int_equal(got.gen, 7);
-	assert_true(got.position == 123456789012);
-	assert_int_equal(got.log_file, 42);
-	assert_string_equal(got.listen, "10.0.0.1:7001");
-	for (n = 0; n < b.n; n++)
-		assert_int_equal(
-		    pulse_msg_decode(&got, slice(b.p, n)), ERR_CORRUPT);
-	b.p[2] = 3;
-	assert_int_equal(pulse_msg_decode(&got, buf_slice(&b)), ERR_CORRUPT);
-	buf_reset(&b);
-	pulse_msg_encode(&b, &sent);
-	b.p[b.n - 1] = '\0';
-	assert_int_equal(pulse_msg_decode(&got, buf_slice(&b)), ERR_CORRUPT);
-	buf_fini(&b);
-}
-
-static void
-a_later_version_of_a_pulse_has_more(void **state)
-{
-	struct pulse sent = {.listen = "10.0.0.1:7001",
-	    .version = PULSE_MSG_LATEST,
-	    .lease_ms = 1200,
-	    .bound_ms = 70,
-	    .is_able = true};
-	struct pulse got;
-	struct buf b = {0};
-	size_t n;
-
-	(void)state;
-	pulse_msg_encode(&b, &sent);
-	for (n = 0; n < b.n; n++)
-		assert_int_equal(
-		    pulse_msg_decode(&got, slice(b.p, n)), ERR_CORRUPT);
-	buf_add(&b, "later", 5); /* what a still later one adds */
-	assert_int_equal(pulse_msg_decode(&got, buf_slice(&b)), ERR_OK);
-	assert_string_equal(got.listen, "10.0.0.1:7001");
-	assert_int_equal(got.version, PULSE_MSG_LATEST);
-	assert_int_equal(got.lease_ms, 1200);
-	assert_int_equal(got.bound_ms, 70);
-	assert_true(got.is_able);
-	buf_fini(&b);
-}
-
-/* One bit of the message, which only a master may mean so. */
-static void
-a_master_says_that_its_position_is_acked(void **state)
-{
-	struct pulse sent = {
-	    .role = ROLE_MASTER, .is_acked = true, .version = PULSE_MSG_LATEST};
-	struct pulse got;
-	struct buf b = {0};
-
-	(void)state;
-	pulse_msg_encode(&b, &sent);
-	assert_int_equal(pulse_msg_decode(&got, buf_slice(&b)), ERR_OK);
-	assert_true(got.is_acked);
-	assert_false(got.follows);
-	buf_reset(&b);
-	sent.role = ROLE_REPLICA;
-	pulse_msg_encode(&b, &sent);
-	assert_int_equal(pulse_msg_decode(&got, buf_slice(&b)), ERR_OK);
-	assert_false(got.is_acked);
-	assert_false(got.follows);
-	buf_fini(&b);
-}
-
-static void
-a_master_names_its_end_of_a_lifeline(void **state)
-{
-	struct pulse sent = {.version = PULSE_MSG_LATEST,
-	    .lifeline = {{10, 0, 0, 1, [15] = 9}, 43210}};
-	struct pulse got;
-	struct buf b = {0};
-
-	(void)state;
-	pulse_msg_encode(&b, &sent);
-	assert_int_equal(
-	    pulse_msg_decode(&got, slice(b.p, b.n - 1)), ERR_CORRUPT);
-	assert_int_equal(pulse_msg_decode(&got, buf_slice(&b)), ERR_OK);
-	assert_memory_equal(
-	    &got.lifeline, &sent.lifeline, sizeof(got.lifeline));
-	buf_fini(&b);
-}
-
 int
 main(void)
 {
@@ -489,10 +381,6 @@ main(void)
 	    cmocka_unit_test(each_append_of_a_list_has_its_answer),
 	    cmocka_unit_test(
 		a_master_that_does_not_understand_is_not_available),
-	    cmocka_unit_test(a_pulse_arrives_as_it_was_sent),
-	    cmocka_unit_test(a_later_version_of_a_pulse_has_more),
-	    cmocka_unit_test(a_master_says_that_its_position_is_acked),
-	    cmocka_unit_test(a_master_names_its_end_of_a_lifeline),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -15,7 +15,6 @@
 
 #include "store/base/clock.h"
 #include "store/node/role.h"
-#include "tests/unit/fixture_child.h"
 
 struct place {
 	char folder[32];
@@ -64,7 +63,7 @@ at_first_a_node_is_nothing(void **state)
 	assert_int_equal(v.kind, ROLE_NONE);
 	assert_string_equal(v.url, "");
 	assert_true(role_has_peers(p->worker));
-	assert_false(role_is_calm(p->worker));
+	assert_false(role_has_older_agent(p->worker));
 }
 
 static void
@@ -74,7 +73,7 @@ a_replica_says_who_is_master(void **state)
 	struct role_view v;
 
 	role_assume(p->agent, ROLE_REPLICA, "http://b:2113");
-	role_set_position(p->agent, 5);
+	role_raise_acked(p->agent, 5);
 	role_set_master_position(p->agent, 9);
 	role_look(p->worker, &v);
 	assert_int_equal(v.kind, ROLE_REPLICA);
@@ -93,11 +92,11 @@ a_master_is_one_until_its_time_has_passed(void **state)
 
 	role_assume(p->agent, ROLE_MASTER, "http://a:2113");
 	assert_false(role_is_master(p->worker, NULL));
-	role_prolong(p->agent, now + 60000);
+	role_set_lease(p->agent, now + 60000);
 	assert_true(role_is_master(p->worker, NULL));
 	/* A new tenure begins without the time of the last one. */
 	role_assume(p->agent, ROLE_MASTER, "http://a:2113");
-	role_prolong(p->agent, now - 1);
+	role_set_lease(p->agent, now - 1);
 	assert_false(role_is_master(p->worker, NULL));
 	role_look(p->worker, &v);
 	assert_int_equal(v.kind, ROLE_NONE);
@@ -123,12 +122,12 @@ a_master_that_slept_is_one_no_longer(void **state)
 	struct place *p = *state;
 
 	role_assume(p->agent, ROLE_MASTER, "http://a:2113");
-	role_prolong(p->agent, clock_boot_ms() + 60000);
+	role_set_lease(p->agent, clock_boot_ms() + 60000);
 	slept_s = 50;
 	assert_true(role_is_master(p->worker, NULL));
 	slept_s = 70;
 	assert_false(role_is_master(p->worker, NULL));
-	role_prolong(p->agent, clock_boot_ms() + 60000);
+	role_set_lease(p->agent, clock_boot_ms() + 60000);
 	assert_true(role_is_master(p->worker, NULL));
 	slept_s = 0;
 }
@@ -140,11 +139,11 @@ every_change_is_another_tenure(void **state)
 	uint64_t first, second;
 
 	role_assume(p->agent, ROLE_MASTER, "http://a:2113");
-	role_prolong(p->agent, ROLE_FOR_EVER);
+	role_set_lease(p->agent, ROLE_FOR_EVER);
 	assert_true(role_is_master(p->worker, &first));
 	role_assume(p->agent, ROLE_NONE, "");
 	role_assume(p->agent, ROLE_MASTER, "http://a:2113");
-	role_prolong(p->agent, ROLE_FOR_EVER);
+	role_set_lease(p->agent, ROLE_FOR_EVER);
 	assert_true(role_is_master(p->worker, &second));
 	assert_true(second > first);
 }
@@ -153,96 +152,38 @@ static void
 what_is_acked_only_grows(void **state)
 {
 	struct place *p = *state;
-	uint64_t tenure;
 
-	role_assume(p->agent, ROLE_MASTER, "http://a:2113");
-	role_is_master(p->worker, &tenure);
 	assert_true(role_acked(p->worker) == 0);
-	role_raise_acked(p->worker, tenure, 7);
-	role_raise_acked(p->agent, tenure, 3);
+	role_raise_acked(p->worker, 7);
+	role_raise_acked(p->agent, 3);
 	assert_true(role_acked(p->agent) == 7);
 	role_reset(p->agent, true);
 	assert_true(role_acked(p->worker) == 0);
 }
 
-/* A master of old that is one again has not seen what came between. */
 static void
-what_was_acked_in_another_tenure_says_nothing(void **state)
+what_is_acked_outlasts_a_change_of_role(void **state)
 {
 	struct place *p = *state;
-	uint64_t first, second;
 
 	role_assume(p->agent, ROLE_MASTER, "http://a:2113");
-	role_is_master(p->worker, &first);
-	role_raise_acked(p->worker, first, 7);
+	role_raise_acked(p->worker, 7);
 	role_assume(p->agent, ROLE_REPLICA, "http://b:2113");
-	assert_true(role_acked(p->worker) == 0);
-	role_assume(p->agent, ROLE_MASTER, "http://a:2113");
-	role_is_master(p->worker, &second);
-	role_raise_acked(p->worker, first, 9);
-	assert_true(role_acked(p->worker) == 0);
-	role_raise_acked(p->worker, second, 8);
-	assert_true(role_acked(p->worker) == 8);
+	assert_int_equal(role_acked(p->worker), 7);
+	role_raise_acked(p->agent, 5);
+	assert_int_equal(role_acked(p->worker), 7);
 }
 
 static void
-what_is_kept_is_so_in_every_tenure(void **state)
+a_promise_not_to_vote_outlives_the_agent(void **state)
 {
 	struct place *p = *state;
-	uint64_t tenure;
 
-	assert_true(role_kept(p->worker) == 0);
-	role_assume(p->agent, ROLE_REPLICA, "http://b:2113");
-	role_raise_kept(p->agent, 7);
-	role_raise_kept(p->agent, 5);
-	assert_true(role_kept(p->worker) == 7);
-	role_assume(p->agent, ROLE_MASTER, "http://a:2113");
-	assert_true(role_kept(p->worker) == 7);
-	role_is_master(p->worker, &tenure);
-	role_raise_acked(p->worker, tenure, 9);
-	assert_true(role_kept(p->worker) == 9);
-	/* The folder may have another store since. */
+	role_set_promise(p->agent, 1234);
+	role_close(&p->agent);
+	assert_int_equal(role_open(&p->agent, p->folder), ERR_OK);
 	role_reset(p->agent, true);
-	assert_true(role_kept(p->worker) == 0);
-}
-
-static int
-be_masters_agent(struct child *self, void *role)
-{
-	bool is_tied = role_tie_to_process(role);
-
-	role_assume(role, ROLE_MASTER, "http://a:2113");
-	role_prolong(role, ROLE_FOR_EVER);
-	child_say(self, is_tied ? 't' : 'n');
-	return child_hear(self);
-}
-
-static void
-a_master_is_none_when_its_agent_is_killed(void **state)
-{
-	struct place *p = *state;
-	struct child agent = child_start(be_masters_agent, p->agent);
-
-	assert_int_equal(child_hear(&agent), 't');
-	assert_true(role_is_master(p->worker, NULL));
-	child_kill(&agent);
-	assert_false(role_is_master(p->worker, NULL));
-
-	role_reset(p->agent, false);
-	role_assume(p->agent, ROLE_MASTER, "http://a:2113");
-	role_prolong(p->agent, ROLE_FOR_EVER);
-	assert_true(role_is_master(p->worker, NULL));
-}
-
-static void
-the_agent_hears_once_of_an_unconfirmed_commit(void **state)
-{
-	struct place *p = *state;
-
-	assert_false(role_take_unconfirmed(p->agent));
-	role_note_unconfirmed(p->worker);
-	assert_true(role_take_unconfirmed(p->agent));
-	assert_false(role_take_unconfirmed(p->agent));
+	assert_int_equal(role_promise(p->agent), 1234);
 }
 
 int
@@ -263,15 +204,10 @@ main(void)
 	    cmocka_unit_test_setup_teardown(
 		what_is_acked_only_grows, place_make, place_remove),
 	    cmocka_unit_test_setup_teardown(
-		what_was_acked_in_another_tenure_says_nothing, place_make,
+		what_is_acked_outlasts_a_change_of_role, place_make,
 		place_remove),
 	    cmocka_unit_test_setup_teardown(
-		what_is_kept_is_so_in_every_tenure, place_make, place_remove),
-	    cmocka_unit_test_setup_teardown(
-		a_master_is_none_when_its_agent_is_killed, place_make,
-		place_remove),
-	    cmocka_unit_test_setup_teardown(
-		the_agent_hears_once_of_an_unconfirmed_commit, place_make,
+		a_promise_not_to_vote_outlives_the_agent, place_make,
 		place_remove),
 	};
 

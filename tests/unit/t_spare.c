@@ -109,8 +109,7 @@ a_spare_is_whole(void **state)
 	assert_true((size_t)st.st_blocks * 512 >= n);
 	assert_int_equal(st.st_mode & 07777, 0600);
 	check_zeros(f, "spare-log", n);
-	env_remove_spare_log(f->dir);
-	assert_false(files_have(f->dir, ENV_SPARE_LOG));
+	assert_int_equal(files_remove(f->dir, ENV_SPARE_LOG), 0);
 }
 
 static void
@@ -127,7 +126,7 @@ what_is_not_whole_is_no_spare(void **state)
 	write_error = EINTR;
 	assert_int_equal(env_make_spare_log(f->dir, ENV_SPARE_LOG, 100), 0);
 	assert_true(files_have(f->dir, ENV_SPARE_LOG));
-	env_remove_spare_log(f->dir);
+	assert_int_equal(files_remove(f->dir, ENV_SPARE_LOG), 0);
 }
 
 static void

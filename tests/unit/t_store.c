@@ -70,24 +70,23 @@ what_may_be_lost_is_not_shown(void **state)
 	struct role *role = NULL;
 	struct page *pg = page_new();
 	struct stream_range all = {0, 10};
-	uint64_t tenure = 0;
 
 	node_start_agent(n);
 	node_open_store(n, IMPATIENT_MS);
 	while (fixture_post(&n->f, "s", EXPECT_ANY, "abc").outcome != ERR_OK)
 		continue;
 	role = store_role(n->f.store);
+	role_reset(role, false);
 	role_assume(role, ROLE_MASTER, "http://a:2113");
-	role_prolong(role, INT64_MAX);
-	assert_true(role_is_master(role, &tenure));
-	role_raise_acked(role, tenure, 2);
+	role_set_lease(role, ROLE_FOR_EVER);
+	role_raise_acked(role, 2);
 	assert_int_equal(fixture_read(&n->f, "s", all, pg), ERR_UNAVAILABLE);
 	all.to = 1;
 	page_reset(pg);
 	assert_int_equal(fixture_read(&n->f, "s", all, pg), ERR_OK);
 	all.to = 10;
 	page_reset(pg);
-	role_raise_acked(role, tenure, 3);
+	role_raise_acked(role, 3);
 	assert_int_equal(fixture_read(&n->f, "s", all, pg), ERR_OK);
 	assert_int_equal(page_count(pg), 3);
 	page_free(&pg);

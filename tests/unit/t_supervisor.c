@@ -27,10 +27,9 @@ static struct {
 
 /* In place of the agent's: the child of the supervisor. */
 int
-custodian_run(const struct conf *conf, bool begins_later)
+custodian_run(const struct conf *conf)
 {
 	(void)conf;
-	(void)begins_later;
 	return seen.status;
 }
 
