@@ -16,6 +16,7 @@
 #include "store/base/clock.h"
 #include "store/bdb/env.h"
 #include "store/bdb/env_log.h"
+#include "store/bdb/regions.h"
 #include "store/bdb/tbl.h"
 #include "store/upkeep/backup.h"
 #include "store/upkeep/restore.h"
@@ -302,6 +303,10 @@ a_store_without_a_later_table_is_used_and_then_finds_it(void **state)
 	struct child maker;
 	enum err e;
 
+	/* In files, the regions outlast the environment. */
+	env_close(&c->f->env);
+	assert_int_equal(regions_refuse_memory(c->f->dir), 0);
+	assert_int_equal(fixture_env_open(c->f), ERR_OK);
 	append(c, MORE);
 	env_close(&c->f->env);
 	fixture_table_set(true);
