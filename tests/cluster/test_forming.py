@@ -85,7 +85,7 @@ def test_a_store_with_events_stays_out_of_a_running_cluster_until_it_is_emptied(
     running[0].store_event("shared", {})
     launch([late], among=nodes)
     await_log(late, ADVICE)
-    assert late.request_once("GET", "/streams/shared/0").status == 503
+    assert not await_heard(running[0], late)["isMember"]
     start_alone(late)
     assert (has(late, "own"), has(late, "shared")) == (True, False)
 

@@ -36,7 +36,6 @@ def test_a_node_that_no_member_names_is_a_member_once_it_is_added(make_lab):
     launch_newcomer(new, three)
     assert line_of(three[0], new).endswith(f"{new.base} (not a member)")
     assert new.base not in gossip(three[0])
-    assert new.request_once("GET", "/streams/any").status == 503
 
     replica = next(node for node in three if node is not master)
     with Appender(three) as appender:

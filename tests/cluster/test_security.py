@@ -108,7 +108,7 @@ def test_listed_nodes_with_other_keys_or_none_stay_out(make_lab, tmp_path, prote
         pass
     for stranger in (wrong, missing):
         assert "role" not in listed(master)[address(stranger)]
-        assert stranger.request_once("GET", f"/streams/{Appender.STREAM}").status == 503
+        assert "role" not in listed(stranger)[address(master)]
 
     for stranger in (wrong, missing):
         stranger.stop()
