@@ -10,7 +10,6 @@ NAME = re.compile(r"(\w+)(?:\s*=\s*(?:\{[^}]*\}|[^,{]+))?(?:,\s*|$)")
 
 # What is filled by somebody who returns an error then; or why it is no matter.
 TOLD_OTHERWISE = {
-    ("cluster-agent/peers.c", "exchange_pulses", "came"): "group_line_ask()",
     ("fcgi/resources/batch_call.c", "answer_last", "why"): "it is the reply's body again",
     ("fcgi/resources/projections_maker.c", "print_for_older_nodes", "text"): "make_string()",
     ("fcgi/resources/projections_maker.c", "projection_asker", "text"): "make_string()",

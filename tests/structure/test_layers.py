@@ -8,7 +8,7 @@ import source
 
 ALLOWED = {
     "store": {"protocol", "store"},
-    "cluster-agent": {"cluster-agent", "store"},
+    "cluster-agent": {"cluster-agent", "protocol", "store"},
     "fcgi": {"fcgi", "protocol", "store"},
     "gateway": {"gateway", "protocol", "store"},
 }
@@ -49,7 +49,9 @@ def sees(header):
 @pytest.mark.parametrize("header,folder", [("db.h", "store/bdb/"),
                                            ("fcgiapp.h", "fcgi/"),
                                            ("nghttp2/nghttp2.h", "gateway/"),
+                                           ("openssl/ssl.h", "cluster-agent/"),
                                            ("pcre2.h", "store/base/pattern.c"),
+                                           ("raft.h", "cluster-agent/"),
                                            ("uv.h", "gateway/")])
 def test_only_one_folder_sees_the_library(header, folder):
     seen = sees(header)

@@ -36,3 +36,11 @@ def test_no_struct_is_called_as_a_function_of_the_c_library():
     alike = {name: files for name, files in matches(r"\bstruct (\w+) \{").items()
              if hasattr(library, name)}
     assert alike == {}
+
+
+def test_no_program_defines_a_function_of_the_c_library():
+    """It would replace the library's for the whole process, other libraries included."""
+    library = ctypes.CDLL("libc.so.6")
+    defined = matches(r"^(?!static\b)\w[\w *]*\n(\w+)\(")
+    assert "main" in defined
+    assert {name: files for name, files in defined.items() if hasattr(library, name)} == {}

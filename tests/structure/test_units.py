@@ -14,8 +14,6 @@ APART = {
     "cluster-agent": {
         "chronicler": "a thread of its own",
         "commands": "the table of what the agent can be asked",
-        "gathering": "what is done while there is no group yet",
-        "peers": "threads that speak with the other nodes",
         "custodian": "a process of its own",
     },
     "fcgi/auth": {

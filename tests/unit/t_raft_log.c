@@ -58,7 +58,7 @@ flush(struct disk *d)
 static void
 append_unflushed(struct disk *d, char letter)
 {
-	char data[RECORD_BYTES - HEAD_BYTES];
+	char data[RECORD_BYTES - HEAD_BYTES] = "";
 	const struct log_entry entry = {
 	    (uint64_t)letter, 1, slice(data, sizeof(data))};
 
