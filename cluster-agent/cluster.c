@@ -85,8 +85,7 @@ cluster_start(struct cluster *c, const struct cluster_options *o)
 	if (c->tls == NULL)
 		log_warn("cluster",
 		    "anyone who can reach %s can read and write everything; "
-		    "set "
-		    "\"secret_file\" or certificates in the \"cluster\" "
+		    "set \"secret_file\" or certificates in the \"cluster\" "
 		    "section",
 		    listen);
 	prepare_process();
@@ -136,8 +135,8 @@ cluster_has_failed(struct cluster *c)
 
 	if (c == NULL)
 		return false;
-	if (beat_still_ms(&c->progress, coordinator_progress(c->coordinator),
-		clock_mono_ms()) >= HANGS_MS) {
+	if (beat_still_ms(&c->progress, c->node.looks, clock_mono_ms()) >=
+	    HANGS_MS) {
 		log_warn("cluster", "the store is hung, restarting");
 		return true;
 	}

@@ -91,8 +91,7 @@ check_removal(
 		conf_cluster_find(node->conf->cluster, o->removed) != NULL))
 		return REFUSE(o->call, ERR_INVALID,
 		    "Only a node that the \"cluster\" command shows as "
-		    "unlisted "
-		    "can be removed.");
+		    "unlisted can be removed.");
 	if (m == NULL && !o->has_found_member)
 		return REFUSE(o->call, ERR_INVALID,
 		    "%s is not a member of the cluster.", o->removed);
@@ -236,8 +235,7 @@ change_members(struct cluster_node *node, struct cluster_call *call)
 	if (consensus == NULL)
 		return REFUSE(call, ERR_NO_MASTER,
 		    "This node is not a member of a cluster yet; run the "
-		    "command "
-		    "on one that is.");
+		    "command on one that is.");
 	do {
 		v = consensus_look(consensus);
 		e = v.is_leader ? carry_out_order(node, &o)
@@ -282,8 +280,7 @@ explain_choice(const struct survey *s, const Pb__NodeStatus *best)
 	if (s->nheard == 1)
 		snprintf(why, sizeof(why),
 		    "It is the only node that can be reached; its events end "
-		    "at "
-		    "position %" PRIu64 ".",
+		    "at position %" PRIu64 ".",
 		    best->position);
 	else
 		snprintf(why, sizeof(why),
@@ -324,6 +321,7 @@ static enum err
 hand_over(struct cluster_node *node, struct cluster_call *call)
 {
 	const int64_t deadline = clock_mono_ms() + HAND_OVER_MS;
+	const unsigned long long looks = node->looks;
 	struct consensus *consensus = node->consensus;
 
 	if (consensus == NULL || !consensus_leads(consensus))
@@ -333,7 +331,9 @@ hand_over(struct cluster_node *node, struct cluster_call *call)
 		if (clock_mono_ms() >= deadline)
 			return REFUSE(call, ERR_BUSY,
 			    "No other node is ready to take over.");
-		consensus_resign(consensus);
+		/* Choose by a survey that knows of priorities just set. */
+		if (node->looks >= looks + 2)
+			consensus_resign(consensus);
 		clock_sleep_ms(LOOK_MS);
 	}
 	return ERR_OK;
@@ -349,8 +349,7 @@ set_priority(struct cluster_node *node, struct cluster_call *call)
 	    n < INT32_MIN || n > INT32_MAX)
 		return REFUSE(call, ERR_INVALID,
 		    "This command takes one member, \"priority\", an integer "
-		    "of "
-		    "32 bits.");
+		    "of 32 bits.");
 	atomic_store(&node->priority, (int32_t)n);
 	log_info("cluster", "this node's priority is now %d", (int)n);
 	return ERR_OK;

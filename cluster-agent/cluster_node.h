@@ -17,10 +17,11 @@ struct cluster_node {
 	/* NULL until the node is a member and has the cluster's store. */
 	struct consensus *_Atomic consensus;
 	_Atomic int32_t priority;
-	/* The last entry in a copy that was sent, and until when that matters.
-	 */
+	/* The last entry in the latest copy, and how long to keep the rest. */
 	_Atomic uint64_t copied_index;
 	_Atomic int64_t copy_kept_ms; /* in clock_mono_ms() */
+	/* Surveys that the coordinator has begun.  A hung disk stops it. */
+	atomic_ullong looks;
 	atomic_bool wants_rebuild;
 	atomic_bool has_failed; /* the agent has to restart */
 };

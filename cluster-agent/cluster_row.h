@@ -14,8 +14,7 @@ struct cluster_row {
 	Pb__Cluster *cluster; /* NULL: the tables belong to none */
 	struct log_point applied;
 	uint64_t position; /* the next event's */
-	/* It has no more than what the first start writes: the account admin.
-	 */
+	/* It has only what the first start writes: the account admin. */
 	bool is_untouched;
 	bool was_changed_alone; /* an older version has added events since */
 };

@@ -595,8 +595,7 @@ compact_log(struct consensus *c, uint64_t keep_from, uint64_t durable)
 
 	keep_from = raft_log_keep_from(
 	    c->log, keep_from < durable ? keep_from : durable, UINT64_MAX);
-	/* The lowest that libraft takes: a follower that has it needs no copy.
-	 */
+	/* The lowest that libraft takes: a follower with it needs no copy. */
 	m->index =
 	    keep_from > c->snapshot.index ? keep_from : c->snapshot.index + 1;
 	m->term = raft_node_term_of(c, m->index);

@@ -71,8 +71,7 @@ struct consensus_view consensus_look(struct consensus *);
 struct consensus_advice {
 	bool serves;       /* clients may be sent here */
 	bool is_disk_full; /* so take no entries, and campaign last */
-	bool is_outranked; /* so let the node with the higher priority campaign
-			    */
+	bool is_outranked; /* so let a higher priority campaign first */
 	/* The voters that could take over, the preferred one first. */
 	uint64_t successors[SURVEY_MAX_MEMBERS];
 	size_t nsuccessors;

@@ -26,19 +26,15 @@
 #include "store/node/role.h"
 #include "store/node/store.h"
 
-#define LOOK_MS     25
-#define TEND_MS     100  /* between two looks at the Raft log */
-#define MAJORITY_MS 2000 /* for the rest to come, before a majority founds */
-#define LEADERLESS_MS                                                         \
-	2000               /* then a node that lags serves reads all the same \
-			    */
+#define LOOK_MS       25
+#define TEND_MS       100  /* between two looks at the Raft log */
+#define MAJORITY_MS   2000 /* for the rest to come, before a majority founds */
+#define LEADERLESS_MS 2000 /* then a node that lags serves reads anyway */
 #define COMPLAIN_MS   1000 /* a reason to wait that lasts so long is logged */
 #define COPY_AGAIN_MS 1000
 #define TWIN_MS       2000
-#define UNFORMED_MS   10000 /* without a leader, before the first write */
-#define ROOM_BYTES                                                 \
-	((uint64_t)256 << 20) /* or the log is not kept for a copy \
-			       */
+#define UNFORMED_MS   10000       /* without a leader, before the first write */
+#define ROOM_BYTES    (256 << 20) /* free, to keep the log for a copy */
 #define DIAL_MS       4000
 #define FILE_AGAIN_MS 1000
 #define ANSWER_MS     100 /* for the command that asked for a rebuild */
@@ -48,7 +44,6 @@ struct coordinator {
 	const struct conf_cluster *conf;
 	struct custody *custody;
 	struct loop loop, tending;
-	atomic_ullong looks;
 	_Atomic uint64_t needed; /* the first entry that a member may lack */
 
 	struct joining joining;
@@ -69,7 +64,7 @@ take_survey(struct coordinator *c)
 	struct joining *j = &c->joining;
 	enum err e = ERR_OK;
 
-	atomic_fetch_add(&c->looks, 1);
+	atomic_fetch_add(&c->node->looks, 1);
 	c->looked_ms = clock_mono_ms();
 	if (c->node->consensus != NULL)
 		e = txn_run_once(j->env, TXN_READ, cluster_row_read, &j->row);
@@ -144,10 +139,9 @@ explain_wait(const struct coordinator *c, const Pb__NodeStatus *leader)
 		log_error("cluster",
 		    "%s holds events that the cluster at %s may not have, so "
 		    "this node does not join, and changes nothing; to join, "
-		    "stop "
-		    "it, run `mv %s %s.old`, and start it again; to save the "
-		    "events, run the old folder without a \"cluster\" section "
-		    "and use `rillctl export`",
+		    "stop it, run `mv %s %s.old`, and start it again; to save "
+		    "the events, run the old folder without a \"cluster\" "
+		    "section and use `rillctl export`",
 		    dir, leader->listen, dir, dir);
 	else if (c->step == FOUNDING_NOT_ADMITTED)
 		log_info("cluster",
@@ -500,10 +494,4 @@ coordinator_stop(struct coordinator *c)
 	loop_stop(&c->loop);
 	if (c->node->consensus != NULL)
 		loop_stop(&c->tending);
-}
-
-uint64_t
-coordinator_progress(struct coordinator *c)
-{
-	return atomic_load(&c->looks);
 }

@@ -10,8 +10,6 @@
 #ifndef CLUSTER_AGENT_COORDINATOR_H
 #define CLUSTER_AGENT_COORDINATOR_H
 
-#include <stdint.h>
-
 #include "store/base/err.h"
 
 struct cluster_node;
@@ -28,8 +26,5 @@ enum err coordinator_new(struct coordinator **, struct cluster_node *,
 /* When it cannot go on, or the store is to be replaced, it sets has_failed. */
 void coordinator_start(struct coordinator *);
 void coordinator_stop(struct coordinator *);
-
-/* A number that stops changing when the store or the disk hangs. */
-uint64_t coordinator_progress(struct coordinator *);
 
 #endif

@@ -112,8 +112,7 @@ open_log(struct joining *j, bool was_copied)
 		return e;
 	if (e == ERR_OK && log_fits(j))
 		return ERR_OK;
-	/* Tables that are ahead of the log have all of it that was committed.
-	 */
+	/* Tables that are ahead of the log hold all its committed entries. */
 	may_go_on = e == ERR_CORRUPT
 			? was_copied
 			: (was_copied || j->skips_flushes) &&

@@ -165,8 +165,7 @@ raft_messages_send(struct consensus *c, const struct raft_message *in)
 		break;
 	case RAFT_APPEND_ENTRIES_RESULT:
 		m.log_index = in->append_entries_result.last_log_index;
-		/* libraft leaves it uninitialized when it refuses an old term.
-		 */
+		/* libraft leaves it unset when it refuses an old term. */
 		if (m.log_index > raft_log_last(c->log))
 			m.log_index = raft_log_last(c->log);
 		m.rejected = in->append_entries_result.rejected;

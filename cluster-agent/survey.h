@@ -25,8 +25,7 @@ struct surveyed_node {
 };
 
 struct survey {
-	/* This node is the first.  Those that are heard come before the rest.
-	 */
+	/* This node first, then those that are heard, then the rest. */
 	struct surveyed_node nodes[SURVEY_MAX_NODES + 1];
 	size_t n, nheard;
 };

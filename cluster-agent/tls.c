@@ -204,8 +204,7 @@ tls_handshake(
 	c->session = ssl;
 	if (ssl == NULL || !SSL_set_fd(ssl, c->fd))
 		return last_reason();
-	/* A key counts as a resumed session: only the server must name those.
-	 */
+	/* A key counts as a resumed session, which a server has to name. */
 	if (is_server)
 		SSL_set_session_id_context(
 		    ssl, (const unsigned char *)IDENTITY, strlen(IDENTITY));
