@@ -71,8 +71,7 @@ struct consensus_view consensus_look(struct consensus *);
 struct consensus_advice {
 	bool serves;       /* clients may be sent here */
 	bool is_disk_full; /* so take no entries, and campaign last */
-	bool is_outranked; /* so let the node with the higher priority campaign
-			    */
+	bool is_outranked; /* so let a higher priority campaign first */
 	/* The voters that could take over, the preferred one first. */
 	uint64_t successors[SURVEY_MAX_MEMBERS];
 	size_t nsuccessors;
@@ -115,6 +114,9 @@ void consensus_note_applied(struct consensus *, uint64_t index);
 
 /* A writer has committed its entry: let the replicas know without delay. */
 void consensus_hurry(struct consensus *);
+
+/* Keep what members lack from here on, however long the log; UINT64_MAX: no. */
+void consensus_pin(struct consensus *, uint64_t index);
 
 /*
  * Make a spare segment, and remove the entries before needed, or more if the

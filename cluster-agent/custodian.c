@@ -98,7 +98,8 @@ recover_store(struct custodian *c)
 	    (c->cluster == NULL && (e = leave_cluster(c)) != ERR_OK) ||
 	    (e = tbl_counters_check(c->env, &c->end)) != ERR_OK ||
 	    (e = env_checkpoint(c->env, 0)) != ERR_OK ||
-	    (c->was_copied && (e = store_copy_finish(c->conf->data)) != ERR_OK))
+	    (c->was_copied && c->cluster == NULL &&
+		(e = store_copy_finish(c->conf->data)) != ERR_OK))
 		return e;
 	tally_add(c->tally, TALLY_RECOVERIES, 1);
 	log_info("store", "%s: recovered in %lld ms", c->conf->data,
@@ -130,24 +131,21 @@ take_part(struct custodian *c)
 
 	if (e != ERR_OK)
 		return e;
+	custody_exclude_older(c->custody);
 	return cluster_start(
 	    c->cluster, &(struct cluster_options){
 			    c->env, c->custody, c->keeper, c->was_copied});
 }
 
 static enum err
-prepare_cluster(struct custodian *c)
+check_restore(const char *dir)
 {
-	if (restore_is_unfinished(c->conf->data)) {
-		log_error("agent",
-		    "%s: a restore did not finish; empty the folder and "
-		    "restore again",
-		    c->conf->data);
-		return ERR_INVALID;
-	}
-	if (c->conf->cluster == NULL)
+	if (!restore_is_unfinished(dir))
 		return ERR_OK;
-	return cluster_new(&c->cluster, c->conf);
+	log_error("agent",
+	    "%s: a restore did not finish; empty the folder and restore again",
+	    dir);
+	return ERR_INVALID;
 }
 
 static void
@@ -184,7 +182,7 @@ take_office(struct custodian *c)
 		log_error("agent", "%s: %s", c->conf->data, strerror(errno));
 		return e;
 	}
-	if ((e = prepare_cluster(c)) != ERR_OK ||
+	if ((e = check_restore(c->conf->data)) != ERR_OK ||
 	    (e = custody_seize(c->custody, GRACE_MS)) != ERR_OK)
 		return e;
 	if (c->cluster != NULL)
@@ -314,6 +312,8 @@ custodian_run(const struct conf *conf)
 	enum err e;
 
 	c->conf = conf;
+	if (conf->cluster != NULL && cluster_new(&c->cluster, conf) != ERR_OK)
+		return EX_CONFIG;
 	if ((e = take_office(c)) != ERR_OK) {
 		if (e == ERR_RECOVERY)
 			advise(conf);

@@ -34,7 +34,9 @@ last_reason(void)
 				 : ERR_reason_error_string(error);
 
 	ERR_clear_error();
-	return reason == NULL ? "the connection was closed" : reason;
+	if (ERR_GET_REASON(error) == SSL_R_UNEXPECTED_EOF_WHILE_READING)
+		return "";
+	return reason == NULL ? "" : reason;
 }
 
 static unsigned int
@@ -202,6 +204,10 @@ tls_handshake(
 	c->session = ssl;
 	if (ssl == NULL || !SSL_set_fd(ssl, c->fd))
 		return last_reason();
+	/* A key counts as a resumed session, which a server has to name. */
+	if (is_server)
+		SSL_set_session_id_context(
+		    ssl, (const unsigned char *)IDENTITY, strlen(IDENTITY));
 	while ((result = is_server ? SSL_accept(ssl) : SSL_connect(ssl)) != 1) {
 		error = SSL_get_error(ssl, result);
 		if (error != SSL_ERROR_WANT_READ &&
@@ -210,7 +216,7 @@ tls_handshake(
 		if (channel_await(c,
 			error == SSL_ERROR_WANT_READ ? POLLIN : POLLOUT,
 			deadline) != ERR_OK)
-			return "the handshake timed out";
+			return "";
 	}
 	return NULL;
 }
