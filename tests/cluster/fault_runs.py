@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
-"""Clusters under faults, one run after the other, each checked for what it lost.
+"""Clusters under faults, in many runs, each checked for what it lost.
 
-    RILL_BUILDDIR=build tests/cluster/fault_runs.py --faults 2000 --busy half
+    RILL_BUILDDIR=build tests/cluster/fault_runs.py --faults 2000 --busy half --jobs 2
 
 faults.py has the faults, recorder.py the clients, and history.py what is checked.  After
 its last fault a cluster must be whole within --whole seconds, and in the end all nodes
@@ -14,8 +14,9 @@ import argparse
 import collections
 import contextlib
 import dataclasses
-import itertools
+import functools
 import json
+import multiprocessing
 import os
 import pathlib
 import random
@@ -68,11 +69,16 @@ class Totals:
         self.others, self.replies = collections.Counter(), collections.Counter()
         self.waits = collections.defaultdict(list)
 
-    def add(self, nemesis, load):
-        self.faults += nemesis.counts
-        self.replies += load.replies()
-        for what, seconds in nemesis.waits.items():
+    def add(self, other):
+        self.faults += other.faults
+        self.appends += other.appends
+        self.others += other.others
+        self.replies += other.replies
+        for what, seconds in other.waits.items():
             self.waits[what] += seconds
+
+    def count(self, nemesis, load):
+        self.faults, self.waits, self.replies = nemesis.counts, nemesis.waits, load.replies()
         for client in load.clients:
             for o in client.operations:
                 if isinstance(o, Append) and o.first is not None:
@@ -126,7 +132,7 @@ class Run:
     def go(self):
         """Returns a sentence for everything that is wrong."""
         try:
-            with self.noting(), busy(self.plan.is_busy):
+            with self.noting():
                 self.lab.start()
                 groups.make(self.lab.master, CONSUMED, **GROUP)
                 with self.load:
@@ -180,6 +186,11 @@ class Run:
         self.found += filter(None, for_each(verify, nodes))
         self.found += compare_tables({node.data.name: read_tables(node) for node in nodes})
 
+    def totals(self):
+        totals = Totals()
+        totals.count(self.nemesis, self.load)
+        return totals
+
     def keep(self, command):
         (self.lab.folder / "failure.txt").write_text("\n".join([command, *self.found, ""]))
         (self.lab.folder / "operations.log").write_text("".join(
@@ -196,31 +207,47 @@ def command_of(plan):
 
 
 def plans(options):
-    """Every size with and without busy processors, in turn."""
-    loads = {"none": [False], "half": [False, True], "all": [True]}[options.busy]
-    turns = itertools.cycle(itertools.product(loads, options.nodes))
-    for n, done in enumerate(range(0, options.faults, options.each)):
-        is_busy, nodes = next(turns)
-        yield Plan(options.seed + n, nodes, min(options.each, options.faults - done), is_busy,
-                   options.whole, options.kinds, options.programs, options.cluster)
+    """The sizes take turns, and the busy runs come last."""
+    starts = range(0, options.faults, options.each)
+    calm = {"none": len(starts), "half": len(starts) // 2, "all": 0}[options.busy]
+    return [Plan(options.seed + n, options.nodes[n % len(options.nodes)],
+                 min(options.each, options.faults - start), n >= calm, options.whole,
+                 options.kinds, options.programs, options.cluster)
+            for n, start in enumerate(starts)]
 
 
-def run_one(options, plan, totals):
-    """Whether all is well."""
+def begin_job():
+    sys.setswitchinterval(0.001)  # a fault waits less for the clients' threads
+    signal.signal(signal.SIGINT, signal.SIG_IGN)  # the first process passes it on
+    signal.signal(signal.SIGTERM, lambda *_: sys.exit(1))
+    Client().enter()
+
+
+def run_one(options, plan):
+    """Returns whether all is well, and its totals."""
     folder = tempfile.mkdtemp(prefix=f"rill-faults-{plan.seed}.", dir=options.folder)
-    begun, before = time.monotonic(), totals.appends.total()
+    begun = time.monotonic()
     run = Run(pathlib.Path(folder).resolve(), plan)
-    found = run.go()
-    totals.add(run.nemesis, run.load)
+    found, totals = run.go(), run.totals()
     print(f"seed {plan.seed}, {plan.nodes} nodes{', busy' * plan.is_busy}: "
-          f"{run.nemesis.counts.total()} faults, {totals.appends.total() - before} appends, "
-          f"{time.monotonic() - begun:.0f} s: {f'FAILED, see {folder}' if found else 'ok'}")
+          f"{totals.faults.total()} faults, {totals.appends.total()} appends, "
+          f"{time.monotonic() - begun:.0f} s: {f'FAILED, see {folder}' if found else 'ok'}" +
+          "".join(f"\n    {text[:600]}" for text in found[:SHOWN]))
     if found:
         run.keep(command_of(plan))
-        print("\n".join(f"    {text[:600]}" for text in found[:SHOWN]))
     elif not options.keep:
         shutil.rmtree(folder)
-    return not found
+    return not found, totals
+
+
+def run_all(options):
+    """What run_one() returns, for each run.  Each job has networks of its own."""
+    with multiprocessing.get_context("fork").Pool(options.jobs, begin_job) as jobs:
+        for is_busy in (False, True):
+            with busy(is_busy and options.busy != "none"):
+                yield from jobs.imap_unordered(
+                    functools.partial(run_one, options),
+                    [plan for plan in plans(options) if plan.is_busy == is_busy])
 
 
 def numbers(text):
@@ -236,6 +263,7 @@ def read_options():
     add("--nodes", type=numbers, default=[3, 5], help="sizes of the clusters: 3,5")
     add("--busy", choices=["none", "half", "all"], default="none",
         help="of the runs have a busy loop for each processor")
+    add("--jobs", type=int, default=1, help="runs at a time; a run mostly waits")
     add("--seed", type=int, default=random.SystemRandom().randrange(10**9),
         help="of the first run; the others count on")
     add("--whole", type=float, default=10, metavar="SECONDS")
@@ -257,14 +285,15 @@ def main():
     options, totals, outcomes = read_options(), Totals(), []
     sys.stdout.reconfigure(line_buffering=True)
     signal.signal(signal.SIGTERM, signal.default_int_handler)
-    sys.setswitchinterval(0.001)  # a fault waits less for the clients' threads
-    Client().enter()
+    Client().enter()  # here an error ends it; a job would be started again and again
     begun = time.monotonic()
     try:
-        for plan in plans(options):
-            outcomes.append(run_one(options, plan, totals))
-            if options.stop and not all(outcomes):
-                break
+        with contextlib.closing(run_all(options)) as runs:
+            for is_ok, more in runs:
+                outcomes.append(is_ok)
+                totals.add(more)
+                if options.stop and not is_ok:
+                    break
     finally:
         print(*totals.lines(), sep="\n")
         print(f"{len(outcomes)} runs in {time.monotonic() - begun:.0f} s, "

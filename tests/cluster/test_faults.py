@@ -30,9 +30,7 @@ def test_a_history_under_faults(client_namespace, tmp_path, capsys):
     tell(capsys, [f"RILL_SEED={SEED} RILL_CLUSTER_SECONDS={SECONDS} "
                   f"RILL_CLUSTER_NODES={NODES}"])
     run = fault_runs.Run(tmp_path, fault_runs.Plan(SEED, NODES, faults=SECONDS))
-    found = run.go()
-    totals = fault_runs.Totals()
-    totals.add(run.nemesis, run.load)
+    found, totals = run.go(), run.totals()
     tell(capsys, totals.lines())
     if found:
         print(run.nemesis.timeline.read_text())
