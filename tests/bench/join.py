@@ -26,7 +26,6 @@ from events import await_accounts, event, path, post
 from fault_lab import voters
 from lab import Lab
 from load import append_arguments, background, figure, fill, refusals, wrk_command
-from node import wait_until
 from processes import memory_kib
 
 MOST_MIB = 256
@@ -149,9 +148,8 @@ def measure(lab, options):
     peaks = Peaks(lab.nodes, options.cache_mb)
     with repeating(peaks.sample, SAMPLE_SECONDS):
         first.launch()
-        second.launch()
-        wait_until(lambda: first.role == "master", options.seconds, "there is a master")
-        print(f"node 2 caught up in {join(second, first, options.seconds):.1f} s, without load")
+        seconds = join(second, first, options.seconds)
+        print(f"nodes 1 and 2 are a cluster after {seconds:.1f} s, without load")
         for is_large in (False, True):
             join_under_load(lab, options, is_large)
             print("  peak memory beside the cache: " + ", ".join(
