@@ -1,0 +1,41 @@
+"""A replica reads as a lone node does."""
+
+import json
+
+from events import ADMIN, basic
+from node import START_SECONDS, wait_until
+
+JSON = {"Content-Type": "application/json"}
+
+
+def test_what_a_replica_shows_may_be_cached_at_once(lab):
+    replica = lab.followers[0]
+    for number in range(20):
+        lab.master.store_event("cached", number)
+        path = f"/streams/cached/{number}"
+        event = wait_until(
+            lambda path=path: (got := replica.request("GET", path)).status == 200 and got,
+            START_SECONDS, "the replica has the event")
+        assert event.headers["cache-control"] == "max-age=31536000, public"
+        tag = replica.request("GET", "/streams/cached").headers["etag"]
+        assert replica.request(
+            "GET", "/streams/cached", headers={"If-None-Match": tag}).status == 304
+
+
+def test_a_replica_forgets_a_password_that_was_changed_at_the_master(lab):
+    replica = lab.followers[0]
+
+    def status_with(password):
+        return replica.request(
+            "GET", "/users/%24current", headers=basic("ann", password)).status
+
+    def tell_master(path, **body):
+        assert lab.master.request(
+            "POST", path, json.dumps(body), {**JSON, **ADMIN}).status in (200, 201)
+
+    tell_master("/users/", loginName="ann", fullName="Ann", groups=[], password="the first")
+    wait_until(lambda: status_with("the first") == 200, START_SECONDS, "it knows her")
+    tell_master("/users/ann/command/reset-password", newPassword="the second")
+    wait_until(lambda: status_with("the first") == 401, START_SECONDS,
+               "it refuses the old password")
+    assert status_with("the second") == 200
