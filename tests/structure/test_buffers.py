@@ -10,6 +10,10 @@ NAME = re.compile(r"(\w+)(?:\s*=\s*(?:\{[^}]*\}|[^,{]+))?(?:,\s*|$)")
 
 # What is filled by somebody who returns an error then; or why it is no matter.
 TOLD_OTHERWISE = {
+    ("cluster-agent/cluster_row.c", "cluster_row_read", "packed"): "tbl_cluster_get()",
+    ("cluster-agent/consensus.c", "list_entries", "data"): "raft_log_read()",
+    ("cluster-agent/peers.c", "peers_announce", "old"): "it is only for a swap",
+    ("cluster-agent/peers.c", "send_queued", "empty"): "it is only for a swap",
     ("fcgi/resources/batch_call.c", "answer_last", "why"): "it is the reply's body again",
     ("fcgi/resources/projections_maker.c", "print_for_older_nodes", "text"): "make_string()",
     ("fcgi/resources/projections_maker.c", "projection_asker", "text"): "make_string()",
@@ -31,6 +35,9 @@ TOLD_OTHERWISE = {
     ("store/node/submit.c", "ask_for_status", "request"): "exchange()",
     ("store/node/submit.c", "ask_for_status", "answer"): "exchange()",
     ("store/bdb/tbl_events.c", "tbl_events_each", "record"): "get_growing()",
+    ("store/bdb/txn.c", "try_body", "writes"): "replicate_writes()",
+    ("store/node/agent_link.c", "agent_link_propose", "answer"): "read_outcome()",
+    ("store/upkeep/backup.c", "look_at_cluster", "packed"): "tbl_cluster_get()",
 }
 
 
@@ -41,7 +48,7 @@ def local_buffers():
             for names in LOCAL.findall(text):
                 for name in NAME.findall(names):
                     asks = re.compile(
-                        rf"\bbuf_(failed\(&{name}\)|fini_part\(&{name},)")
+                        rf"\bbuf_((failed|error)\(&{name}\)|fini_part\(&{name},)")
                     yield ((str(path), function, name),
                            asks.search(text) is not None)
 
@@ -50,5 +57,5 @@ def test_whoever_has_a_buffer_asks_whether_it_failed():
     buffers = dict(local_buffers())
     assert len(buffers) > 20
     silent = {where for where, asks in buffers.items() if not asks}
-    # Use buf_failed(), or buf_fini_part() for what is a part of an answer.
+    # Use buf_failed() or buf_error(), or buf_fini_part() for what is a part of an answer.
     assert silent == set(TOLD_OTHERWISE)

@@ -15,6 +15,7 @@ APART = {
         "chronicler": "a thread of its own",
         "commands": "the table of what the agent can be asked",
         "custodian": "a process of its own",
+        "lease": "only arithmetic, for the three files that share raft_node.h",
     },
     "fcgi/auth": {
         "checks": "a lock that knows nothing of passwords",

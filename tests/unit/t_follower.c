@@ -165,6 +165,42 @@ a_copy_is_needed_only_without_the_leaders_snapshot(void **state)
 }
 
 static void
+tables_that_a_leader_contradicts_need_a_copy(void **state)
+{
+	Pb__RaftMessage m = heartbeat(1, 10);
+	struct rig *r = *state;
+	struct consensus_view v;
+
+	rig_start(r, "vvv");
+	m.commit = 11;
+	append(r, m, "1");
+	consensus_note_applied(r->consensus, 11);
+	m = heartbeat(2, 10);
+	rig_add_writes(&m, "2");
+	assert_true(rig_receive(r, &m));
+	m = heartbeat(2, 10);
+	assert_true(rig_receive(r, &m));
+	v = consensus_look(r->consensus);
+	assert_true(v.needs_copy);
+	assert_false(v.is_caught_up);
+	assert_null(rig_take(3, RAFT_APPEND_ENTRIES_RESULT));
+}
+
+/* The old leader would drop a result with an absurd index as malformed. */
+static void
+an_old_leader_is_told_the_new_term(void **state)
+{
+	const Pb__RaftMessage *result;
+	struct rig *r = *state;
+
+	r->state.term = 2;
+	rig_start(r, "vvv");
+	result = append(r, heartbeat(1, 10), "1");
+	assert_int_equal(result->term, 2);
+	assert_in_range(result->log_index, 0, 10);
+}
+
+static void
 a_full_disk_takes_no_entries_and_still_answers(void **state)
 {
 	struct rig *r = *state;
@@ -413,6 +449,8 @@ main(void)
 	    RIG_TEST(malformed_messages_are_refused),
 	    RIG_TEST(malformed_entries_are_refused),
 	    RIG_TEST(it_halts_at_an_index_only_if_no_write_follows),
+	    RIG_TEST(tables_that_a_leader_contradicts_need_a_copy),
+	    RIG_TEST(an_old_leader_is_told_the_new_term),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

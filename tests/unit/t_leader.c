@@ -377,17 +377,17 @@ flush_tables(void *succeeds)
 	return *(bool *)succeeds;
 }
 
-/* Returns the first entry that is kept, of a log with several segments. */
+/* Returns the first entry that is kept, of twice as many as fit. */
 static uint64_t
-write_and_trim(struct rig *r, bool can_flush)
+write_and_trim(struct rig *r, uint64_t pinned, bool can_flush)
 {
-	uint64_t last = 0;
 	int i;
 
 	become_sole_master(r, "vss");
 	for (i = 0; i < 8; i++)
-		last = write_bytes(r, RAFT_NODE_PART_BYTES);
-	consensus_tend_log(r->consensus, last, flush_tables, &can_flush);
+		write_bytes(r, RAFT_NODE_PART_BYTES);
+	consensus_pin(r->consensus, pinned);
+	consensus_tend_log(r->consensus, BARRIER, flush_tables, &can_flush);
 	rig_drop_sent();
 	return raft_log_first(r->log);
 }
@@ -395,14 +395,20 @@ write_and_trim(struct rig *r, bool can_flush)
 static void
 the_log_is_kept_while_the_tables_are_not_durable(void **state)
 {
-	assert_int_equal(write_and_trim(*state, false), BARRIER);
+	assert_int_equal(write_and_trim(*state, UINT64_MAX, false), BARRIER);
+}
+
+static void
+pinned_entries_are_kept_beyond_the_limit(void **state)
+{
+	assert_int_equal(write_and_trim(*state, BARRIER, true), BARRIER);
 }
 
 static void
 a_follower_with_the_first_kept_entry_needs_no_copy(void **state)
 {
 	struct rig *r = *state;
-	const uint64_t first = write_and_trim(r, true);
+	const uint64_t first = write_and_trim(r, UINT64_MAX, true);
 
 	assert_true(first > BARRIER);
 	confirm(r, 3, first);
@@ -416,7 +422,7 @@ a_follower_behind_the_log_is_told_to_copy(void **state)
 {
 	struct rig *r = *state;
 
-	write_and_trim(r, true);
+	write_and_trim(r, UINT64_MAX, true);
 	confirm(r, 3, BARRIER);
 	assert_non_null(rig_take(3, RAFT_INSTALL_SNAPSHOT));
 }
@@ -445,6 +451,7 @@ main(void)
 	    RIG_TEST(the_log_is_kept_while_the_tables_are_not_durable),
 	    RIG_TEST(a_follower_with_the_first_kept_entry_needs_no_copy),
 	    RIG_TEST(a_follower_behind_the_log_is_told_to_copy),
+	    RIG_TEST(pinned_entries_are_kept_beyond_the_limit),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

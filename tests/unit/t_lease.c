@@ -52,18 +52,30 @@ the_timeout_begins_long_and_shrinks_when_all_is_calm(void **state)
 }
 
 static void
-it_grows_with_a_delay_up_to_a_limit(void **state)
+one_pause_makes_it_grow_by_one_step(void **state)
 {
-	static const int64_t cases[][2] = {
-	    {100, 200}, {101, 500}, {300, 1200}, {60000, 3000}};
-	struct election_timeout t;
+	struct election_timeout t = calm_timeout();
+
+	(void)state;
+	lease_note_delay(&t, HEARTBEAT_MS, 1);
+	assert_int_equal(t.ms, 200);
+	lease_note_delay(&t, 60000, 1);
+	lease_note_delay(&t, 60000, 2);
+	assert_int_equal(t.ms, 500);
+}
+
+static void
+lasting_delays_double_it_up_to_a_limit(void **state)
+{
+	static const int64_t steps[] = {500, 1000, 2000, 3000, 3000};
+	struct election_timeout t = calm_timeout();
+	int64_t now = 0;
 	size_t i;
 
 	(void)state;
-	for (i = 0; i < COUNT(cases); i++) {
-		t = calm_timeout();
-		lease_note_delay(&t, cases[i][0], 1);
-		assert_int_equal(t.ms, cases[i][1]);
+	for (i = 0; i < COUNT(steps); i++) {
+		lease_note_delay(&t, 2000, now += t.ms);
+		assert_int_equal(t.ms, steps[i]);
 	}
 }
 
@@ -73,7 +85,7 @@ delays_keep_it_long_and_it_shrinks_in_two_steps(void **state)
 	struct election_timeout t = calm_timeout();
 
 	(void)state;
-	lease_note_delay(&t, 300, 0);
+	lease_adopt_timeout(&t, 1200, 0);
 	lease_note_delay(&t, 200, CALM_MS);
 	lease_note_delay(&t, 1, 2 * CALM_MS - 1);
 	assert_int_equal(t.ms, 1200);
@@ -108,9 +120,10 @@ main(void)
 	    cmocka_unit_test(a_majority_includes_the_leader),
 	    cmocka_unit_test(
 		the_timeout_begins_long_and_shrinks_when_all_is_calm),
-	    cmocka_unit_test(it_grows_with_a_delay_up_to_a_limit),
-	    cmocka_unit_test(delays_keep_it_long_and_it_shrinks_in_two_steps),
 	    cmocka_unit_test(a_follower_adopts_a_timeout_within_its_own_bounds),
+	    cmocka_unit_test(one_pause_makes_it_grow_by_one_step),
+	    cmocka_unit_test(lasting_delays_double_it_up_to_a_limit),
+	    cmocka_unit_test(delays_keep_it_long_and_it_shrinks_in_two_steps),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -145,6 +145,7 @@ plan_replacement(const char *stores, const char *members)
 	begin(stores, members);
 	s.conf.nnodes = 2;
 	s.nodes[4].listen = scene_address(3);
+	cluster.members[3].listen = scene_address(3);
 	return plan();
 }
 
@@ -158,11 +159,31 @@ a_wiped_node_is_added_before_its_former_self_is_removed(void **state)
 }
 
 static void
+a_member_that_moves_to_a_silent_ones_address_does_not_replace_it(void **state)
+{
+	(void)state;
+	begin("uu.u", "vvvv");
+	s.nodes[4].listen = scene_address(3);
+	assert_string_equal(plan(), "");
+}
+
+static void
+two_members_may_swap_their_addresses(void **state)
+{
+	(void)state;
+	begin("uuu", "vvv");
+	s.nodes[2].listen = scene_address(3);
+	s.nodes[3].listen = scene_address(2);
+	assert_string_equal(plan(), "2v h3:1");
+	cluster.members[1].listen = scene_address(3);
+	assert_string_equal(plan(), "3v h2:1");
+}
+
+static void
 a_former_self_stays_if_no_majority_would_remain(void **state)
 {
 	(void)state;
 	plan_replacement("u..u", "vvvs");
-	cluster.members[3].listen = scene_address(3);
 	s.nodes[4].is_caught_up = false;
 	assert_string_equal(plan(), "");
 }
@@ -182,6 +203,9 @@ main(void)
 	    cmocka_unit_test(
 		a_wiped_node_is_added_before_its_former_self_is_removed),
 	    cmocka_unit_test(a_former_self_stays_if_no_majority_would_remain),
+	    cmocka_unit_test(
+		a_member_that_moves_to_a_silent_ones_address_does_not_replace_it),
+	    cmocka_unit_test(two_members_may_swap_their_addresses),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -22,6 +22,16 @@ struct disk {
 	struct raft_log *log;
 };
 
+static int data_flushes;
+
+/* In place of the C library's. */
+int
+fdatasync(int fd)
+{
+	data_flushes++;
+	return fsync(fd);
+}
+
 static int
 setup(void **state)
 {
@@ -299,6 +309,24 @@ a_flush_does_not_cover_entries_that_replace_its_own(void **state)
 }
 
 static void
+a_segment_is_on_the_disk_before_the_next_begins(void **state)
+{
+	struct disk *d = *state;
+	int i;
+
+	raft_log_fit_segments(d->log, 2 * SEGMENT_BYTES);
+	data_flushes = 0;
+	for (i = 0; i < 3; i++) {
+		append_unflushed(d, 'a');
+		raft_log_begin_flush(d->log);
+		raft_log_end_flush(d->log);
+	}
+	assert_int_equal(data_flushes, 0);
+	append_unflushed(d, 'b');
+	assert_int_equal(data_flushes, 1);
+}
+
+static void
 what_is_needed_is_kept_as_far_as_there_is_room(void **state)
 {
 	static const struct {
@@ -395,6 +423,7 @@ main(void)
 	    LOG_TEST(a_spare_becomes_the_next_segment),
 	    LOG_TEST(only_a_busy_log_wants_a_spare),
 	    LOG_TEST(a_spare_does_not_outlast_a_restart),
+	    LOG_TEST(a_segment_is_on_the_disk_before_the_next_begins),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

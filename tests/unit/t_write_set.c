@@ -47,6 +47,12 @@ read_applied(struct txn *tx, void *point)
 	return tbl_cluster_get_applied(tx, point);
 }
 
+static enum err
+read_position(struct txn *tx, void *position)
+{
+	return tbl_cluster_get_position(tx, position);
+}
+
 static struct log_point
 applied(struct fixture *f)
 {
@@ -209,6 +215,21 @@ the_tables_note_each_entry_and_base_the_next_on_it(void **state)
 }
 
 static void
+the_tables_note_the_position_behind_an_entry(void **state)
+{
+	struct fake_cluster c = {0};
+	struct fixture *f = *state;
+	uint64_t position;
+
+	txn_replicate(f->env, propose, &c);
+	fixture_post(f, "s", EXPECT_ANY, "abc");
+	assert_int_equal(
+	    fixture_run(f, TXN_READ, read_position, &position), ERR_OK);
+	assert_int_equal(position, 3);
+	buf_fini(&c.rows);
+}
+
+static void
 a_write_that_is_refused_or_in_doubt_leaves_no_row(void **state)
 {
 	static const enum err outcomes[] = {ERR_NOT_MASTER, ERR_NOT_ACKED};
@@ -301,6 +322,7 @@ main(void)
 		a_failure_after_the_clusters_commit_leaves_the_write_in_doubt),
 	    FIXTURE_TEST(a_retry_adds_no_entry_and_still_needs_the_cluster),
 	    FIXTURE_TEST(reads_and_local_writes_are_not_proposed),
+	    FIXTURE_TEST(the_tables_note_the_position_behind_an_entry),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
