@@ -3,6 +3,7 @@
 #include <inttypes.h>
 #include <stdlib.h>
 
+#include "cluster-agent/consensus.h"
 #include "cluster-agent/node_state.h"
 #include "cluster-agent/peers.h"
 #include "cluster-agent/raft_members.h"

@@ -284,11 +284,11 @@ stage_files(
 			return ETIMEDOUT;
 		if (e != ERR_OK)
 			continue;
-		if (frame.kind == FRAME_ANSWER)
-			return f->path == NULL ? EPROTO
-					       : end_staged_file(f, true);
-		error = frame.kind == FRAME_FILE ? stage_piece(f, frame.bytes)
-						 : EPROTO;
+		if (frame.kind == FRAME_ANSWER && f->path != NULL)
+			return end_staged_file(f, true);
+		if (frame.kind != FRAME_FILE)
+			return EPROTO;
+		error = stage_piece(f, frame.bytes);
 		deadline = clock_mono_ms() + SILENT_MS;
 	}
 	return error != 0 ? error : ECONNRESET;

@@ -40,8 +40,7 @@ struct wakeup {
 	_Atomic uint32_t value; /* the futex */
 	_Atomic uint32_t sleepers;
 	_Atomic uint32_t all; /* moved when all groups are to count as moved */
-	_Atomic uint32_t watchers; /* of all groups together */
-	uint32_t unused[12];
+	uint32_t unused[13];
 	struct group groups[GROUPS + 2];
 };
 
@@ -101,20 +100,12 @@ void
 wakeup_watch(struct wakeup *w, const struct wakeup_mark *m)
 {
 	atomic_fetch_add(&w->groups[m->group].watchers, 1);
-	atomic_fetch_add(&w->watchers, 1);
 }
 
 void
 wakeup_watch_end(struct wakeup *w, const struct wakeup_mark *m)
 {
 	atomic_fetch_sub(&w->groups[m->group].watchers, 1);
-	atomic_fetch_sub(&w->watchers, 1);
-}
-
-bool
-wakeup_is_watched(struct wakeup *w)
-{
-	return atomic_load(&w->watchers) > 0;
 }
 
 uint32_t

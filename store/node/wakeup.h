@@ -47,9 +47,6 @@ bool wakeup_has_moved(struct wakeup *, const struct wakeup_mark *);
 void wakeup_watch(struct wakeup *, const struct wakeup_mark *);
 void wakeup_watch_end(struct wakeup *, const struct wakeup_mark *);
 
-/* Whether anybody seems to watch any group; older versions do not count. */
-bool wakeup_is_watched(struct wakeup *);
-
 /* The value that wakeup_sleep() sleeps on.  Take it, look, sleep. */
 uint32_t wakeup_now(struct wakeup *);
 

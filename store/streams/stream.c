@@ -323,22 +323,13 @@ stream_resolve(
 }
 
 enum err
-stream_next(struct txn *tx, uint64_t *position)
+stream_end(struct txn *tx, uint64_t *position)
 {
-	struct counters c;
-	enum err e = tbl_counters_get(tx, &c);
+	struct counters c = {.position = tx->end};
+	enum err e = tx->end == 0 ? tbl_counters_get(tx, &c) : ERR_OK;
 
 	*position = c.position;
 	return e;
-}
-
-enum err
-stream_end(struct txn *tx, uint64_t *position)
-{
-	if (tx->end == 0)
-		return stream_next(tx, position);
-	*position = tx->end;
-	return ERR_OK;
 }
 
 /*

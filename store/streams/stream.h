@@ -98,9 +98,6 @@ enum err stream_resolve(
  */
 enum err stream_end(struct txn *, uint64_t *position);
 
-/* The position that the next event will get. */
-enum err stream_next(struct txn *, uint64_t *position);
-
 /* Add at most n events of all streams to the page, from position pos on. */
 enum err stream_all(struct txn *, uint64_t pos, size_t n, struct page *);
 

@@ -16,6 +16,9 @@ APART = {
         "commands": "the table of what the agent can be asked",
         "custodian": "a process of its own",
         "lease": "only arithmetic, for the three files that share raft_node.h",
+        "member_report": "a document of its own",
+        "own_status": "what a node says of itself, not what it does",
+        "requests": "the threads that serve connections",
     },
     "fcgi/auth": {
         "checks": "a lock that knows nothing of passwords",

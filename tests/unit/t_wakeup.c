@@ -193,11 +193,9 @@ who_watches_all_is_woken_by_every_stream(void **state)
 	uint32_t seen = wakeup_now(w);
 
 	wakeup_watch(w, &mark);
-	assert_true(wakeup_is_watched(w));
 	bump(w, "s");
 	assert_int_not_equal(wakeup_now(w), seen);
 	wakeup_watch_end(w, &mark);
-	assert_false(wakeup_is_watched(w));
 	wakeup_close(&w);
 }
 
