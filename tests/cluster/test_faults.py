@@ -15,7 +15,9 @@ NODES = int(os.environ.get("RILL_CLUSTER_NODES", "3"))
 SEED = int(os.environ.get("RILL_SEED", random.SystemRandom().randrange(10**9)))
 SHOWN = 20  # complaints
 
-await_agreement = fault_runs.await_agreement
+
+def await_agreement(lab):
+    fault_runs.await_same_end(lab.nodes)
 
 
 def tell(capsys, lines):
@@ -28,9 +30,7 @@ def test_a_history_under_faults(client_namespace, tmp_path, capsys):
     tell(capsys, [f"RILL_SEED={SEED} RILL_CLUSTER_SECONDS={SECONDS} "
                   f"RILL_CLUSTER_NODES={NODES}"])
     run = fault_runs.Run(tmp_path, fault_runs.Plan(SEED, NODES, faults=SECONDS))
-    found = run.go()
-    totals = fault_runs.Totals()
-    totals.add(run.nemesis, run.load)
+    found, totals = run.go(), run.totals()
     tell(capsys, totals.lines())
     if found:
         print(run.nemesis.timeline.read_text())
