@@ -145,6 +145,10 @@ class Fault:
         self.send("worker", signal.SIGKILL)
 
     @kind()
+    def kill_keeper(self):
+        self.send("keeper", signal.SIGKILL)
+
+    @kind()
     def kill_gateway(self):
         self.send("gateway", signal.SIGKILL)
 
