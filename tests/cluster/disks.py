@@ -27,7 +27,7 @@ OLD = struct.Struct("=QQ")
 FLUSH_MS, IS_FULL = CONTROL.size, CONTROL.size + 4
 MARK = struct.pack("=I", MAGIC)
 
-# size: of the file before.  old: the count bytes at offset, but for zeros at the end.
+# size: of the file before.  old: the count bytes at offset; zeros may be left out.
 Change = collections.namedtuple("Change", "at done offset size count old")
 # A change of names; replaced: the inode that a renaming took the place of, or 0.
 Step = collections.namedtuple("Step", "at done file replaced paths")

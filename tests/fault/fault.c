@@ -91,7 +91,7 @@ enum done {
 struct old {
 	uint64_t size; /* of the file */
 	uint64_t n;    /* bytes that are changed */
-	char bytes[];  /* what they were, without zeros at the end */
+	char bytes[];  /* what they were; those left out were zeros */
 };
 
 struct record {
@@ -380,8 +380,9 @@ note_old(enum done done, int fd, off_t offset, size_t n)
 		abort();
 	*old = (struct old){(uint64_t)st.st_size, n};
 	had = had == 0 ? 0 : read_back(fd, old->bytes, had, offset);
-	while (had > 0 && old->bytes[had - 1] == 0)
-		had--;
+	if (had > 0 && old->bytes[0] == 0 &&
+	    memcmp(old->bytes, old->bytes + 1, had - 1) == 0)
+		had = 0;
 	put_record((struct record){0, done, st.st_ino, (uint64_t)offset, 0},
 	    old, sizeof(*old) + had);
 	free(old);
