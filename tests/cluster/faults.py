@@ -29,7 +29,7 @@ SPREAD_SECONDS = 0.5  # within which they begin
 LASTING_SECONDS = (0.05, 0.9)
 WATCH_SECONDS = 2  # for what a fault is aimed at
 STANDSTILL_SECONDS = 6  # a process that hangs for so long counts as dead
-COPY_SECONDS = 4  # until a node that has been started begins to copy
+START_UP_SECONDS = 5  # the same, if a node has to start first
 BALLAST = json.dumps("x" * 400_000)
 
 # What runs on a node; "keeper" starts a worker again.
@@ -209,12 +209,13 @@ class Fault:
             node.launch()
 
     def bring_up_before(self, master, nodes):
-        """The old master follows when there is a new one."""
+        """The old master follows when there is a new one.  False: there was none."""
         since = time.time_ns()
         self.bring_up(*nodes)
-        watch(lambda: (new := latest_master(self.others(master))) and
-              master_file(new)[0] > since)
+        is_replaced = watch(lambda: (new := latest_master(self.others(master))) and
+                            master_file(new)[0] > since, START_UP_SECONDS)
         self.bring_up(master)
+        return bool(is_replaced)
 
     @kind(2)
     def crash(self, count=1, is_power_cut=False):
@@ -232,10 +233,11 @@ class Fault:
         """Half of the time the master comes back last, so that the replicas' disks must
         have all that was acknowledged."""
         if not self.is_at_master:
-            return self.crash(self.majority(), is_power_cut=True)
+            self.crash(self.majority(), is_power_cut=True)
+            return
         master, *others = self.take(self.majority(), master=True)
         self.put_down(master, *others, is_power_cut=True)
-        return self.bring_up_before(master, others)
+        self.bring_up_before(master, others)
 
     @kind(2)
     def pause_machine(self):
@@ -269,8 +271,8 @@ class Fault:
             self.put_down(*away)
             missed = watch(lambda: self.load.append(master.host, "missed"), 1)
             self.put_down(master)
-            self.bring_up_before(master, away)
-        return None if missed else "crash"
+            is_replaced = self.bring_up_before(master, away)
+        return None if missed and is_replaced else "crash"
 
     # The network between the agents
 
@@ -382,7 +384,7 @@ class Fault:
         needs_copy = needs_copy or can_outrun and self.outrun(master)
         self.bring_up(node)
         stage = self.random.choice(["*", "complete", "moving"])
-        if not (needs_copy and watch(lambda: any(node.store.glob("copy/*")), COPY_SECONDS)):
+        if not (needs_copy and watch(lambda: any(node.store.glob("copy/*")), START_UP_SECONDS)):
             return "wipe" if is_wiped else "crash"
         watch(lambda: any(node.store.glob(f"copy/{stage}")), 1)
         self.tell(f"copy/ has {sorted(path.name for path in node.store.glob('copy/*'))} at", node)
