@@ -89,7 +89,7 @@ def test_a_store_with_events_stays_out_of_a_running_cluster_until_it_is_emptied(
     start_alone(late)
     assert (has(late, "own"), has(late, "shared")) == (True, False)
 
-    late.stop()
+    late.crash()
     late.wipe()
     launch([late], among=nodes)
     await_cluster(nodes)

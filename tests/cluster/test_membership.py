@@ -2,10 +2,11 @@
 
 import json
 import re
+import shutil
 
 from calls import Client
-from members import (Appender, address, await_cluster, await_heard, await_stream, command,
-                     configure, form, gossip, launch, listed, refusal)
+from members import (Appender, address, await_cluster, await_heard, await_log, await_stream,
+                     command, configure, form, gossip, launch, listed, refusal)
 from netns import run
 from node import BUILD, START_SECONDS, wait_until
 
@@ -191,13 +192,18 @@ def test_the_last_member_that_votes_cannot_leave(make_lab):
     only.store_event("after", {})
 
 
+def form_two_by_seed(nodes):
+    """The first two; the others have the same settings, and are not started."""
+    for node in nodes:
+        configure(node, seeds=[nodes[0].member["listen"]], size=2)
+    for node in nodes[:2]:
+        node.launch()
+    return await_cluster(nodes[:2])
+
+
 def test_seeds_let_in_no_more_nodes_than_the_size(make_lab):
     *two, extra = nodes = make_lab().nodes
-    for node in nodes:
-        configure(node, seeds=[two[0].member["listen"]], size=2)
-    for node in two:
-        node.launch()
-    master = await_cluster(two)
+    master = form_two_by_seed(nodes)
     extra.launch()
     await_heard(master, extra)
     with Appender(two):
@@ -205,3 +211,36 @@ def test_seeds_let_in_no_more_nodes_than_the_size(make_lab):
     assert not listed(master)[address(extra)]["isMember"]
     command(master, "add-node", address(extra))
     await_stream([extra], Appender.STREAM)
+
+
+def test_spare_nodes_do_not_found_a_second_cluster_while_the_members_are_down(make_lab):
+    """They may where the cluster has no events, since nothing is lost with it."""
+    nodes = make_lab(count=4).nodes
+    members, spares = nodes[:2], nodes[2:]
+    form_two_by_seed(nodes).store_event("before", {})
+    for spare in spares:
+        spare.launch()
+        await_log(spare, "waiting to be admitted")
+    await_heard(*spares)
+    for member in members:
+        member.crash()
+    for spare in spares:
+        await_log(spare, "waiting for the cluster to elect a master")
+        assert "founding" not in spare.output
+
+
+def test_a_copy_of_a_running_members_data_folder_joins_as_a_new_member(make_lab):
+    *two, original, copy = nodes = make_lab(count=4).nodes
+    form([*two, original]).store_event("before", {})
+    original.stop()
+    shutil.copytree(original.store, copy.store, dirs_exist_ok=True,
+                    ignore=shutil.ignore_patterns("*.socket"))
+    original.launch()
+    await_cluster([*two, original])
+    with Appender([*two, original]) as appender:
+        launch([copy], among=nodes)
+        await_log(copy, "joining as a new member")
+        await_log(copy, "waiting to be admitted")
+        command(original, "add-node", address(copy))
+        await_cluster(nodes)
+    appender.check(nodes)

@@ -11,7 +11,7 @@ import pytest
 
 from lab import AGENT_PORT, CALM
 from members import (Appender, address, await_cluster, await_log, await_stream, form, launch,
-                     listed)
+                     listed, write_alone)
 from netns import CLIENT, NETWORKS, PRIVATE, ip, run
 from node import START_SECONDS, wait_until
 
@@ -77,19 +77,16 @@ def recording(node):
 @pytest.mark.parametrize("protection", [no_protection, secret, certificates])
 def test_events_can_be_read_on_the_wire_only_after_a_warning(make_lab, tmp_path, protection):
     """Neither as they are replicated or forwarded, nor in a copy of the store."""
-    nodes = make_lab().nodes
-    master = form(nodes, **protection(tmp_path / "keys"))
-    replica = next(node for node in nodes if node is not master)
-    text = secrets.token_hex(8)
+    holder, replica, _ = nodes = make_lab(**CALM).nodes
+    copied, appended = secrets.token_hex(8), secrets.token_hex(8)
+    write_alone(holder, copied)
     with recording(replica) as packets:
-        replica.store_event("private", {"text": text * 20})
-        replica.crash()
-        replica.wipe()
-        replica.launch()
-        await_cluster(nodes)
-        await_stream([replica], "private")
+        form(nodes, **protection(tmp_path / "keys"))
+        replica.store_event("private", {"text": appended * 20})
+        await_stream([replica], copied)
     is_open = protection is no_protection
-    assert any(text.encode() in packet for packet in packets) == is_open
+    for text in (copied, appended):
+        assert any(text.encode() in packet for packet in packets) == is_open
     assert [WARNING in node.output for node in nodes] == [is_open] * len(nodes)
 
 
@@ -111,7 +108,7 @@ def test_listed_nodes_with_other_keys_or_none_stay_out(make_lab, tmp_path, prote
         assert "role" not in listed(stranger)[address(master)]
 
     for stranger in (wrong, missing):
-        stranger.stop()
+        stranger.crash()
     launch([wrong, missing], among=nodes, **right)
     await_cluster(nodes)
 
