@@ -112,7 +112,7 @@ def voters(node):
 def why_not_whole(lab):
     """None when there is one master, all others serve as replicas, and every node
     knows that all of them vote."""
-    roles = [node.role for node in lab.nodes]
+    roles = for_each(lambda node: node.role, lab.nodes)
     if roles.count("master") != 1 or None in roles:
         return f"the roles are {roles}"
     everybody = sorted(node.member["listen"] for node in lab.nodes)

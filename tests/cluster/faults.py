@@ -503,11 +503,12 @@ class Nemesis:
         self.counts.update(each.result() for each in made)
         self.ended = time.monotonic()
         self.set_clocks_right(2 * CACHE_SECONDS)
+        if self.to_add:
+            self.await_whole()
+            return
         self.load.await_progress(self.seconds)
         self.tell("appends are acknowledged")
         self.waits["appends"].append(time.monotonic() - self.ended)
-        if self.to_add:
-            self.await_whole()
 
     def set_clocks_right(self, after_seconds):
         for node, when in list(self.jumped.items()):
@@ -528,9 +529,11 @@ class Nemesis:
         return why
 
     def await_whole(self):
-        """The time counts from the end of the last fault."""
+        """The time counts from the end of the last fault.  The clients are held: on a busy
+        machine, asking all nodes beside their threads takes seconds."""
         if self.ended is None:
             return
-        taken = seconds_until(self.why_not_whole, self.seconds, "whole", self.ended)
+        with self.load.held():
+            taken = seconds_until(self.why_not_whole, self.seconds, "whole", self.ended)
         self.waits["whole"].append(taken)
         self.ended = self.to_add = None
