@@ -79,16 +79,16 @@ def test_a_replica_sends_nothing_on_with_more_rights_than_a_projections_maker(la
     finally:
         program.stop(signal.SIGTERM)
 
-    def post(maker, *streams):
+    def post(maker, *streams, asked=node):
         append = [{"stream": stream, "events": [
             {"eventId": str(uuid.uuid4()), "eventType": "t", "data": 1}]} for stream in streams]
-        return node.request("POST", "/streams", json.dumps({"append": append}), {
+        return asked.request("POST", "/streams", json.dumps({"append": append}), {
             "Content-Type": "application/json", "ES-TrustedAuth": maker,
             "Authorization": "Basic " + base64.b64encode(f"$projector:{key}".encode()).decode()})
 
     assert post("$trusted;ann", "$projected-x").status == 201
     assert post("$trusted;ann", "open").status == 201
-    assert post("$trusted;ann", "$projected-x", "open").status == 503
+    assert post("$trusted;ann", "$projected-x", "open", asked=node.once).status == 503
     assert post("$trusted;ann;$admins", "$projected-x", "open").status == 201
     refused = post("$trusted;ann;$admins", "open", "$settings")
     assert refused.status == 409
