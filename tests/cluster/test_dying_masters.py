@@ -1,10 +1,12 @@
 """What clients are told while masters' agents die."""
 
+import concurrent.futures
 import json
 import signal
 import threading
 import uuid
 
+from disk_faults import FOR_EVER, HANG, start_with_faults
 from node import START_SECONDS, wait_until
 
 CLIENTS, DEATHS = 6, 4
@@ -97,3 +99,27 @@ def test_who_waits_while_a_masters_agent_dies_is_told_the_truth(make_lab):
     assert not any(first.json()["repeated"] for first, _ in written)
     assert all(second.json()["repeated"] for _, second in written
                if second.status == 201)
+
+
+def test_who_waits_is_told_when_a_thread_of_the_worker_hangs_in_the_store(
+        make_lab, tmp_path):
+    """As on a lock that the agent died with: the worker has to end."""
+    lab = make_lab()
+    faults = start_with_faults(lab, tmp_path)
+    old = lab.master
+
+    def append_until_it_hangs():
+        while (answer := old.once.append("some", {})).status == 201:
+            continue
+        return answer
+
+    with concurrent.futures.ThreadPoolExecutor() as pool:
+        poll = pool.submit(old.once.request, "GET", "/streams/awaited/0/forward/1",
+                           headers={"ES-LongPoll": "20"})
+        wait_until(lambda: b"\nrill_waiting_requests 1\n" in old.request(
+            "GET", "/metrics").body, START_SECONDS, "it waits")
+        with faults[old].armed("rill.fcgi", "statvfs", HANG, 1, times=FOR_EVER):
+            pool.submit(append_until_it_hangs)
+            wait_until(lambda: faults[old].hits, START_SECONDS, "the writer hangs")
+            old.signal("custodian", signal.SIGKILL)
+            assert poll.result().status == 503
