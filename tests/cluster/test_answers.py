@@ -1,5 +1,6 @@
 """What a cluster's nodes answer: the master, the others, and all in trouble."""
 
+import concurrent.futures
 import json
 import time
 import uuid
@@ -210,12 +211,15 @@ def test_without_a_quorum_nothing_is_promised(healed):
     deadline = time.monotonic() + START_SECONDS
     while any(node.role == "master" for node in healed.nodes):
         assert time.monotonic() < deadline, "a master without a quorum"
+    with concurrent.futures.ThreadPoolExecutor(9) as pool:
+        asked = [each for node in healed.nodes for each in (
+            pool.submit(post, node.once, "cut", {"n": 1}),
+            pool.submit(post, node.once, "cut", {"n": 2}, **REQUIRED),
+            pool.submit(get, node.once, "/streams/cut", **REQUIRED))]
+    for answer in (each.result() for each in asked):
+        assert answer.status == 503, (answer.status, answer.body)
+        assert int(answer.headers["retry-after"]) > 0
     for node in healed.nodes:
-        for answer in (post(node.once, "cut", {"n": 1}),
-                       post(node.once, "cut", {"n": 2}, **REQUIRED),
-                       get(node.once, "/streams/cut", **REQUIRED)):
-            assert answer.status == 503, (answer.status, answer.body)
-            assert int(answer.headers["retry-after"]) > 0
         assert get(node, "/streams/cut").status == 200
 
 

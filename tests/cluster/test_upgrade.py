@@ -5,6 +5,7 @@ releases.py says where their programs come from.
 
 import contextlib
 import json
+import signal
 import time
 
 import pytest
@@ -14,7 +15,7 @@ from events import (ADMIN, ATOM, JSON, basic, event, fill, get, link, path, post
 from groups import answer_for, make, take
 from lab import CALM
 from netns import PRIVATE
-from node import BUILD
+from node import BUILD, START_SECONDS, wait_until
 from releases import released
 from rolling import Clients, restart
 from stores import (EventsFile, append_each, assert_sound, await_agent,
@@ -228,6 +229,30 @@ def test_an_upgraded_cluster_can_go_back_with_its_new_events(old, belongings, re
     belongings.assert_kept()
     for node in old.nodes:
         assert stored_ids(node, "since") == ids
+
+
+def test_an_old_worker_of_a_lone_node_writes_nothing_once_that_is_in_a_cluster(
+        make_lab):
+    """Only its agent was restarted.  The worker would not replicate its writes."""
+    build = released("0.3")
+    lab = make_lab(alone=True, **CALM)
+    node, *others = lab.nodes
+    node.use(build)
+    node.start()
+    ids = fill(node, "s", 1)
+    workers = node.worker_pids()
+    node.agent.stop(signal.SIGTERM)
+    node.agent = None
+    for each in lab.nodes:
+        each.configure([n.member for n in lab.nodes])
+    launch_upgraded(*lab.nodes)
+    wait_until(lambda: others[0].role, START_SECONDS, "the cluster serves")
+    ids += fill(others[0], "s", 1)
+    assert node.once.append("s", {}).status == 503
+    assert node.worker_pids() == workers
+    node.signal("worker", signal.SIGTERM)
+    assert_sound(lab)
+    assert stored_ids(node, "s") == ids
 
 
 def test_a_cluster_of_the_first_release_gets_indexes_and_groups(make_lab):
