@@ -208,9 +208,8 @@ def test_without_a_quorum_nothing_is_promised(healed):
     for node in healed.nodes:
         assert get(node, "/streams/cut", **up_to(position)).status == 200
     healed.networks.cut_off([n.machine for n in healed.nodes], PRIVATE)
-    deadline = time.monotonic() + START_SECONDS
-    while any(node.role == "master" for node in healed.nodes):
-        assert time.monotonic() < deadline, "a master without a quorum"
+    wait_until(lambda: not any(node.role for node in healed.nodes), START_SECONDS,
+               "nobody is master, or follows one")
     with concurrent.futures.ThreadPoolExecutor(9) as pool:
         asked = [each for node in healed.nodes for each in (
             pool.submit(post, node.once, "cut", {"n": 1}),

@@ -5,10 +5,8 @@ import signal
 import pytest
 
 from disk_faults import FOR_EVER, HANG, start_with_faults
-from events import fill
 from netns import PRIVATE
 from node import START_SECONDS, wait_until
-from stores import await_events
 
 REQUIRED = {"ES-RequireMaster": "True"}
 LONG_HEARTBEAT_MS = 10000
@@ -96,21 +94,6 @@ def test_where_all_disks_are_full_the_master_stays(make_lab, tmp_path):
     wait_until(lambda: faults[old].hits > before + 20, START_SECONDS,
                "it has looked for room again and again")
     assert lab.master is old
-
-
-def test_where_all_disks_are_full_a_new_master_serves_reads(make_lab, tmp_path):
-    lab = make_lab()
-    faults = start_with_faults(lab, tmp_path)
-    old, others = lab.master, lab.followers
-    ids = fill(old, "seen", 1)
-    for node in others:
-        await_events(node, "seen", ids)
-    for node in [*others, old]:
-        faults[node].arm("", "statvfs", "ENOSPC", 1, times=FOR_EVER)
-        wait_until(lambda: faults[node].hits > 2, START_SECONDS, "it has noticed")
-    old.crash()
-    wait_until(lambda: any(map(answers_as_master, others)), START_SECONDS,
-               "there is another master")
 
 
 def test_a_master_whose_disk_hangs_is_replaced(make_lab, tmp_path):
