@@ -219,12 +219,6 @@ class ClusterNode(PatientNode):
         shutil.rmtree(self.store)
         self.store.mkdir()
 
-    def remove_logs(self, keep=1):
-        """All of the library's log files but the newest.  It is down."""
-        assert not self.is_up
-        for path in sorted(self.store.glob("log.*"))[:-keep]:
-            path.unlink()
-
     def rillctl(self, *arguments):
         return rillctl(self.config, *arguments)
 
