@@ -282,6 +282,17 @@ rig_add_members(Pb__RaftMessage *m, const char *members)
 	raft_configuration_close(&all);
 }
 
+/* So that what libraft leaves uninitialized is not zero by luck. */
+static __attribute__((noinline)) void
+soil_stack(void)
+{
+	volatile unsigned char stack[16384];
+	size_t i;
+
+	for (i = 0; i < sizeof(stack); i++)
+		stack[i] = 0x7f;
+}
+
 bool
 rig_receive(struct rig *r, const Pb__RaftMessage *m)
 {
@@ -289,6 +300,7 @@ rig_receive(struct rig *r, const Pb__RaftMessage *m)
 	bool is_valid;
 
 	survey_pack(&b, &m->base);
+	soil_stack();
 	is_valid = consensus_receive(r->consensus, buf_slice(&b));
 	buf_fini(&b);
 	rig_settle(r);

@@ -4,8 +4,6 @@
  */
 #include "config.h"
 
-#include <string.h>
-
 #include "store/node/role.h"
 #include "tests/unit/fixture_raft.h"
 
@@ -313,7 +311,7 @@ a_refused_pre_vote_tells_the_higher_term(void **state)
 	assert_int_equal(result->term, 5);
 }
 
-/* libraft looks at a union there, so this tries several states of it. */
+/* Before and after a campaign: libraft reads a candidate's part of a union. */
 static void
 a_late_pre_vote_does_not_raise_a_followers_term(void **state)
 {

@@ -421,10 +421,13 @@ static void
 a_follower_behind_the_log_is_told_to_copy(void **state)
 {
 	struct rig *r = *state;
+	const uint64_t first = write_and_trim(r, UINT64_MAX, true);
+	const Pb__RaftMessage *marker;
 
-	write_and_trim(r, UINT64_MAX, true);
 	confirm(r, 3, BARRIER);
-	assert_non_null(rig_take(3, RAFT_INSTALL_SNAPSHOT));
+	assert_non_null(marker = rig_take(3, RAFT_INSTALL_SNAPSHOT));
+	/* With a later entry, followers that the log can serve would copy. */
+	assert_int_equal(marker->log_index, first);
 }
 
 int
