@@ -55,7 +55,8 @@ check_write_set(struct slice rows)
 
 static char folder[] = "/tmp/fuzz_peer.XXXXXX";
 static char address[] = "h:1", url[] = "http://h";
-static struct conf_cluster settings = {.nodes = {{address, url}},
+static struct conf_cluster settings = {
+    .nodes = {{.listen = address, .url = url}},
     .nnodes = 1,
     .size = MEMBERS,
     .heartbeat_ms = 100,

@@ -331,10 +331,11 @@ rig_setup(void **state)
 	alarm(TIME_LIMIT);
 	atomic_store(&boot_ms, 1000000);
 	fixture_make_dir(&r->f);
-	r->cluster = (struct conf_cluster){.nodes = {{listen, url}},
-	    .nnodes = 1,
-	    .heartbeat_ms = 4 * RIG_BEAT_MS,
-	    .log_keep_mb = 1};
+	r->cluster =
+	    (struct conf_cluster){.nodes = {{.listen = listen, .url = url}},
+		.nnodes = 1,
+		.heartbeat_ms = 4 * RIG_BEAT_MS,
+		.log_keep_mb = 1};
 	r->conf = (struct conf){
 	    .data = r->f.dir, .durability = CONF_DISK, .cluster = &r->cluster};
 	snprintf(r->folder, sizeof(r->folder), "%s/" RAFT_LOG_FOLDER, r->f.dir);

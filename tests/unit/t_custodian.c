@@ -94,7 +94,8 @@ be_custodian_of_cluster(struct child *self, void *arg)
 {
 	struct fixture *f = arg;
 	char address[] = "127.0.0.1:1";
-	struct conf_cluster cluster = {.nodes = {{address, url}},
+	struct conf_cluster cluster = {
+	    .nodes = {{.listen = address, .url = url}},
 	    .nnodes = 1,
 	    .size = 1,
 	    .heartbeat_ms = 100};
