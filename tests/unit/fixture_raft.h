@@ -24,7 +24,7 @@
 #define RIG_APPLIED       10
 #define RIG_MEMBERS_INDEX 1
 #define RIG_BEAT_MS       25  /* between a leader's heartbeats */
-#define RIG_TIMEOUT_MS    500 /* for elections; libraft takes up to twice that */
+#define RIG_TIMEOUT_MS    500 /* an election begins within twice that */
 
 struct rig {
 	struct fixture f;

@@ -12,6 +12,7 @@
 #include <cmocka.h>
 
 #include "store/base/conf.h"
+#include "store/base/conf_cluster.h"
 #include "store/base/slice.h"
 
 #define COUNT(a) (sizeof(a) / sizeof((a)[0]))
@@ -571,6 +572,23 @@ the_option_comes_before_the_environment_before_the_default(void **state)
 #define TEST(name) \
 	cmocka_unit_test_setup_teardown(name, place_make, place_remove)
 
+#define SEEDED                                                                \
+	"\"cluster\": {\"listen\": \"h:1\", \"seeds\": [\"s:1\"], \"size\": " \
+	"3}"
+
+static void
+a_node_with_seeds_needs_its_own_url(void **state)
+{
+	struct conf *c = accepted(
+	    *state, "{\"data\": \"/x\", \"url\": \"http://h\", " SEEDED "}");
+
+	assert_string_equal(c->cluster->nodes[0].url, "http://h");
+	conf_free(&c);
+	assert_refused(*state, "{\"data\": \"/x\",\n" SEEDED "}",
+	    "2: with \"seeds\", the file needs a \"url\", at which clients "
+	    "reach this node");
+}
+
 int
 main(void)
 {
@@ -599,6 +617,7 @@ main(void)
 	    TEST(a_file_that_cannot_be_read_is_named),
 	    TEST(a_long_path_or_value_cannot_overrun_the_message),
 	    TEST(the_option_comes_before_the_environment_before_the_default),
+	    TEST(a_node_with_seeds_needs_its_own_url),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -169,6 +169,8 @@ wrong_seeds_and_credentials_are_refused(void **state)
 	    {"{" SEEDED ", \"nodes\": [" A "]}", "replaces \"nodes\""},
 	    {"{\"seeds\": [\"s:1\"], \"size\": 3}", "must have both"},
 	    {"{\"size\": 3, \"nodes\": [" A "]}", "only goes with \"seeds\""},
+	    {"{\"listen\": \"0.0.0.0:1\", \"seeds\": [\"s:1\"], \"size\": 3}",
+		"\"listen\" must be"},
 	    {"{\"seeds\": []}", "1 to 9 addresses"},
 	    {"{\"seeds\": \"s:1\"}", "1 to 9 addresses"},
 	    {"{\"seeds\": [\"s:1\", \"s\"]}", "1 to 9 addresses"},

@@ -159,7 +159,7 @@ a_wiped_node_is_added_before_its_former_self_is_removed(void **state)
 }
 
 static void
-a_member_that_moves_to_a_silent_ones_address_does_not_replace_it(void **state)
+a_member_that_moves_does_not_replace_a_silent_one(void **state)
 {
 	(void)state;
 	begin("uu.u", "vvvv");
@@ -203,8 +203,7 @@ main(void)
 	    cmocka_unit_test(
 		a_wiped_node_is_added_before_its_former_self_is_removed),
 	    cmocka_unit_test(a_former_self_stays_if_no_majority_would_remain),
-	    cmocka_unit_test(
-		a_member_that_moves_to_a_silent_ones_address_does_not_replace_it),
+	    cmocka_unit_test(a_member_that_moves_does_not_replace_a_silent_one),
 	    cmocka_unit_test(two_members_may_swap_their_addresses),
 	};
 
