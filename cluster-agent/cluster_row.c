@@ -7,8 +7,7 @@
 #include "store/bdb/tbl_streams.h"
 #include "store/bdb/tbl_subscriptions.h"
 
-/* The first start writes one event to each of these, and one to its metadata.
- */
+/* The first start writes one event to each, and one to its metadata. */
 #define ACCOUNTS_STREAM "$users"
 #define ADMIN_STREAM    "$user-admin"
 #define FIRST_EVENTS    4

@@ -227,8 +227,7 @@ raft_node_settle(struct consensus *c)
 	}
 }
 
-/* When libraft is to get its timeout.  For a follower that begins an election.
- */
+/* When libraft is to get its timeout, at which a follower campaigns. */
 static int64_t
 timeout_due_ms(struct consensus *c)
 {
@@ -376,7 +375,9 @@ start_raft(struct consensus *c, const Pb__Cluster *cluster)
 	    .term = c->snapshot.term,
 	    .configuration_index = cluster->members_index};
 	struct raft_event event = {.type = RAFT_START,
-	    .start = {c->state->term, c->state->vote, &snapshot}};
+	    .start = {.term = c->state->term,
+		.voted_for = c->state->vote,
+		.metadata = &snapshot}};
 	enum err e = ERR_IO;
 	size_t i;
 
@@ -586,8 +587,7 @@ consensus_hurry(struct consensus *c)
 	mutex_unlock(&c->mutex);
 }
 
-/* Returns the log's first entry.  All up to durable is in the tables on disk.
- */
+/* Returns the log's first entry.  The tables on disk reach up to durable. */
 static uint64_t
 compact_log(struct consensus *c, uint64_t keep_from, uint64_t durable)
 {

@@ -45,8 +45,7 @@ enum err consensus_start(struct consensus **, const struct consensus_options *);
 /* Take part no more, and let go of the state and the log. */
 void consensus_halt(struct consensus *);
 
-/* The same, unless a write set follows that index.  Returns whether it halted.
- */
+/* The same, unless a write set follows that index.  True: it has halted. */
 bool consensus_halt_at(struct consensus *, uint64_t index);
 
 /* Whether the disk or the library has failed, as the log says.  Never waits. */
@@ -70,7 +69,7 @@ struct consensus_view consensus_look(struct consensus *);
 /* What Raft does not know.  Until it is first told, the node has no role. */
 struct consensus_advice {
 	bool serves;       /* clients may be sent here */
-	bool is_disk_full; /* so take no entries, and campaign last */
+	bool is_disk_full; /* so take no rows, and campaign last */
 	bool is_outranked; /* so let a higher priority campaign first */
 	/* The voters that could take over, the preferred one first. */
 	uint64_t successors[SURVEY_MAX_MEMBERS];

@@ -35,6 +35,7 @@
 #define WATCH_MS 20
 #define LOOK_MS  2
 #define GRACE_MS 150  /* for workers to leave an environment that is broken */
+#define WORD_MS  350  /* more in a cluster, for a hung one to answer clients */
 #define REST_MS  1000 /* for them to finish what they do there */
 #define RETIRE_S 20   /* for all of a stop */
 #define LEAVE_MS 3000 /* for workers to leave when the agent stops */
@@ -183,7 +184,8 @@ take_office(struct custodian *c)
 		return e;
 	}
 	if ((e = check_restore(c->conf->data)) != ERR_OK ||
-	    (e = custody_seize(c->custody, GRACE_MS)) != ERR_OK)
+	    (e = custody_seize(c->custody,
+		 GRACE_MS + (c->cluster == NULL ? 0 : WORD_MS))) != ERR_OK)
 		return e;
 	if (c->cluster != NULL)
 		role_reset(c->role, true);

@@ -13,6 +13,7 @@
 
 #define MAX_UNCOMMITTED      16    /* parts of one write set */
 #define ALL_ACKS_MS          1000  /* for the last node, with "acks": "all" */
+#define FULL_DISK_MS         1000  /* to hear whether the others are full too */
 #define HUNG_DISK_MS         2000  /* for one flush */
 #define STUCK_MS             10000 /* for one entry to be applied */
 #define HAND_OVER_HEARTBEATS 4
@@ -218,10 +219,12 @@ find_trouble(struct consensus *c, int64_t now)
 		l->watched = raft_log_last(c->log);
 		l->watched_ms = now;
 	}
+	if (!c->advice.is_disk_full)
+		l->had_room_ms = now;
 	/* Those that could take over must be a majority without this node. */
 	if (c->advice.nsuccessors <= count_voting(c) / 2)
 		return NULL;
-	if (c->advice.is_disk_full)
+	if (now - l->had_room_ms >= FULL_DISK_MS)
 		return "the disk is full";
 	if (c->flush_began_ms != 0 && now - c->flush_began_ms >= HUNG_DISK_MS &&
 	    c->commit >= raft_log_last(c->log))

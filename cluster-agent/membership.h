@@ -25,8 +25,7 @@ struct member_change {
 bool membership_plan(
     const struct survey *, const struct conf_cluster *, struct member_change *);
 
-/* Whether it has as many voters as there can be; further members do not vote.
- */
+/* Whether it has the most voters allowed: further members do not vote. */
 bool membership_is_full(const Pb__Cluster *);
 
 /* The change that adds a node. */

@@ -289,6 +289,18 @@ can_follow(struct consensus *c, const Pb__RaftMessage *m, bool has_previous)
 	return !f->has_diverged && !lacks_marker;
 }
 
+/* A full disk takes no rows.  Without barriers no leader could serve reads. */
+static size_t
+count_acceptable(const struct consensus *c, const Pb__RaftMessage *m)
+{
+	size_t n = 0;
+
+	while (n < m->n_entries &&
+	       (!c->advice.is_disk_full || m->entries[n]->type != RAFT_COMMAND))
+		n++;
+	return n;
+}
+
 static void
 receive_entries(struct consensus *c, const Pb__RaftMessage *m)
 {
@@ -296,6 +308,7 @@ receive_entries(struct consensus *c, const Pb__RaftMessage *m)
 	struct raft_message out = {.type = RAFT_APPEND_ENTRIES};
 	struct raft_append_entries *a = &out.append_entries;
 	const bool is_current = m->term >= raft_current_term(&c->raft);
+	const size_t ntaken = count_acceptable(c, m);
 	bool has_previous;
 	unsigned int i;
 	void *batch;
@@ -305,8 +318,7 @@ receive_entries(struct consensus *c, const Pb__RaftMessage *m)
 	    .prev_log_term = m->log_term,
 	    .leader_commit = m->commit,
 	    .entries = entries};
-	for (; a->n_entries < m->n_entries && !c->advice.is_disk_full;
-	     a->n_entries++)
+	for (; a->n_entries < ntaken; a->n_entries++)
 		entries[a->n_entries] =
 		    (struct raft_entry){.term = m->entries[a->n_entries]->term,
 			.type = m->entries[a->n_entries]->type,
@@ -379,8 +391,7 @@ receive_vote_request(struct consensus *c, const Pb__RaftMessage *m)
 		self->role = role;
 }
 
-/* Other than a candidate, libraft would take a pre-vote's term for a real one.
- */
+/* Except as a candidate, libraft takes a pre-vote's term for a real one. */
 static void
 receive_vote(struct consensus *c, const Pb__RaftMessage *m)
 {

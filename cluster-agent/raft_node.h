@@ -40,6 +40,7 @@ struct leadership {
 	bool has_transferred;
 	uint64_t watched; /* an index that is not applied since watched_ms */
 	int64_t watched_ms;
+	int64_t had_room_ms; /* on its disk, for the last time */
 };
 
 /* All zero at the start of each term. */

@@ -33,6 +33,7 @@
 #define LOOK_LOST_MS    50
 #define LAST_WORD_MS    50   /* to answer who waits for an append */
 #define DRAIN_MS        1000 /* for threads inside to come out */
+#define HANGS_MS        350  /* instead, once a cluster's agent dismissed us */
 #define REST_MS         1000 /* for those of other processes */
 #define LOOK_REST_MS    2
 #define NUDGE_EVERY_MS  2    /* until the resident thread has ended */
@@ -234,13 +235,18 @@ end_process(struct store *st)
 /*
  * Let nobody work on the environment any more; returns when all have come out.
  * A thread that hangs on a lock of a process that died cannot be saved, and the
- * agent would end this process soon.
+ * agent would end this process soon.  In a cluster such locks are common, since
+ * the agent applies entries, so it waits for the last word: see custodian.c.
  */
 static void
 shut_gate(struct store *st)
 {
+	const bool is_urgent = role_has_peers(st->role) &&
+			       !role_is_closing(st->role) &&
+			       !custody_vouched(st->custody);
+
 	atomic_store(&st->shut, true);
-	if (!drain(st, DRAIN_MS))
+	if (!drain(st, is_urgent ? HANGS_MS : DRAIN_MS))
 		end_process(st);
 }
 

@@ -211,6 +211,21 @@ a_full_disk_takes_no_entries_and_still_answers(void **state)
 }
 
 static void
+a_full_disk_takes_a_new_leaders_barrier(void **state)
+{
+	struct rig *r = *state;
+	Pb__RaftMessage m = heartbeat(1, 10);
+
+	rig_start(r, "vvv");
+	consensus_advise(
+	    r->consensus, &(struct consensus_advice){.is_disk_full = true});
+	rig_add_writes(&m, "11");
+	m.entries[0]->type = RAFT_BARRIER;
+	assert_int_equal(deliver(r, &m)->log_index, 11);
+	assert_int_equal(consensus_look(r->consensus).last.index, 11);
+}
+
+static void
 it_is_a_replica_once_it_has_caught_up(void **state)
 {
 	struct rig *r = *state;
@@ -434,6 +449,7 @@ main(void)
 	    RIG_TEST(a_change_of_members_in_the_log_holds_after_a_restart),
 	    RIG_TEST(a_copy_is_needed_only_without_the_leaders_snapshot),
 	    RIG_TEST(a_full_disk_takes_no_entries_and_still_answers),
+	    RIG_TEST(a_full_disk_takes_a_new_leaders_barrier),
 	    RIG_TEST(it_is_a_replica_once_it_has_caught_up),
 	    RIG_TEST(it_votes_as_soon_as_its_promise_has_expired),
 	    RIG_TEST(a_restart_does_not_end_a_promise),
