@@ -163,7 +163,7 @@ tidy(void)
 {
 	struct fixture *f = fixture;
 	static unsigned int count;
-	const struct env_log_need nobody = {.from_file = UINT32_MAX};
+	const struct env_log_need nobody = {0};
 	unsigned int removed;
 
 	if (++count % TIDY_EVERY != 0)

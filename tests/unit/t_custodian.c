@@ -25,6 +25,13 @@
 #define TIME_LIMIT  60    /* seconds for a test, which else hangs */
 #define STACK_BYTES 65536 /* of it are cleared; the custodian needs less */
 
+/* Without libraft, the settings are refused before the store is looked at. */
+#ifdef HAVE_RAFT
+#define CLUSTER_REFUSAL EX_UNAVAILABLE
+#else
+#define CLUSTER_REFUSAL EX_CONFIG
+#endif
+
 static char url[] = "http://127.0.0.1:2113";
 
 /* Whatever custodian_run() had on the stack is gone. */
@@ -183,7 +190,7 @@ a_store_of_another_layout_is_refused(void **state)
 	custodian = child_start(be_custodian, f);
 	assert_int_equal(child_end(&custodian), EX_UNAVAILABLE);
 	custodian = child_start(be_custodian_of_cluster, f);
-	assert_int_equal(child_end(&custodian), EX_UNAVAILABLE);
+	assert_int_equal(child_end(&custodian), CLUSTER_REFUSAL);
 }
 
 /* The library's, for its own tests: the next transaction has the id after it.
@@ -216,7 +223,7 @@ a_store_that_cannot_be_recovered_is_not_tried_again_at_once(void **state)
 	custodian = child_start(be_custodian, f);
 	assert_int_equal(child_end(&custodian), EX_UNAVAILABLE);
 	custodian = child_start(be_custodian_of_cluster, f);
-	assert_int_equal(child_end(&custodian), EX_UNAVAILABLE);
+	assert_int_equal(child_end(&custodian), CLUSTER_REFUSAL);
 }
 
 static int
