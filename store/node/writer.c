@@ -405,12 +405,18 @@ has_nothing_under_way(const struct writer *w)
 	return w->is_idle && w->first == NULL && !w->has_leader;
 }
 
-/* Whether the caller may carry out its append itself. */
+/*
+ * Whether the caller may carry out its append itself.  Never in a cluster: the
+ * agent may die with the lock that the append waits for, and a thread that
+ * hangs cannot answer its client.
+ */
 static bool
 may_lead(struct writer *w)
 {
 	bool may;
 
+	if (role_has_peers(store_role(w->store)))
+		return false;
 	mutex_lock(&w->loop.mutex);
 	may = has_nothing_under_way(w);
 	if (may)
