@@ -119,7 +119,7 @@ def test_who_waits_is_told_when_a_thread_of_the_worker_hangs_in_the_store(
         wait_until(lambda: b"\nrill_waiting_requests 1\n" in old.request(
             "GET", "/metrics").body, START_SECONDS, "it waits")
         with faults[old].armed("rill.fcgi", "statvfs", HANG, 1, times=FOR_EVER):
-            pool.submit(append_until_it_hangs)
+            append = pool.submit(append_until_it_hangs)
             wait_until(lambda: faults[old].hits, START_SECONDS, "the writer hangs")
             old.signal("custodian", signal.SIGKILL)
-            assert poll.result().status == 503
+            assert (poll.result().status, append.result().status) == (503, 503)
