@@ -296,7 +296,6 @@ join_thread(pthread_t t, int64_t until_ms)
 {
 	struct timespec until = clock_mono_time(until_ms);
 
-	pthread_kill(t, CONNECTIONS_NUDGE);
 	while (pthread_clockjoin_np(t, NULL, CLOCK_MONOTONIC, &until) ==
 	       ETIMEDOUT) {
 		pthread_kill(t, CUT_OFF);
@@ -338,10 +337,14 @@ crew_free(struct crew **cp)
 {
 	struct crew *c = *cp;
 	int64_t until_ms = clock_mono_ms() + FINISH_MS;
+	unsigned int i;
 
 	if (c == NULL)
 		return;
 	turns_close(c->turns);
+	/* All at once, or idle ones take new requests while one is awaited. */
+	for (i = 0; i < c->nthreads; i++)
+		pthread_kill(c->threads[i].id, CONNECTIONS_NUDGE);
 	while (c->nthreads > 0)
 		join_thread(c->threads[--c->nthreads].id, until_ms);
 	serve_last(c);

@@ -107,14 +107,17 @@ class Clients:
         assert sorted(stored) == sorted(self.done)
 
 
-def restart(node, agent_is_back):
-    """The agent and then the workers end, and today's programs take their
-    place.  The web server stays."""
+def restart_agent(node):
+    """Today's program takes its place."""
     node.use(BUILD)
     node.agent.stop(signal.SIGTERM)
     node.agent = None
     node.launch()
-    agent_is_back()
+
+
+def restart_workers(node):
+    """Today's program takes their place.  The web server stays."""
+    node.use(BUILD)
     for pid in node.worker_pids():
         signal_pid(pid, signal.SIGTERM)
         wait_until(lambda: not node.machine.holds(pid), START_SECONDS,

@@ -1,6 +1,6 @@
 """One node after the other is restarted under load, and no client suffers."""
 
-from rolling import Clients, restart
+from rolling import Clients, restart_agent, restart_workers
 
 
 def test_a_rolling_restart_fails_no_request(make_lab, capsys):
@@ -9,7 +9,9 @@ def test_a_rolling_restart_fails_no_request(make_lab, capsys):
     with Clients(lab) as clients:
         # The master last, so that it is handed on once.
         for node in [*lab.followers, lab.master]:
-            restart(node, agent_is_back=lab.await_whole)
+            restart_agent(node)
+            lab.await_whole()
+            restart_workers(node)
             lab.await_whole()
         clients.await_progress()
     with capsys.disabled():

@@ -17,7 +17,7 @@ from lab import CALM
 from netns import PRIVATE
 from node import BUILD, START_SECONDS, wait_until
 from releases import released
-from rolling import Clients, restart
+from rolling import Clients, restart_agent, restart_workers
 from stores import (EventsFile, append_each, assert_sound, await_agent,
                     await_events, await_master_among, rillctl)
 
@@ -118,7 +118,11 @@ def launch_upgraded(*nodes):
 
 
 def upgrade_in_place(node):
-    restart(node, agent_is_back=lambda: await_agent(node))
+    """The workers end first, as with systemd.  One of 0.3 that has no master goes on
+    taking requests while it stops."""
+    restart_workers(node)
+    restart_agent(node)
+    await_agent(node)
 
 
 def test_all_nodes_are_upgraded_at_once_and_none_copies_the_store(old, belongings):
