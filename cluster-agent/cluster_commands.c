@@ -18,6 +18,7 @@
 #include "store/base/conf_cluster.h"
 #include "store/base/log.h"
 #include "store/node/control.h"
+#include "store/node/role.h"
 
 #define LOOK_MS      20
 #define HEAR_MS      4000  /* for a node that is to be added */
@@ -255,7 +256,8 @@ check_rebuild(const struct survey *s, struct cluster_call *call)
 	const Pb__NodeStatus *leader = survey_leader(s, 0), *node;
 	size_t i;
 
-	if (leader != NULL && leader->cluster->voters_needed == 0)
+	/* A leader without a majority loses its role before it steps down. */
+	if (leader != NULL && leader->role == ROLE_MASTER)
 		return REFUSE(call, ERR_INVALID,
 		    "The cluster has a master, %.100s, so there is nothing to "
 		    "rebuild.",

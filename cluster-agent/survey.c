@@ -16,7 +16,7 @@ is_plain_text(const char *text)
 
 	while (text[n] > ' ' && text[n] < 127)
 		n++;
-	return text[n] == '\0' && n <= CONF_TEXT_MAX;
+	return n <= CONF_TEXT_MAX && text[n] == '\0';
 }
 
 static bool
