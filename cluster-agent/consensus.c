@@ -19,7 +19,8 @@
 #define MAX_TICK_MS         25
 #define STAND_BACK_MS       1000 /* after it has resigned */
 #define BEHIND_MS           5000 /* a replica that lags more does not serve */
-#define FULL_DISK_TIMEOUTS  4    /* by which it campaigns later */
+#define STAGGER_STEPS       8 /* in a timeout: the followers of nine voters */
+#define FULL_DISK_TIMEOUTS  4 /* by which it campaigns later */
 
 /* The leader's applier leaves an entry to its writer for so long. */
 #define WRITER_MS 2
@@ -208,6 +209,26 @@ publish_role(struct consensus *c)
 	}
 }
 
+/*
+ * The followers of a silent leader campaign one after the other, in the order
+ * of the members.  libraft would wait at random, for up to twice the timeout.
+ */
+static void
+stagger_campaign(struct consensus *c)
+{
+	const struct raft_configuration *all = &c->raft.configuration;
+	int64_t ms = c->timeout.ms;
+	unsigned int i;
+
+	if (raft_state(&c->raft) != RAFT_FOLLOWER || c->following.leader == 0)
+		return;
+	for (i = 0; i < all->n && all->servers[i].id != c->state->id; i++)
+		if (all->servers[i].role == RAFT_VOTER &&
+		    all->servers[i].id != c->following.leader)
+			ms += c->timeout.ms / STAGGER_STEPS;
+	c->raft.follower_state.randomized_election_timeout = (unsigned int)ms;
+}
+
 void
 raft_node_settle(struct consensus *c)
 {
@@ -218,6 +239,7 @@ raft_node_settle(struct consensus *c)
 	if (c->raft.election_timeout != c->timeout.ms)
 		raft_set_election_timeout(
 		    &c->raft, (unsigned int)c->timeout.ms);
+	stagger_campaign(c);
 	publish_role(c);
 	if (c->is_halted || raft_node_applicable(c) > c->applied ||
 	    c->conf->cluster->acks == CONF_ACKS_ALL) {
