@@ -191,6 +191,8 @@ become_member(struct joining *j)
 	if ((e = repmgr_store_forget(j->dir)) != ERR_OK ||
 	    (e = read_row(j)) != ERR_OK)
 		return e;
+	if (j->row.cluster == NULL)
+		return ERR_CORRUPT;
 	j->state.cluster = j->row.cluster->id;
 	j->state.is_member = true;
 	j->state.term = j->row.applied.term;
