@@ -157,6 +157,7 @@ class Fault:
         """With what it has started, which shares its control group."""
         node, = self.take()
         self.tell("at", node)
+        node.remove_worker_sockets()
         signal_all([pid for program in ("lighttpd", "keeper", "worker")
                     for pid in self.processes[node].of(program)], signal.SIGKILL)
 

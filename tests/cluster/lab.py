@@ -129,6 +129,12 @@ class ClusterNode(PatientNode):
         return Kept(self.machine.enter(*self.wrapper, *command),
                     self.data / "run", self.log)
 
+    def remove_worker_sockets(self):
+        """As run.sh does.  A worker that was killed may listen until its last thread has
+        ended, and lighttpd starts none for a socket that answers."""
+        for socket in self.lab.sockets.glob(f"{self.data.name}-*"):
+            socket.unlink(missing_ok=True)
+
     def launch(self):
         """Start what is not running."""
         if not self.agent:
@@ -137,6 +143,7 @@ class ClusterNode(PatientNode):
                                    self.build / "cluster-agent/rill-agent",
                                    "--config", self.config)
         if not self.front:
+            self.remove_worker_sockets()
             self.front = self.keep(LIGHTTPD, "-D", "-f", self.front_config)
         if not self.gateway:
             self.gateway = self.keep(*gateway_before(
@@ -198,6 +205,7 @@ class ClusterNode(PatientNode):
         """lighttpd, and what it started: they share a control group."""
         workers = self.worker_pids()
         keepers = children(self.front.pid)
+        self.remove_worker_sockets()
         for pid in [self.front.pid, *keepers, *workers]:
             signal_pid(pid, signal.SIGKILL)
 
