@@ -88,6 +88,10 @@ cluster_start(struct cluster *c, const struct cluster_options *o)
 		    "set \"secret_file\" or certificates in the \"cluster\" "
 		    "section",
 		    listen);
+	if (conf->replica_durability != CONF_REPLICA_DISK)
+		log_warn("cluster",
+		    "\"replica_durability\" no longer has an effect, because "
+		    "a power failure could lose acknowledged events with it");
 	prepare_process();
 	txn_replicate(o->env, propose_here, node);
 	node->keeper = o->keeper;

@@ -307,12 +307,9 @@ keep_time(void *arg)
 static bool
 waits_for_disk(const struct consensus *c)
 {
-	if (c->raft.configuration_uncommitted_index != 0 ||
-	    c->raft.configuration_committed_index > raft_log_flushed(c->log))
-		return true;
-	return c->conf->durability == CONF_DISK &&
-	       (leadership_is_held(c) ||
-		   c->conf->cluster->replica_durability == CONF_REPLICA_DISK);
+	return c->conf->durability == CONF_DISK ||
+	       c->raft.configuration_uncommitted_index != 0 ||
+	       c->raft.configuration_committed_index > raft_log_flushed(c->log);
 }
 
 /* Unlocks while it waits for the disk, so that heartbeats go on. */

@@ -468,8 +468,7 @@ coordinator_new(struct coordinator **out, struct cluster_node *node,
 	c->joining = (struct joining){.dir = node->conf->data,
 	    .listen = c->conf->nodes[c->conf->self].listen,
 	    .env = o->env,
-	    .skips_flushes = node->conf->durability != CONF_DISK ||
-			     c->conf->replica_durability != CONF_REPLICA_DISK};
+	    .skips_flushes = node->conf->durability != CONF_DISK};
 	c->started_ms = clock_mono_ms();
 	/* Until the log fits the copy, the next agent must know of it too. */
 	if ((e = joining_open(&c->joining, o->was_copied)) == ERR_OK &&

@@ -171,7 +171,7 @@ count_voting(const struct consensus *c)
 
 /*
  * libraft never lowers what a follower has confirmed.  If one has lost the end
- * of its log, as "replica_durability": "os" allows, only a new term helps.
+ * of its log, as "durability": "os" allows, only a new term helps.
  */
 static void
 note_rejection(struct consensus *c, struct follower *f, uint64_t its_last)

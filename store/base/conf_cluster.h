@@ -27,10 +27,8 @@ enum conf_acks {
 };
 
 /* When a replica counts as having it. */
-enum conf_replica_durability {
-	CONF_REPLICA_DISK, /* it wrote its log and waited for the disk */
-	CONF_REPLICA_OS    /* it wrote its log */
-};
+/* Accepted for the files of 0.3.  Replicas go by "durability". */
+enum conf_replica_durability { CONF_REPLICA_DISK, CONF_REPLICA_OS };
 
 struct conf_node {
 	char *listen; /* HOST:PORT, as in the file */

@@ -37,3 +37,12 @@ def test_a_history_under_faults(client_namespace, tmp_path, capsys):
         run.lab.tell()
     assert not found, "\n".join(found[:SHOWN])
     assert totals.appends.total() > 0
+
+
+def test_the_setting_replica_durability_loses_nothing_in_a_power_cut(
+        client_namespace, tmp_path):
+    plan = fault_runs.Plan(SEED, faults=3, kinds=["power_cut_of_majority"],
+                           cluster={"replica_durability": "os"})
+    run = fault_runs.Run(tmp_path, plan)
+    assert run.go() == []
+    assert '"replica_durability" no longer has an effect' in run.lab.nodes[0].log.read_text()
