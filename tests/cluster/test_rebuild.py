@@ -47,8 +47,9 @@ def test_the_most_advanced_survivor_is_chosen_and_it_says_why(make_lab):
     form(nodes)
     behind.crash()
     ahead.store_event("late", {})
-    for node in lost:
+    for node in [*lost, ahead]:  # as master it would bring the other up to date
         node.crash()
+    ahead.launch()
     behind.launch()
     await_heard(behind, ahead)
     await_no_master(behind)
