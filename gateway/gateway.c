@@ -7,12 +7,12 @@
 #include <sys/resource.h>
 #include <sysexits.h>
 
-#include "gateway/door.h"
+#include "gateway/protocol_detection.h"
 #include "gateway/fastcgi.h"
 #include "gateway/gateway.h"
-#include "gateway/passage.h"
-#include "gateway/session.h"
-#include "gateway/tcp_session.h"
+#include "gateway/http1_proxy.h"
+#include "gateway/http2/session.h"
+#include "gateway/tcp/session.h"
 #include "store/base/alloc.h"
 #include "store/base/clock.h"
 

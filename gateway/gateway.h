@@ -9,10 +9,10 @@
 #include <sys/queue.h>
 #include <uv.h>
 
-#include "gateway/counts.h"
+#include "gateway/metrics.h"
 #include "gateway/options.h"
-#include "gateway/outlet.h"
-#include "gateway/workers.h"
+#include "gateway/output_buffer.h"
+#include "gateway/worker_pool.h"
 #include "store/base/log.h"
 
 #define GATEWAY_ROOM 65536

@@ -52,7 +52,7 @@ enum request_header {
 	HEADER_REMOTE_PORT,
 	HEADER_SERVER_SOFTWARE,
 	HEADER_INSECURE,      /* 1: whoever makes a gRPC call may do all */
-	HEADER_TWO_WAY,       /* 1: see gateway/call.h */
+	HEADER_TWO_WAY,       /* 1: see gateway/http2/call.h */
 	HEADER_LOCATION_NAME, /* what to call Location beside a 200 */
 	HEADER_FORWARDED_FOR,
 	HEADER_FORWARDED_HOST,

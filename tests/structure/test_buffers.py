@@ -17,7 +17,7 @@ TOLD_OTHERWISE = {
     ("fcgi/resources/batch_call.c", "answer_last", "why"): "it is the reply's body again",
     ("fcgi/resources/projections_maker.c", "print_for_older_nodes", "text"): "make_string()",
     ("fcgi/resources/projections_maker.c", "projection_asker", "text"): "make_string()",
-    ("gateway/outlet.c", "leave_rest", "out"): "write_out()",
+    ("gateway/output_buffer.c", "leave_rest", "out"): "write_out()",
     ("store/accounts/account.c", "account_write", "document"): "own_event_write_json()",
     ("store/accounts/users.c", "notify", "document"): "own_event_write_json()",
     ("store/accounts/users.c", "write_first_account", "account"): "print_admin()",

@@ -21,9 +21,9 @@ MAX_COLUMNS = 80
 # Whose parameters are the library's to choose.
 CALLED_BY_A_LIBRARY = {
     ("cluster-agent/tls.c", "offer_key"),
-    ("gateway/call.c", "read_out"),
-    ("gateway/session.c", "on_data"),
-    ("gateway/session.c", "on_header"),
+    ("gateway/http2/call.c", "read_out"),
+    ("gateway/http2/session.c", "on_data"),
+    ("gateway/http2/session.c", "on_header"),
     ("store/bdb/env_copy.c", "on_write"),
     ("store/bdb/env_io.c", "tell_size"),
     ("store/ctl/ctl_http.c", "on_progress"),

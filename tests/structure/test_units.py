@@ -42,8 +42,13 @@ APART = {
         "crew": "the threads, not the process",
     },
     "gateway": {
-        "door": "connections that nobody knows yet",
-        "tcp_transactions": "what no worker has heard of yet, with limits of its own",
+        "protocol_detection": "connections that nobody knows yet",
+    },
+    "gateway/http2": {
+        "request_headers": "needs no connection, and is fuzzed by itself",
+    },
+    "gateway/tcp": {
+        "transactions": "what no worker has heard of yet, with limits of its own",
     },
     "store/ctl": {
         "ctl_quoting": "how bash splits a line, not what completes it",

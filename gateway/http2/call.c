@@ -1,0 +1,669 @@
+#include "config.h"
+
+#include <stdlib.h>
+
+#include "gateway/http2/call.h"
+#include "gateway/fastcgi.h"
+#include "gateway/gateway.h"
+#include "gateway/http2/session.h"
+#include "store/base/alloc.h"
+#include "store/base/be.h"
+#include "store/base/clock.h"
+#include "store/base/log.h"
+
+#define MOST_REPEATS 5 /* of a request that workers close their ears to */
+
+/*
+ * Bytes of a request that are waited for, so that no thread of a worker waits
+ * for a slow client.  One that has more is passed on as soon as that is known:
+ * a worker will refuse it.
+ */
+#define COLLECTED ((size_t)32 << 20)
+
+#define RECORD_HEADS 64 /* bytes that FastCGI adds to a short request */
+
+/* In front of a gRPC message; the last four bytes are its length. */
+#define MESSAGE_HEAD 5
+
+#define OUT_FULL 65536 /* bytes that the client has not taken: stop reading */
+#define OUT_LOW  32768 /* go on */
+
+/* The time that the client gives to a call. */
+struct deadline {
+	uv_timer_t timer;
+	struct call *call;
+};
+
+static const struct asker_events asker_events;
+
+/* Why the gateway ends a call. */
+enum cause {
+	NO_WORKER,
+	LOST_WORKER,
+	BAD_ANSWER,
+	TOO_LATE,
+	LARGE_HEAD,
+	NO_PATH,
+	NO_ROOM,
+	SLOW_REQUEST,
+	STOPPING
+};
+
+/* What the client is told, in ASCII without %. */
+static const struct failure {
+	int grpc_status, http_status;
+	enum outcome outcome;
+	const char *sentence;
+} failures[] = {
+    [NO_WORKER] = {14, 503, OUTCOME_FAILED, "No worker can be reached."},
+    [LOST_WORKER] = {14, 502, OUTCOME_FAILED,
+	"The worker exited before it completed the response."},
+    [BAD_ANSWER] = {13, 502, OUTCOME_FAILED,
+	"The worker's response is malformed."},
+    [TOO_LATE] = {4, 504, OUTCOME_FAILED,
+	"The client's deadline was exceeded."},
+    [LARGE_HEAD] = {8, 431, OUTCOME_REFUSED,
+	"The request headers are too large."},
+    [NO_PATH] = {12, 501, OUTCOME_REFUSED, "This method is not supported."},
+    [NO_ROOM] = {14, 503, OUTCOME_REFUSED,
+	"The gateway is buffering too much unread data."},
+    [SLOW_REQUEST] = {4, 408, OUTCOME_REFUSED,
+	"Timed out waiting for the rest of the request."},
+    [STOPPING] = {14, 503, OUTCOME_REFUSED, "The gateway is stopping."},
+};
+
+/* Count bytes that somebody has yet to read. */
+static void
+hold(struct call *c, size_t n)
+{
+	c->held += n;
+	c->session->held += n;
+	c->session->gateway->counts.unread_bytes += n;
+}
+
+static void
+let_go(struct call *c, size_t n)
+{
+	c->held -= n;
+	c->session->held -= n;
+	c->session->gateway->counts.unread_bytes -= n;
+}
+
+static struct workers *
+workers_of(const struct call *c)
+{
+	return &c->session->gateway->workers;
+}
+
+struct call *
+call_new(struct session *s, int32_t id)
+{
+	struct call *c = xcalloc(1, sizeof(*c));
+
+	c->session = s;
+	c->id = id;
+	c->since_ms = (int64_t)uv_now(&s->gateway->loop);
+	c->request = request_empty;
+	c->asker.events = &asker_events;
+	c->outcome = OUTCOME_CANCELLED;
+	LIST_INSERT_HEAD(&s->calls, c, link);
+	s->gateway->counts.calls++;
+	return c;
+}
+
+static void
+on_timer_closed(uv_handle_t *timer)
+{
+	free(timer->data);
+}
+
+static void
+drop_deadline(struct call *c)
+{
+	if (c->deadline == NULL)
+		return;
+	uv_close((uv_handle_t *)&c->deadline->timer, on_timer_closed);
+	c->deadline = NULL;
+}
+
+void
+call_free(struct call *c)
+{
+	struct counts *counts = &c->session->gateway->counts;
+
+	workers_leave(workers_of(c), &c->asker);
+	drop_deadline(c);
+	let_go(c, c->held);
+	counts->calls--;
+	counts->ended[c->outcome]++;
+	LIST_REMOVE(c, link);
+	if (c->is_due)
+		TAILQ_REMOVE(&c->session->due, c, due);
+	request_fini(&c->request);
+	answer_fini(&c->answer);
+	buf_fini(&c->body);
+	buf_fini(&c->out);
+	free(c);
+}
+
+/* Have call_answer() called before the loop waits. */
+static void
+tell_client(struct call *c)
+{
+	if (!c->is_due)
+		TAILQ_INSERT_TAIL(&c->session->due, c, due);
+	c->is_due = true;
+	outlet_flush(&c->session->outlet);
+}
+
+static void
+log_failure(struct call *c, struct slice why)
+{
+	struct gateway *g = c->session->gateway;
+
+	if (!log_burst_admit(&g->failures, clock_mono_ms()))
+		return;
+	log_about(c->request.id);
+	log_warn("call", "%.*s", (int)why.n, why.p);
+	log_about(NULL);
+}
+
+/* Nobody asks for it again. */
+static void
+forget_request(struct call *c)
+{
+	if (c->has_head)
+		let_go(c, c->request.parameters.n);
+	buf_fini(&c->request.parameters);
+	buf_fini(&c->body);
+}
+
+static void
+add_grpc_status(struct buf *lines, const struct failure *f)
+{
+	buf_printf(lines, "grpc-status: %d\ngrpc-message: %s\n", f->grpc_status,
+	    f->sentence);
+}
+
+/* As if a worker had answered so. */
+static void
+answer_with_failure(struct call *c, const struct failure *f)
+{
+	struct buf *head = &c->answer.head;
+
+	let_go(c, c->out.n - c->out_at);
+	buf_reset(&c->out);
+	c->out_at = 0;
+	answer_fini(&c->answer);
+	c->answer = (struct answer){.part = ANSWER_BODY, .status = 200};
+	if (c->request.is_grpc) {
+		buf_add_str(head, "content-type: application/grpc\n");
+		add_grpc_status(head, f);
+		return;
+	}
+	c->answer.status = f->http_status;
+	buf_add_str(head, "content-type: text/plain\n");
+	buf_printf(&c->out, "%s\n", f->sentence);
+	hold(c, c->out.n);
+}
+
+/* Answer so, if there is no answer yet, or else break it off. */
+static void
+end_call(struct call *c, enum cause cause)
+{
+	const struct failure *f = &failures[cause];
+
+	if (c->is_answered)
+		return;
+	log_failure(c, slice_str(f->sentence));
+	workers_leave(workers_of(c), &c->asker);
+	drop_deadline(c);
+	forget_request(c);
+	c->outcome = f->outcome;
+	c->is_answered = true;
+	if (c->request.is_grpc && (c->has_begun || c->out.n > 0)) {
+		buf_reset(&c->answer.trailers);
+		add_grpc_status(&c->answer.trailers, f);
+	} else if (!c->has_begun) {
+		answer_with_failure(c, f);
+	} else {
+		nghttp2_submit_rst_stream(c->session->h2, NGHTTP2_FLAG_NONE,
+		    c->id, NGHTTP2_INTERNAL_ERROR);
+	}
+	tell_client(c);
+}
+
+static void
+on_deadline(uv_timer_t *timer)
+{
+	struct deadline *d = timer->data;
+
+	end_call(d->call, TOO_LATE);
+}
+
+static void
+set_deadline(struct call *c)
+{
+	struct deadline *d = xcalloc(1, sizeof(*d));
+
+	d->call = c;
+	d->timer.data = d;
+	uv_timer_init(&c->session->gateway->loop, &d->timer);
+	uv_timer_start(
+	    &d->timer, on_deadline, (uint64_t)c->request.timeout_ms, 0);
+	c->deadline = d;
+}
+
+/* Add the parameters that could not be told before all was known. */
+static void
+add_last_parameters(struct call *c)
+{
+	struct gateway *g = c->session->gateway;
+	struct buf *b = &c->request.parameters;
+	int64_t length = c->is_whole ? (int64_t)c->body.n : c->request.length;
+	char text[BUF_INT_SIZE];
+	size_t before = b->n;
+
+	fastcgi_add_pair(
+	    b, slice_str("HTTP_X_REQUEST_ID"), slice_str(c->request.id));
+	if (length >= 0)
+		fastcgi_add_pair(b, slice_str("CONTENT_LENGTH"),
+		    slice(text, buf_print_int(text, length)));
+	if (c->request.is_two_way)
+		fastcgi_add_pair(b, slice_str("RILL_TWO_WAY"), slice_str("1"));
+	if (g->options->is_insecure && !c->request.may_be_others)
+		fastcgi_add_pair(b, slice_str("RILL_INSECURE"), slice_str("1"));
+	hold(c, b->n - before);
+}
+
+/* Whether a request is longer than what is collected, or will be. */
+static bool
+is_long(struct call *c)
+{
+	const unsigned char *p = (const unsigned char *)c->body.p;
+
+	while (c->request.is_grpc && c->message <= COLLECTED &&
+	       c->message + MESSAGE_HEAD <= c->body.n)
+		c->message += MESSAGE_HEAD + be_get32(p + c->message + 1);
+	return c->message > COLLECTED || c->body.n > COLLECTED ||
+	       c->request.length > (int64_t)COLLECTED;
+}
+
+/* Whether a worker reads it all at once, so that it can be asked again. */
+static bool
+is_short(const struct call *c)
+{
+	size_t n = c->session->parameters.n + c->request.parameters.n +
+		   c->body.n + RECORD_HEADS;
+
+	return c->is_whole && n <= WORKER_READS_AT_ONCE;
+}
+
+static void
+pass_on_request(struct call *c)
+{
+	if (c->is_passed_on || c->is_answered ||
+	    (!c->is_whole && !c->request.is_two_way && !is_long(c)))
+		return;
+	c->is_passed_on = true;
+	add_last_parameters(c);
+	c->asker.wants_new = !is_short(c);
+	c->asker.talks = c->holds_back = c->request.is_two_way;
+	if (buf_failed(&c->request.parameters) || buf_failed(&c->body))
+		end_call(c, NO_ROOM);
+	else
+		workers_ask(workers_of(c), &c->asker);
+}
+
+static void
+tell_metrics(struct call *c)
+{
+	c->answer = (struct answer){.part = ANSWER_BODY, .status = 200};
+	buf_add_str(&c->answer.head, "content-type: " COUNTS_TYPE "\n");
+	counts_print(&c->out, &c->session->gateway->counts);
+	hold(c, c->out.n);
+	c->is_answered = true;
+	tell_client(c);
+}
+
+/* Whether so many bytes more may be here; else the call has been ended. */
+static bool
+has_room_for(struct call *c, size_t n)
+{
+	if (gateway_has_room(c->session->gateway, c->session->held, n))
+		return true;
+	end_call(c, NO_ROOM);
+	return false;
+}
+
+void
+call_take_head(struct call *c)
+{
+	struct gateway *g = c->session->gateway;
+
+	if (c->is_answered) { /* it was too slow */
+		forget_request(c);
+		return;
+	}
+	c->has_head = true;
+	hold(c, c->request.parameters.n);
+	if (c->request.id[0] == '\0')
+		snprintf(c->request.id, sizeof(c->request.id), "%08x%08x",
+		    g->first_id, ++g->last_id);
+	if (c->request.is_too_large) {
+		gateway_note_limit(g, LIMIT_HEAD);
+		end_call(c, LARGE_HEAD);
+	} else if (!c->request.has_path) {
+		end_call(c, NO_PATH);
+	} else if (c->request.is_for_gateway) {
+		tell_metrics(c);
+	} else if (has_room_for(c, 0)) {
+		if (c->request.timeout_ms >= 0)
+			set_deadline(c);
+		pass_on_request(c);
+	}
+}
+
+void
+call_take_body(struct call *c, struct slice s)
+{
+	if (c->is_answered || !has_room_for(c, s.n))
+		return;
+	hold(c, s.n);
+	c->unconsumed += s.n;
+	if (c->asker.channel == NULL || c->holds_back) {
+		buf_add_slice(&c->body, s);
+		pass_on_request(c);
+		if (!c->is_passed_on) { /* the client may go on */
+			c->ahead += s.n;
+			nghttp2_session_consume_stream(
+			    c->session->h2, c->id, s.n);
+		}
+	} else {
+		fastcgi_add_content(asker_out(&c->asker), FASTCGI_STDIN, s);
+	}
+}
+
+void
+call_take_end(struct call *c)
+{
+	if (c->asker.channel == NULL) {
+		pass_on_request(c);
+	} else if (!c->holds_back) {
+		fastcgi_add_end(asker_out(&c->asker), FASTCGI_STDIN);
+		c->asker.has_said_all = true;
+	}
+}
+
+static struct call *
+call_of(struct asker *a)
+{
+	return (struct call *)((char *)a - offsetof(struct call, asker));
+}
+
+static void
+tell_body(struct call *c)
+{
+	struct buf *out = asker_out(&c->asker);
+
+	fastcgi_add_content(out, FASTCGI_STDIN, buf_slice(&c->body));
+	if (c->is_whole)
+		fastcgi_add_end(out, FASTCGI_STDIN);
+	c->asker.has_said_all = c->is_whole;
+	/* A short request may have to be told again. */
+	if (!c->is_whole || c->body.n > WORKER_READS_AT_ONCE)
+		buf_fini(&c->body);
+}
+
+static void
+on_ready(struct asker *a)
+{
+	struct call *c = call_of(a);
+	struct buf *out = asker_out(a);
+
+	fastcgi_add_begin(out);
+	fastcgi_add_content(
+	    out, FASTCGI_PARAMS, buf_slice(&c->session->parameters));
+	fastcgi_add_content(
+	    out, FASTCGI_PARAMS, buf_slice(&c->request.parameters));
+	fastcgi_add_end(out, FASTCGI_PARAMS);
+	if (!c->holds_back)
+		tell_body(c);
+}
+
+/* The client may send as much again as the worker has taken. */
+static void
+on_written(struct asker *a)
+{
+	struct call *c = call_of(a);
+	size_t n = c->unconsumed, ahead = c->ahead;
+
+	if (n == 0 || c->holds_back)
+		return;
+	c->unconsumed = c->ahead = 0;
+	let_go(c, n);
+	if (!c->is_whole) {
+		nghttp2_session_consume_stream(
+		    c->session->h2, c->id, n - ahead);
+		outlet_flush(&c->session->outlet);
+	}
+}
+
+static void
+take_piece(struct call *c, struct slice piece)
+{
+	if (c->out_at > c->out.n / 2) {
+		c->out.n -= c->out_at;
+		memmove(c->out.p, c->out.p + c->out_at, c->out.n);
+		c->out_at = 0;
+	}
+	buf_add_slice(&c->out, piece);
+	hold(c, piece.n);
+}
+
+/*
+ * Whether to read on though the client may not.  Of an answer that says its
+ * length a worker has all, and a thread that waits to be rid of it.
+ */
+static bool
+may_read_on(const struct call *c)
+{
+	const struct gateway *g = c->session->gateway;
+	size_t left = c->out.n - c->out_at, all = g->counts.unread_bytes;
+
+	if (left == 0)
+		return true;
+	return all <= g->max_unread &&
+	       (left < OUT_FULL ||
+		   (c->answer.has_length && all <= g->max_unread / 2));
+}
+
+static void
+on_output(struct asker *a, struct slice rest)
+{
+	struct call *c = call_of(a);
+	enum answer_event event;
+	struct slice piece = {0};
+
+	if (!c->holds_back)
+		forget_request(c);
+	do {
+		event = answer_read(&c->answer, &rest, &piece);
+		if (event == ANSWER_HAS_BODY)
+			take_piece(c, piece);
+	} while (event != ANSWER_MORE && event != ANSWER_BROKEN);
+	if (event == ANSWER_BROKEN)
+		log_failure(c, piece);
+	if (event == ANSWER_BROKEN || buf_failed(&c->out)) {
+		end_call(c, BAD_ANSWER);
+		return;
+	}
+	if (!may_read_on(c))
+		asker_pause(a);
+	if (c->holds_back && c->answer.is_chunked) {
+		c->holds_back = false;
+		tell_body(c);
+	}
+	tell_client(c);
+}
+
+static void
+on_ended(struct asker *a)
+{
+	struct call *c = call_of(a);
+
+	if (!answer_may_end(&c->answer)) {
+		end_call(c, LOST_WORKER);
+		return;
+	}
+	drop_deadline(c);
+	c->is_answered = true;
+	tell_client(c);
+}
+
+static void
+on_failed(struct asker *a, enum worker_failure why)
+{
+	struct call *c = call_of(a);
+
+	switch (why) {
+	case WORKER_UNREAD:
+		if (++c->repeats > MOST_REPEATS)
+			end_call(c, LOST_WORKER);
+		else
+			workers_ask(workers_of(c), a);
+		break;
+	case WORKER_ABSENT:
+		end_call(c, NO_WORKER);
+		break;
+	case WORKER_LOST:
+		if (c->answer.part == ANSWER_DONE)
+			on_ended(a);
+		else
+			end_call(c, LOST_WORKER);
+		break;
+	}
+}
+
+static const struct asker_events asker_events = {.ready = on_ready,
+    .output = on_output,
+    .written = on_written,
+    .ended = on_ended,
+    .failed = on_failed};
+
+/* Make what nghttp2 takes of lines; returns how many fields there are. */
+static size_t
+list_fields(nghttp2_nv list[ANSWER_FIELDS_MAX], struct slice lines)
+{
+	struct answer_field f;
+	size_t n = 0;
+
+	while (answer_take_field(&lines, &f))
+		list[n++] = (nghttp2_nv){(uint8_t *)(uintptr_t)f.name.p,
+		    (uint8_t *)(uintptr_t)f.value.p, f.name.n, f.value.n,
+		    NGHTTP2_NV_FLAG_NONE};
+	return n;
+}
+
+static void
+submit_trailers(struct call *c)
+{
+	nghttp2_nv list[ANSWER_FIELDS_MAX];
+	size_t n = list_fields(list, buf_slice(&c->answer.trailers));
+
+	nghttp2_submit_trailer(c->session->h2, c->id, list, n);
+}
+
+/* nghttp2 wants more of the body. */
+static ssize_t
+read_out(nghttp2_session *h2, int32_t id, uint8_t *p, size_t n, uint32_t *flags,
+    nghttp2_data_source *source, void *data)
+{
+	struct call *c = source->ptr;
+	size_t left = c->out.n - c->out_at;
+
+	(void)h2;
+	(void)id;
+	(void)data;
+	if (left == 0 && !c->is_answered)
+		return NGHTTP2_ERR_DEFERRED;
+	if (n > left)
+		n = left;
+	if (n > 0)
+		memcpy(p, c->out.p + c->out_at, n);
+	c->out_at += n;
+	let_go(c, n);
+	if (left - n <= OUT_LOW && c->asker.channel != NULL)
+		asker_go_on(&c->asker);
+	if (n == left && c->is_answered) {
+		*flags |= NGHTTP2_DATA_FLAG_EOF;
+		if (c->answer.trailers.n > 0) {
+			*flags |= NGHTTP2_DATA_FLAG_NO_END_STREAM;
+			submit_trailers(c);
+		}
+	}
+	return (ssize_t)n;
+}
+
+static void
+begin_answer(struct call *c)
+{
+	nghttp2_data_provider body = {{.ptr = c}, read_out};
+	bool has_body = !c->is_answered || c->out.n + c->answer.trailers.n > 0;
+	nghttp2_nv list[ANSWER_FIELDS_MAX + 1];
+	char status[BUF_INT_SIZE];
+	size_t n;
+
+	n = buf_print_int(status, c->answer.status);
+	list[0] = (nghttp2_nv){(uint8_t *)(uintptr_t) ":status",
+	    (uint8_t *)status, 7, n, NGHTTP2_NV_FLAG_NONE};
+	n = list_fields(list + 1, buf_slice(&c->answer.head));
+	nghttp2_submit_response(
+	    c->session->h2, c->id, list, n + 1, has_body ? &body : NULL);
+	c->has_begun = true;
+}
+
+void
+call_answer(struct call *c)
+{
+	/*
+	 * gRPC has an answer without messages in one block of headers, so that
+	 * one must be seen to its end before it begins.
+	 */
+	bool may_be_one_block = c->request.is_grpc && !c->answer.is_chunked &&
+				c->out.n == 0 && !c->is_answered;
+
+	if (c->has_begun)
+		nghttp2_session_resume_data(c->session->h2, c->id);
+	else if (c->answer.part != ANSWER_HEAD && !may_be_one_block)
+		begin_answer(c);
+}
+
+void
+call_sent(struct call *c)
+{
+	if (c->outcome == OUTCOME_CANCELLED)
+		c->outcome = OUTCOME_ANSWERED;
+	/* Nobody wants the rest of the request. */
+	if (!c->is_whole)
+		nghttp2_submit_rst_stream(
+		    c->session->h2, NGHTTP2_FLAG_NONE, c->id, NGHTTP2_NO_ERROR);
+}
+
+void
+call_check(struct call *c, int64_t now)
+{
+	struct gateway *g = c->session->gateway;
+
+	if (c->is_whole || c->is_answered || c->request.is_two_way ||
+	    now - c->since_ms < g->options->request_ms)
+		return;
+	gateway_note_limit(g, LIMIT_REQUEST_TIME);
+	end_call(c, SLOW_REQUEST);
+}
+
+void
+call_stop(struct call *c)
+{
+	end_call(c, STOPPING);
+}

@@ -1,0 +1,86 @@
+/*
+ * call - one request of a client, on its way to a worker and back.
+ *
+ * It is a stream of its session.  The request is collected until it has ended,
+ * or is long, and then told to a worker, for a worker's time is dear.  The
+ * answer goes out as it comes, as fast as the client reads.
+ *
+ * A call of two ways is passed on at once.  Its worker is told what the client
+ * says as soon as the answer has begun in chunks, and not before: so it can
+ * read the head by libfcgi, and then take over the connection.
+ */
+#ifndef GATEWAY_HTTP2_CALL_H
+#define GATEWAY_HTTP2_CALL_H
+
+#include <nghttp2/nghttp2.h>
+#include <stdbool.h>
+#include <sys/queue.h>
+
+#include "gateway/cgi_response.h"
+#include "gateway/metrics.h"
+#include "gateway/http2/request_headers.h"
+#include "gateway/worker_pool.h"
+
+/* As much of a request as may come before somebody reads it. */
+#define CALL_WINDOW 131072
+
+struct deadline;
+struct session;
+
+struct call {
+	struct session *session;
+	int32_t id; /* of the stream */
+	LIST_ENTRY(call) link;
+	int64_t since_ms;
+
+	struct request request;
+	struct buf body;   /* what no worker has been told */
+	size_t message;    /* of gRPC: where in the body the next one begins */
+	size_t unconsumed; /* bytes that no worker has taken yet */
+	size_t ahead;      /* of these, for which the client got new room */
+	bool has_head;     /* all of its headers have come */
+	bool is_whole;     /* all of the request has come */
+	bool is_passed_on; /* a worker has it, or will */
+	bool holds_back;   /* the body, until the answer begins */
+	struct asker asker;
+	unsigned int repeats;      /* since a worker ended before it had read */
+	struct deadline *deadline; /* NULL: none */
+
+	struct answer answer;
+	struct buf out; /* the body of the answer, from out_at on */
+	size_t out_at;
+	bool is_answered; /* nothing more will come from a worker */
+	bool has_begun;   /* the client was sent the head */
+	bool is_due;      /* there is news for the client */
+	TAILQ_ENTRY(call) due;
+
+	size_t held; /* bytes here that are counted as unread */
+	enum outcome outcome;
+};
+
+struct call *call_new(struct session *, int32_t id);
+
+/* The stream is closed, or the connection: whoever answers learns it. */
+void call_free(struct call *);
+
+/* The head has come, and stands in request; is_whole if there is no body. */
+void call_take_head(struct call *);
+
+void call_take_body(struct call *, struct slice);
+
+/* The request has ended behind its body, and is_whole. */
+void call_take_end(struct call *);
+
+/* Tell the client what has come since the last time. */
+void call_answer(struct call *);
+
+/* The answer has been sent to its end. */
+void call_sent(struct call *);
+
+/* End the call if its request has not come whole in time; now by uv_now(). */
+void call_check(struct call *, int64_t now);
+
+/* End it, for the gateway stops. */
+void call_stop(struct call *);
+
+#endif

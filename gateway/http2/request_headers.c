@@ -1,0 +1,198 @@
+#include "config.h"
+
+#include "gateway/fastcgi.h"
+#include "gateway/http2/request_headers.h"
+
+#define COUNT(a)       (sizeof(a) / sizeof((a)[0]))
+#define LONGEST_NAME   256
+#define LENGTH_DIGITS  18
+#define TIMEOUT_DIGITS 8 /* gRPC allows no more */
+
+const struct request request_empty = {.length = -1, .timeout_ms = -1};
+
+void
+request_fini(struct request *r)
+{
+	buf_fini(&r->parameters);
+}
+
+/* -1: it is no number, or one of more digits. */
+static int64_t
+read_number(struct slice s, size_t digits)
+{
+	int64_t n = 0;
+	size_t i;
+
+	if (s.n == 0 || s.n > digits)
+		return -1;
+	for (i = 0; i < s.n; i++) {
+		if (s.p[i] < '0' || s.p[i] > '9')
+			return -1;
+		n = n * 10 + (s.p[i] - '0');
+	}
+	return n;
+}
+
+/*
+ * Those in which both sides talk as they like, and some whose clients wait for
+ * an answer before they say more.
+ */
+static const char *const two_way[] = {
+    "/event_store.client.streams.Streams/BatchAppend",
+    "/event_store.client.persistent_subscriptions.PersistentSubscriptions/Read",
+    "/grpc.reflection.v1.ServerReflection/ServerReflectionInfo",
+    "/grpc.reflection.v1alpha.ServerReflection/ServerReflectionInfo",
+};
+
+static void
+take_path(struct request *r, struct slice path)
+{
+	size_t i;
+
+	r->has_path = true;
+	r->is_for_gateway = slice_is(path, "/gateway/metrics");
+	for (i = 0; i < COUNT(two_way); i++)
+		if (slice_is(path, two_way[i]))
+			r->is_two_way = true;
+}
+
+/* Some say it twice, as :authority and as Host. */
+static void
+take_host(struct request *r, struct slice host)
+{
+	if (!r->has_host)
+		fastcgi_add_pair(&r->parameters, slice_str("HTTP_HOST"), host);
+	r->has_host = true;
+}
+
+static void
+take_type(struct request *r, struct slice type)
+{
+	r->is_grpc = slice_starts(type, "application/grpc");
+}
+
+static void
+take_length(struct request *r, struct slice length)
+{
+	r->length = read_number(length, LENGTH_DIGITS);
+}
+
+static void
+take_others(struct request *r, struct slice value)
+{
+	(void)value;
+	r->may_be_others = true;
+}
+
+static void
+take_timeout(struct request *r, struct slice timeout)
+{
+	static const struct {
+		char unit;
+		int64_t many, of_ms; /* it is many / of_ms milliseconds */
+	} units[] = {{'H', 3600000, 1}, {'M', 60000, 1}, {'S', 1000, 1},
+	    {'m', 1, 1}, {'u', 1, 1000}, {'n', 1, 1000000}};
+	int64_t n;
+	size_t i;
+
+	if (timeout.n == 0)
+		return;
+	n = read_number(slice(timeout.p, timeout.n - 1), TIMEOUT_DIGITS);
+	for (i = 0; n >= 0 && i < COUNT(units); i++)
+		if (timeout.p[timeout.n - 1] == units[i].unit)
+			r->timeout_ms = n * units[i].many / units[i].of_ms;
+}
+
+static void
+take_id(struct request *r, struct slice id)
+{
+	size_t i;
+
+	if (id.n == 0 || id.n >= sizeof(r->id))
+		return;
+	for (i = 0; i < id.n; i++)
+		if (!((id.p[i] >= '0' && id.p[i] <= '9') ||
+			((id.p[i] | 0x20) >= 'a' && (id.p[i] | 0x20) <= 'z') ||
+			id.p[i] == '-' || id.p[i] == '.' || id.p[i] == '_'))
+			return;
+	memcpy(r->id, id.p, id.n);
+	r->id[id.n] = '\0';
+}
+
+/* Fields that are not HTTP_NAME, or that the gateway heeds as well. */
+static const struct known_field {
+	const char *name;
+	const char *parameter; /* NULL: it is told later, or not at all */
+	void (*take)(struct request *, struct slice value);
+} known_fields[] = {
+    {":method", "REQUEST_METHOD", NULL},
+    {":path", "REQUEST_URI", take_path},
+    {":scheme", "REQUEST_SCHEME", NULL},
+    {":authority", NULL, take_host},
+    {"host", NULL, take_host},
+    {"content-type", "CONTENT_TYPE", take_type},
+    {"content-length", NULL, take_length},
+    {"grpc-timeout", "HTTP_GRPC_TIMEOUT", take_timeout},
+    {"origin", "HTTP_ORIGIN", take_others},
+    {"sec-fetch-site", "HTTP_SEC_FETCH_SITE", take_others},
+    {"x-forwarded-for", "HTTP_X_FORWARDED_FOR", take_others},
+    {"x-request-id", NULL, take_id},
+};
+
+/* Write HTTP_NAME; returns its length.  0: a name that is not passed on. */
+static size_t
+print_parameter(char out[LONGEST_NAME], struct slice name)
+{
+	size_t i, n = sizeof("HTTP_") - 1;
+	char c;
+
+	if (name.n == 0 || name.n > LONGEST_NAME - n)
+		return 0;
+	memcpy(out, "HTTP_", n);
+	for (i = 0; i < name.n; i++) {
+		c = name.p[i];
+		if (c >= 'a' && c <= 'z')
+			c = (char)(c - ('a' - 'A'));
+		else if (c == '-')
+			c = '_';
+		else if (c < '0' || c > '9')
+			return 0;
+		out[n++] = c;
+	}
+	return n;
+}
+
+static void
+tell_worker(struct request *r, struct slice name, struct slice value)
+{
+	char parameter[LONGEST_NAME];
+	size_t n = print_parameter(parameter, name);
+
+	if (n > 0)
+		fastcgi_add_pair(&r->parameters, slice(parameter, n), value);
+}
+
+void
+request_add(struct request *r, struct slice name, struct slice value)
+{
+	const struct known_field *known = NULL;
+	size_t i;
+
+	if (++r->nfields > REQUEST_FIELDS_MAX ||
+	    r->parameters.n + name.n + value.n > REQUEST_HEAD_MAX) {
+		r->is_too_large = true;
+		return;
+	}
+	for (i = 0; i < COUNT(known_fields) && known == NULL; i++)
+		if (slice_is(name, known_fields[i].name))
+			known = &known_fields[i];
+	if (known == NULL) {
+		tell_worker(r, name, value);
+		return;
+	}
+	if (known->parameter != NULL)
+		fastcgi_add_pair(
+		    &r->parameters, slice_str(known->parameter), value);
+	if (known->take != NULL)
+		known->take(r, value);
+}

@@ -1,0 +1,44 @@
+/*
+ * request - the head of a call, as a worker is told it.
+ *
+ * Headers become parameters of CGI: accept-language is HTTP_ACCEPT_LANGUAGE.
+ * One with other characters than letters, digits and hyphens in its name is
+ * left out, for another spelling could forge what a worker trusts.
+ */
+#ifndef GATEWAY_HTTP2_REQUEST_HEADERS_H
+#define GATEWAY_HTTP2_REQUEST_HEADERS_H
+
+#include <stdbool.h>
+
+#include "store/base/buf.h"
+
+#define REQUEST_HEAD_MAX   32768 /* bytes of names and values */
+#define REQUEST_FIELDS_MAX 128
+#define REQUEST_ID_SIZE    65 /* with the NUL */
+
+/* A new one is request_empty. */
+struct request {
+	struct buf parameters; /* made by fastcgi_add_pair() */
+	unsigned int nfields;
+	bool is_too_large; /* it broke a limit, and fields are missing */
+	bool is_grpc;
+	bool is_two_way;    /* answered while it goes on: see call.h */
+	bool may_be_others; /* a web page or another machine may ask */
+	bool is_for_gateway;
+	bool has_path, has_host;
+	int64_t length; /* of the body, as the client says; -1: it does not */
+	int64_t timeout_ms; /* by which it must be answered; -1: any time */
+	char id[REQUEST_ID_SIZE]; /* "": the client gave none that will do */
+};
+
+extern const struct request request_empty;
+
+void request_fini(struct request *);
+
+/*
+ * Take a field of HTTP/2: ":path", "accept", ...  What comes twice is told
+ * twice: the worker knows which headers may.
+ */
+void request_add(struct request *, struct slice name, struct slice value);
+
+#endif

@@ -1,0 +1,353 @@
+#include "config.h"
+
+#include <stdlib.h>
+
+#include "gateway/http2/call.h"
+#include "gateway/gateway.h"
+#include "gateway/http2/session.h"
+#include "store/base/alloc.h"
+
+#define CONNECTION_WINDOW 1048576
+/*
+ * Frames that may wait while a client says more than it reads.  Beyond that
+ * nothing is read; then what one more read may bring has room: 3,855 PINGs.
+ */
+#define MOST_WAITING 4096
+#define MOST_ACKS    8192
+
+/*
+ * Streams that a client may reset: so many at once, and a second.  A reader
+ * that has found what it looked for does so each time.
+ */
+#define RESETS_AT_ONCE  10000
+#define RESETS_A_SECOND 1000
+
+#define SILENCE_MS 20000 /* after which a client is asked if it is there */
+#define ANSWER_MS  20000 /* for which it may think about that */
+
+static struct call *
+call_of(nghttp2_session *h2, int32_t id)
+{
+	return nghttp2_session_get_stream_user_data(h2, id);
+}
+
+static int
+on_begin_headers(nghttp2_session *h2, const nghttp2_frame *frame, void *data)
+{
+	if (frame->hd.type == NGHTTP2_HEADERS &&
+	    frame->headers.cat == NGHTTP2_HCAT_REQUEST)
+		nghttp2_session_set_stream_user_data(h2, frame->hd.stream_id,
+		    call_new(data, frame->hd.stream_id));
+	return 0;
+}
+
+static int
+on_header(nghttp2_session *h2, const nghttp2_frame *frame, const uint8_t *name,
+    size_t nname, const uint8_t *value, size_t nvalue, uint8_t flags,
+    void *data)
+{
+	struct call *c = call_of(h2, frame->hd.stream_id);
+
+	(void)flags;
+	(void)data;
+	if (c != NULL && frame->headers.cat == NGHTTP2_HCAT_REQUEST)
+		request_add(
+		    &c->request, slice(name, nname), slice(value, nvalue));
+	return 0;
+}
+
+static int
+on_frame(nghttp2_session *h2, const nghttp2_frame *frame, void *data)
+{
+	struct call *c = call_of(h2, frame->hd.stream_id);
+	bool is_headers = frame->hd.type == NGHTTP2_HEADERS;
+
+	(void)data;
+	if (c == NULL || (!is_headers && frame->hd.type != NGHTTP2_DATA))
+		return 0;
+	if ((frame->hd.flags & NGHTTP2_FLAG_END_STREAM) != 0)
+		c->is_whole = true;
+	if (is_headers && frame->headers.cat == NGHTTP2_HCAT_REQUEST)
+		call_take_head(c);
+	else if (c->is_whole)
+		call_take_end(c);
+	return 0;
+}
+
+static int
+on_data(nghttp2_session *h2, uint8_t flags, int32_t id, const uint8_t *p,
+    size_t n, void *data)
+{
+	struct call *c = call_of(h2, id);
+
+	(void)flags;
+	(void)data;
+	/* One call that waits must not make the others wait. */
+	nghttp2_session_consume_connection(h2, n);
+	if (c != NULL)
+		call_take_body(c, slice(p, n));
+	return 0;
+}
+
+static int
+on_sent(nghttp2_session *h2, const nghttp2_frame *frame, void *data)
+{
+	struct call *c = call_of(h2, frame->hd.stream_id);
+
+	(void)data;
+	if (c != NULL && (frame->hd.flags & NGHTTP2_FLAG_END_STREAM) != 0 &&
+	    (frame->hd.type == NGHTTP2_HEADERS ||
+		frame->hd.type == NGHTTP2_DATA))
+		call_sent(c);
+	return 0;
+}
+
+static int
+on_stream_closed(nghttp2_session *h2, int32_t id, uint32_t error, void *data)
+{
+	struct call *c = call_of(h2, id);
+
+	(void)error;
+	(void)data;
+	if (c != NULL)
+		call_free(c);
+	return 0;
+}
+
+/* Small allocations cannot fail, and nghttp2's are not large. */
+static nghttp2_session *
+make_h2(struct session *s)
+{
+	nghttp2_session_callbacks *callbacks;
+	nghttp2_session *h2;
+	nghttp2_option *option;
+
+	nghttp2_session_callbacks_new(&callbacks);
+	nghttp2_session_callbacks_set_on_begin_headers_callback(
+	    callbacks, on_begin_headers);
+	nghttp2_session_callbacks_set_on_header_callback(callbacks, on_header);
+	nghttp2_session_callbacks_set_on_frame_recv_callback(
+	    callbacks, on_frame);
+	nghttp2_session_callbacks_set_on_data_chunk_recv_callback(
+	    callbacks, on_data);
+	nghttp2_session_callbacks_set_on_frame_send_callback(
+	    callbacks, on_sent);
+	nghttp2_session_callbacks_set_on_stream_close_callback(
+	    callbacks, on_stream_closed);
+	nghttp2_option_new(&option);
+	nghttp2_option_set_no_auto_window_update(option, 1);
+	/* Else what a client sent before it heard, or knew, that a call had
+	 * ended would end the whole connection. */
+	nghttp2_option_set_no_closed_streams(option, 1);
+	nghttp2_option_set_max_outbound_ack(option, MOST_ACKS);
+	nghttp2_option_set_stream_reset_rate_limit(
+	    option, RESETS_AT_ONCE, RESETS_A_SECOND);
+	nghttp2_session_server_new2(&h2, callbacks, s, option);
+	nghttp2_option_del(option);
+	nghttp2_session_callbacks_del(callbacks);
+	return h2;
+}
+
+static void
+send_settings(struct session *s)
+{
+	const nghttp2_settings_entry settings[] = {
+	    {NGHTTP2_SETTINGS_MAX_CONCURRENT_STREAMS,
+		s->gateway->options->max_calls},
+	    {NGHTTP2_SETTINGS_INITIAL_WINDOW_SIZE, CALL_WINDOW},
+	    {NGHTTP2_SETTINGS_MAX_HEADER_LIST_SIZE, REQUEST_HEAD_MAX},
+	};
+
+	nghttp2_submit_settings(s->h2, NGHTTP2_FLAG_NONE, settings,
+	    sizeof(settings) / sizeof(settings[0]));
+	nghttp2_session_set_local_window_size(
+	    s->h2, NGHTTP2_FLAG_NONE, 0, CONNECTION_WINDOW);
+}
+
+static void
+on_closed(uv_handle_t *tcp)
+{
+	struct session *s = tcp->data;
+
+	outlet_fini(&s->outlet);
+	nghttp2_session_del(s->h2);
+	buf_fini(&s->parameters);
+	free(s);
+	free(tcp);
+}
+
+void
+session_close(struct session *s)
+{
+	struct call *c;
+
+	if (uv_is_closing((uv_handle_t *)s->tcp))
+		return;
+	while ((c = LIST_FIRST(&s->calls)) != NULL) {
+		nghttp2_session_set_stream_user_data(s->h2, c->id, NULL);
+		call_free(c);
+	}
+	LIST_REMOVE(s, link);
+	s->gateway->counts.connections--;
+	uv_close((uv_handle_t *)s->tcp, on_closed);
+}
+
+static void
+take_bytes(struct session *s, struct slice bytes)
+{
+	ssize_t n =
+	    nghttp2_session_mem_recv(s->h2, (const uint8_t *)bytes.p, bytes.n);
+
+	if (n < 0)
+		session_close(s);
+	else
+		outlet_flush(&s->outlet);
+}
+
+static bool
+has_much_to_say(const struct session *s)
+{
+	return nghttp2_session_get_outbound_queue_size(s->h2) >= MOST_WAITING;
+}
+
+static void
+on_read(uv_stream_t *tcp, ssize_t n, const uv_buf_t *b)
+{
+	struct session *s = tcp->data;
+
+	if (n < 0) {
+		session_close(s);
+	} else if (n > 0) {
+		s->alive_ms = (int64_t)uv_now(tcp->loop);
+		s->is_asked = false;
+		take_bytes(s, slice(b->base, (size_t)n));
+		if (has_much_to_say(s))
+			uv_read_stop(tcp);
+	}
+}
+
+static struct session *
+session_of(struct outlet *o)
+{
+	return (struct session *)((char *)o - offsetof(struct session, outlet));
+}
+
+/*
+ * All is said.  The client closes the connection; to do so first would lose
+ * what it has not read yet, if it has said something meanwhile.
+ */
+static void
+end_session(struct session *s)
+{
+	s->has_ended = true;
+	if (uv_shutdown(&s->end, (uv_stream_t *)s->tcp, NULL) != 0)
+		session_close(s);
+}
+
+static void
+fill_outlet(struct outlet *o)
+{
+	struct session *s = session_of(o);
+	const uint8_t *p;
+	struct call *c;
+	ssize_t n = 0;
+
+	if (s->has_ended)
+		return;
+	while ((c = TAILQ_FIRST(&s->due)) != NULL) {
+		TAILQ_REMOVE(&s->due, c, due);
+		c->is_due = false;
+		call_answer(c);
+	}
+	while (o->out.n < OUTLET_FULL &&
+	       (n = nghttp2_session_mem_send(s->h2, &p)) > 0)
+		buf_add(&o->out, p, (size_t)n);
+	if (n < 0) {
+		session_close(s);
+		return;
+	}
+	if (!has_much_to_say(s))
+		uv_read_start(o->to, gateway_give_room, on_read);
+	if (o->out.n == 0 && !nghttp2_session_want_read(s->h2) &&
+	    !nghttp2_session_want_write(s->h2))
+		end_session(s);
+}
+
+static void
+on_written(struct outlet *o)
+{
+	session_of(o)->alive_ms = (int64_t)uv_now(o->to->loop);
+}
+
+static void
+on_broken(struct outlet *o)
+{
+	session_close(session_of(o));
+}
+
+static const struct outlet_events outlet_events = {
+    .fill = fill_outlet, .written = on_written, .broken = on_broken};
+
+void
+session_begin(struct gateway *g, uv_tcp_t *tcp, struct slice first)
+{
+	struct session *s = xcalloc(1, sizeof(*s));
+
+	s->gateway = g;
+	s->tcp = tcp;
+	s->alive_ms = (int64_t)uv_now(&g->loop);
+	tcp->data = s;
+	LIST_INIT(&s->calls);
+	TAILQ_INIT(&s->due);
+	LIST_INSERT_HEAD(&g->sessions, s, link);
+	g->counts.connections++;
+	outlet_init(
+	    &s->outlet, &g->outlets, (uv_stream_t *)tcp, &outlet_events);
+	gateway_add_parameters(&s->parameters, tcp);
+	s->h2 = make_h2(s);
+	send_settings(s);
+	uv_read_start((uv_stream_t *)tcp, gateway_give_room, on_read);
+	take_bytes(s, first);
+}
+
+/* That the question itself was written is no sign of life. */
+static void
+ask_if_alive(struct session *s, int64_t now)
+{
+	if (s->is_asked && now - s->asked_ms >= ANSWER_MS) {
+		session_close(s);
+	} else if (!s->is_asked && now - s->alive_ms >= SILENCE_MS) {
+		s->is_asked = true;
+		s->asked_ms = now;
+		nghttp2_submit_ping(s->h2, NGHTTP2_FLAG_NONE, NULL);
+		outlet_flush(&s->outlet);
+	}
+}
+
+void
+session_check(struct session *s, int64_t now)
+{
+	struct call *c;
+
+	for (c = LIST_FIRST(&s->calls); c != NULL; c = LIST_NEXT(c, link))
+		call_check(c, now);
+	ask_if_alive(s, now);
+}
+
+void
+session_take_leave(struct session *s)
+{
+	nghttp2_submit_goaway(s->h2, NGHTTP2_FLAG_NONE,
+	    nghttp2_session_get_last_proc_stream_id(s->h2), NGHTTP2_NO_ERROR,
+	    NULL, 0);
+	outlet_flush(&s->outlet);
+}
+
+void
+session_end_calls(struct session *s)
+{
+	struct call *c;
+
+	for (c = LIST_FIRST(&s->calls); c != NULL; c = LIST_NEXT(c, link))
+		call_stop(c);
+}

@@ -1,0 +1,48 @@
+/*
+ * counts - what /gateway/metrics tells.
+ */
+#ifndef GATEWAY_METRICS_H
+#define GATEWAY_METRICS_H
+
+#include <stdint.h>
+
+#include "store/base/buf.h"
+
+/* How a call ended. */
+enum outcome {
+	OUTCOME_ANSWERED,
+	OUTCOME_CANCELLED, /* by the client */
+	OUTCOME_REFUSED,   /* by a limit, or because the gateway stops */
+	OUTCOME_FAILED,    /* no worker answered it, or not in time */
+	OUTCOMES
+};
+
+enum limit {
+	LIMIT_CONNECTIONS,
+	LIMIT_BYTES,   /* unread in all */
+	LIMIT_HEAD,    /* of a request */
+	LIMIT_SILENCE, /* after connecting */
+	LIMIT_REQUEST_TIME,
+	LIMITS
+};
+
+struct counts {
+	uint64_t connections; /* but for the passages */
+	uint64_t
+	    tcp_connections;   /* those of them that speak the TCP protocol */
+	uint64_t tcp_answers;  /* packages that workers have sent to these */
+	uint64_t passages;     /* handed on to the web server */
+	uint64_t calls;        /* under way */
+	uint64_t unread_bytes; /* of requests and answers, in the gateway */
+	uint64_t ended[OUTCOMES];
+	uint64_t refused[LIMITS];
+};
+
+/* One word, static. */
+const char *counts_limit_name(enum limit);
+
+/* In the text format of Prometheus, which has this media type. */
+#define COUNTS_TYPE "text/plain; version=0.0.4"
+void counts_print(struct buf *, const struct counts *);
+
+#endif

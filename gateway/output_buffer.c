@@ -1,0 +1,146 @@
+#include "config.h"
+
+#include "gateway/output_buffer.h"
+
+#define KEPT_SIZE 4096 /* memory that an outlet keeps while it has nothing */
+
+void
+outlet_flush(struct outlet *o)
+{
+	if (!o->is_due)
+		TAILQ_INSERT_TAIL(&o->all->due, o, link);
+	o->is_due = true;
+}
+
+static void
+take_off_due(struct outlet *o)
+{
+	if (o->is_due)
+		TAILQ_REMOVE(&o->all->due, o, link);
+	o->is_due = false;
+}
+
+static void
+call_back(struct outlet *o, void (*event)(struct outlet *))
+{
+	if (event != NULL)
+		event(o);
+}
+
+static void
+forget_bytes(struct buf *b)
+{
+	if (b->size > KEPT_SIZE)
+		buf_fini(b);
+	else
+		buf_reset(b);
+}
+
+static void
+on_written(uv_write_t *request, int status)
+{
+	struct outlet *o = request->data;
+
+	forget_bytes(&o->going);
+	if (uv_is_closing((uv_handle_t *)o->to))
+		return;
+	if (status < 0) {
+		call_back(o, o->events->broken);
+		return;
+	}
+	outlet_flush(o);
+	if (o->out.n == 0)
+		call_back(o, o->events->written);
+}
+
+/* The system has taken n bytes of out, and takes the others when it can. */
+static int
+leave_rest(struct outlet *o, size_t n)
+{
+	struct buf out = o->out;
+	uv_buf_t rest;
+
+	o->out = o->going;
+	o->going = out;
+	rest = uv_buf_init(out.p + n, (unsigned int)(out.n - n));
+	o->request.data = o;
+	return uv_write(&o->request, o->to, &rest, 1, on_written);
+}
+
+static void
+write_out(struct outlet *o)
+{
+	uv_buf_t all;
+	int n;
+
+	if (o->going.n > 0 || uv_is_closing((uv_handle_t *)o->to))
+		return;
+	call_back(o, o->events->fill);
+	if (o->out.n == 0 || uv_is_closing((uv_handle_t *)o->to))
+		return;
+	all = uv_buf_init(o->out.p, (unsigned int)o->out.n);
+	n = buf_failed(&o->out) ? UV_ENOMEM : uv_try_write(o->to, &all, 1);
+	if (n == UV_EAGAIN)
+		n = 0;
+	if (n >= 0 && (size_t)n < o->out.n)
+		n = leave_rest(o, (size_t)n);
+	else if (n >= 0) {
+		forget_bytes(&o->out);
+		outlet_flush(o); /* there may be more to fill in */
+		call_back(o, o->events->written);
+	}
+	if (n < 0)
+		call_back(o, o->events->broken);
+}
+
+static void
+write_all(uv_prepare_t *before_waiting)
+{
+	struct outlets *all = before_waiting->data;
+	struct outlet *o;
+
+	while ((o = TAILQ_FIRST(&all->due)) != NULL) {
+		take_off_due(o);
+		write_out(o);
+	}
+}
+
+void
+outlets_init(struct outlets *all, uv_loop_t *loop)
+{
+	TAILQ_INIT(&all->due);
+	uv_prepare_init(loop, &all->before_waiting);
+	all->before_waiting.data = all;
+	uv_prepare_start(&all->before_waiting, write_all);
+	uv_unref((uv_handle_t *)&all->before_waiting);
+}
+
+void
+outlet_init(struct outlet *o, struct outlets *all, uv_stream_t *to,
+    const struct outlet_events *events)
+{
+	*o = (struct outlet){.events = events, .to = to, .all = all};
+}
+
+void
+outlet_fini(struct outlet *o)
+{
+	take_off_due(o);
+	buf_fini(&o->out);
+	buf_fini(&o->going);
+}
+
+void
+outlet_write_last(struct outlet *o)
+{
+	uv_buf_t all = uv_buf_init(o->out.p, (unsigned int)o->out.n);
+
+	if (o->going.n == 0 && all.len > 0 && !buf_failed(&o->out))
+		uv_try_write(o->to, &all, 1);
+}
+
+size_t
+outlet_left(const struct outlet *o)
+{
+	return o->out.n + o->going.n;
+}

@@ -1,0 +1,495 @@
+#include "config.h"
+
+#include <nettle/base64.h>
+#include <stdlib.h>
+
+#include "gateway/fastcgi.h"
+#include "gateway/gateway.h"
+#include "gateway/tcp/call.h"
+#include "gateway/tcp/session.h"
+#include "protocol/relay.h"
+#include "store/base/alloc.h"
+#include "store/base/clock.h"
+
+/* After so many workers in vain, it is the client's turn to try again. */
+#define MOST_REPEATS 5
+
+/*
+ * While no worker can serve them, requests are asked again after a pause: a
+ * subscription for good, others for less than the 7 s that clients wait.
+ */
+#define AGAIN_MS    200
+#define PATIENCE_MS 3000
+
+/* Statuses of gRPC by which a worker ends a call. */
+#define STATUS_INVALID         "3"
+#define STATUS_UNAVAILABLE     "14"
+#define STATUS_UNAUTHENTICATED "16"
+
+/* NotHandled, with the reason NotReady. */
+#define NOT_READY slice("\x08\x00", 2)
+
+static const struct asker_events asker_events;
+
+static struct gateway *
+gateway_of(const struct tcp_call *c)
+{
+	return c->session->gateway;
+}
+
+static bool
+is_two_way(const struct tcp_call *c)
+{
+	return c->kind == TCP_CALL_WRITE || c->kind == TCP_CALL_CONSUME;
+}
+
+static bool
+subscribes(const struct tcp_call *c)
+{
+	return c->kind == TCP_CALL_FOLLOW || c->kind == TCP_CALL_CONSUME;
+}
+
+/* Whether it is a subscription, and its client knows that. */
+static bool
+is_confirmed(const struct tcp_call *c)
+{
+	return subscribes(c) && !TAILQ_EMPTY(&c->requests) &&
+	       TAILQ_FIRST(&c->requests)->note != 0;
+}
+
+static void
+ask_worker(struct tcp_call *c)
+{
+	c->is_asking = true;
+	c->asker.has_said_all = false;
+	workers_ask(&gateway_of(c)->workers, &c->asker);
+}
+
+static void
+forget_untaken(struct tcp_call *c)
+{
+	c->session->kept -= c->untaken;
+	c->session->requests.backlog -= c->untaken;
+	c->untaken = 0;
+}
+
+static void
+leave_worker(struct tcp_call *c)
+{
+	workers_leave(&gateway_of(c)->workers, &c->asker);
+	forget_untaken(c);
+	c->session->kept -= c->heard.n;
+	buf_fini(&c->heard);
+	answer_fini(&c->answer);
+	c->answer = (struct answer){0};
+	c->is_asking = c->is_heard = c->is_paused = false;
+}
+
+struct tcp_call *
+tcp_call_new(
+    struct tcp_session *s, enum tcp_call_kind kind, struct tcp_request *q)
+{
+	struct tcp_call *c = xcalloc(1, sizeof(*c));
+
+	c->session = s;
+	c->kind = kind;
+	c->since_ms = (int64_t)uv_now(&s->gateway->loop);
+	c->asker.events = &asker_events;
+	c->asker.talks = kind == TCP_CALL_CONSUME;
+	buf_add_slice(&c->who, q->who);
+	TAILQ_INIT(&c->requests);
+	TAILQ_INSERT_TAIL(&c->requests, q, link);
+	s->gateway->counts.calls++;
+	ask_worker(c);
+	return c;
+}
+
+void
+tcp_call_free(struct tcp_call *c)
+{
+	assert(TAILQ_EMPTY(&c->requests));
+	leave_worker(c);
+	gateway_of(c)->counts.calls--;
+	if (c->who.n > 0)
+		explicit_bzero(c->who.p, c->who.n);
+	buf_fini(&c->who);
+	free(c);
+}
+
+static void
+say_message(struct tcp_call *c, const struct relay *m)
+{
+	struct buf *out = asker_out(&c->asker), *room = &gateway_of(c)->message;
+
+	buf_reset(room);
+	relay_add_head(room, m);
+	buf_fail_with(out, room);
+	fastcgi_add_content(out, FASTCGI_STDIN, buf_slice(room));
+	fastcgi_add_content(out, FASTCGI_STDIN, m->payload);
+}
+
+static void
+say_request(struct tcp_call *c, const struct tcp_request *q)
+{
+	fastcgi_add_content(asker_out(&c->asker), FASTCGI_STDIN, q->parts);
+	say_message(c,
+	    &(struct relay){q->command,
+		c->session->is_narrow ? RELAY_NARROW : 0, q->note, q->payload});
+}
+
+static void
+say_all(struct tcp_call *c)
+{
+	const struct tcp_request *q;
+
+	c->is_heard = true;
+	for (q = TAILQ_FIRST(&c->requests); q != NULL; q = TAILQ_NEXT(q, link))
+		say_request(c, q);
+}
+
+void
+tcp_call_add(struct tcp_call *c, struct tcp_request *q)
+{
+	assert(c->kind == TCP_CALL_WRITE);
+	if (TAILQ_EMPTY(&c->requests))
+		c->since_ms = (int64_t)uv_now(&gateway_of(c)->loop);
+	TAILQ_INSERT_TAIL(&c->requests, q, link);
+	if (c->is_heard)
+		say_request(c, q);
+}
+
+void
+tcp_call_tell(struct tcp_call *c, const struct package *p)
+{
+	size_t n = RELAY_PREFIX + RELAY_HEAD + p->payload.n;
+
+	if (!c->is_heard)
+		return;
+	say_message(
+	    c, &(struct relay){.command = p->command, .payload = p->payload});
+	c->untaken += n;
+	c->session->kept += n;
+	c->session->requests.backlog += n;
+}
+
+static struct tcp_call *
+call_of(struct asker *a)
+{
+	return (
+	    struct tcp_call *)((char *)a - offsetof(struct tcp_call, asker));
+}
+
+static void
+add_pair(struct buf *b, const char *name, const char *value)
+{
+	fastcgi_add_pair(b, slice_str(name), slice_str(value));
+}
+
+static void
+add_credentials(struct buf *b, struct slice who)
+{
+	char value[sizeof("Basic ") + BASE64_ENCODE_RAW_LENGTH(TCP_WHO_MOST)] =
+	    "Basic ";
+
+	assert(who.n <= TCP_WHO_MOST);
+	base64_encode_raw(value + strlen(value), who.n, (const uint8_t *)who.p);
+	add_pair(b, "HTTP_AUTHORIZATION", value);
+	explicit_bzero(value, sizeof(value));
+}
+
+static void
+add_parameters(struct buf *b, const struct tcp_call *c)
+{
+	static const char *const paths[] = {[TCP_CALL_ASK] = RELAY_ASK,
+	    [TCP_CALL_WRITE] = RELAY_WRITE,
+	    [TCP_CALL_FOLLOW] = RELAY_FOLLOW,
+	    [TCP_CALL_CONSUME] = RELAY_CONSUME};
+	const struct tcp_session *s = c->session;
+
+	buf_add_slice(b, buf_slice(&s->parameters));
+	buf_fail_with(b, &s->parameters);
+	buf_fail_with(b, &c->who);
+	add_pair(b, "REQUEST_METHOD", "POST");
+	add_pair(b, "REQUEST_URI", paths[c->kind]);
+	add_pair(b, "REQUEST_SCHEME", "http");
+	add_pair(b, "CONTENT_TYPE", "application/grpc");
+	if (is_two_way(c))
+		add_pair(b, "RILL_TWO_WAY", "1");
+	if (s->gateway->options->is_insecure && !s->is_proxied)
+		add_pair(b, "RILL_INSECURE", "1");
+	if (s->name.n > 0)
+		fastcgi_add_pair(
+		    b, slice_str("HTTP_CONNECTION_NAME"), buf_slice(&s->name));
+	if (c->who.n > 0)
+		add_credentials(b, buf_slice(&c->who));
+}
+
+/* A worker hears a call of two ways once it has answered: see http2/call.h. */
+static void
+on_ready(struct asker *a)
+{
+	struct tcp_call *c = call_of(a);
+	struct buf *out = asker_out(a), parameters = {0};
+
+	add_parameters(&parameters, c);
+	fastcgi_add_begin(out);
+	fastcgi_add_content(out, FASTCGI_PARAMS, buf_slice(&parameters));
+	fastcgi_add_end(out, FASTCGI_PARAMS);
+	buf_fini_part(&parameters, out);
+	if (is_two_way(c))
+		return;
+	say_all(c);
+	fastcgi_add_end(out, FASTCGI_STDIN);
+	a->has_said_all = true;
+}
+
+static void
+on_written(struct asker *a)
+{
+	struct tcp_call *c = call_of(a);
+
+	if (c->untaken > 0)
+		outlet_flush(&c->session->outlet); /* it may read on */
+	forget_untaken(c);
+}
+
+/* NULL: it is an answer to nothing. */
+static struct tcp_request *
+find_request(const struct tcp_call *c, const struct relay *m)
+{
+	struct tcp_request *q = TAILQ_FIRST(&c->requests);
+
+	while (c->kind == TCP_CALL_WRITE && q != NULL && q->note != m->note)
+		q = TAILQ_NEXT(q, link);
+	return q;
+}
+
+static void
+answer_request(struct tcp_call *c, struct tcp_request *q, const struct relay *m)
+{
+	if (m->command == TCP_BAD_REQUEST)
+		tcp_session_refuse(c->session, &q->id, m->payload);
+	else if (m->command != TCP_NOTHING)
+		tcp_session_send(c->session, m->command, &q->id, m->payload);
+	if ((m->flags & RELAY_MORE) != 0) {
+		q->note = m->note;
+		return;
+	}
+	TAILQ_REMOVE(&c->requests, q, link);
+	tcp_requests_answered(
+	    &c->session->requests, q, (m->flags & RELAY_OPEN) != 0);
+}
+
+/* Pass on the messages that are whole.  False: one makes no sense. */
+static bool
+take_messages(struct tcp_call *c, struct slice *rest)
+{
+	struct tcp_request *q;
+	struct relay m;
+	size_t n;
+
+	while (rest->n >= RELAY_PREFIX &&
+	       (n = be_get32((const unsigned char *)rest->p + 1)) <=
+		   rest->n - RELAY_PREFIX) {
+		if (!relay_read(&m, slice(rest->p + RELAY_PREFIX, n)) ||
+		    (q = find_request(c, &m)) == NULL)
+			return false;
+		*rest = slice_from(*rest, RELAY_PREFIX + n);
+		c->repeats = 0;
+		c->since_ms = (int64_t)uv_now(&gateway_of(c)->loop);
+		gateway_of(c)->counts.tcp_answers += m.command != TCP_NOTHING;
+		answer_request(c, q, &m);
+	}
+	return true;
+}
+
+/* False: it makes no sense, or there is no room for it. */
+static bool
+take_piece(struct tcp_call *c, struct slice rest)
+{
+	size_t before = c->heard.n;
+	bool is_sound;
+
+	if (before > 0) {
+		buf_add_slice(&c->heard, rest);
+		rest = buf_slice(&c->heard);
+	}
+	is_sound = take_messages(c, &rest);
+	package_keep_rest(&c->heard, rest);
+	c->session->kept += c->heard.n - before; /* or less */
+	return is_sound && !buf_failed(&c->heard) &&
+	       (c->heard.n <= GATEWAY_ROOM || tcp_session_has_room(c->session));
+}
+
+static void
+log_failure(struct tcp_call *c, const char *what)
+{
+	if (log_burst_admit(&gateway_of(c)->failures, clock_mono_ms()))
+		log_warn("tcp", "%s", what);
+}
+
+/* Answer the oldest requests in a worker's place; those left are asked again.
+ */
+static void
+refuse_requests(struct tcp_call *c, struct relay m, size_t most)
+{
+	struct tcp_request *q;
+
+	while (most-- > 0 && (q = TAILQ_FIRST(&c->requests)) != NULL) {
+		/* A commit may be tried again; what was to start has not. */
+		m.flags = q->command == TCP_TRANSACTION_COMMIT ? RELAY_OPEN : 0;
+		answer_request(c, q, &m);
+	}
+	leave_worker(c);
+	if (TAILQ_EMPTY(&c->requests))
+		tcp_requests_end_call(&c->session->requests, c);
+	else
+		ask_worker(c);
+}
+
+static void
+ask_later(struct tcp_call *c)
+{
+	leave_worker(c);
+	c->again_ms = (int64_t)uv_now(&gateway_of(c)->loop) + AGAIN_MS;
+}
+
+/* It is the client's turn to try again, if it does that. */
+static void
+give_up(struct tcp_call *c)
+{
+	const struct relay m = {
+	    .command = TCP_NOT_HANDLED, .payload = NOT_READY};
+
+	if (is_confirmed(c))
+		ask_later(c);
+	else
+		refuse_requests(c, m, SIZE_MAX);
+}
+
+static void
+be_patient(struct tcp_call *c)
+{
+	if ((int64_t)uv_now(&gateway_of(c)->loop) - c->since_ms < PATIENCE_MS)
+		ask_later(c);
+	else
+		give_up(c);
+}
+
+static void
+ask_again(struct tcp_call *c)
+{
+	if (TAILQ_EMPTY(&c->requests)) {
+		tcp_requests_end_call(&c->session->requests, c);
+	} else if (++c->repeats > MOST_REPEATS) {
+		log_failure(
+		    c, "Workers keep ending a request without a response.");
+		give_up(c);
+	} else {
+		leave_worker(c);
+		ask_worker(c);
+	}
+}
+
+static void
+on_output(struct asker *a, struct slice rest)
+{
+	struct tcp_call *c = call_of(a);
+	enum answer_event event;
+	struct slice piece = {0};
+
+	do {
+		event = answer_read(&c->answer, &rest, &piece);
+		if (event == ANSWER_HAS_BODY && !take_piece(c, piece))
+			event = ANSWER_BROKEN;
+	} while (event != ANSWER_MORE && event != ANSWER_BROKEN);
+	if (event == ANSWER_BROKEN) {
+		log_failure(c, "A worker's response cannot be forwarded.");
+		give_up(c);
+		return;
+	}
+	if (!c->is_heard && c->answer.is_chunked)
+		say_all(c);
+	if (subscribes(c) && tcp_session_is_full(c->session)) {
+		c->is_paused = c->session->requests.has_paused = true;
+		asker_pause(a);
+	}
+}
+
+void
+tcp_call_go_on(struct tcp_call *c)
+{
+	if (c->is_paused && c->asker.channel != NULL)
+		asker_go_on(&c->asker);
+	c->is_paused = false;
+}
+
+/* Of the trailers, or of an answer that has only headers. */
+static struct slice
+find_field(const struct answer *a, const char *name)
+{
+	struct slice lines = buf_slice(a->is_chunked ? &a->trailers : &a->head);
+	struct answer_field f;
+
+	while (answer_take_field(&lines, &f))
+		if (slice_is(f.name, name))
+			return f.value;
+	return slice("", 0);
+}
+
+/*
+ * A worker that ends a call has answered all that it took.  So what it finds
+ * invalid is the oldest request that is left.
+ */
+static void
+on_ended(struct asker *a)
+{
+	struct tcp_call *c = call_of(a);
+	struct slice status = find_field(&c->answer, "grpc-status");
+	struct relay m = {.command = TCP_BAD_REQUEST,
+	    .payload = find_field(&c->answer, "grpc-message")};
+
+	if (slice_is(status, STATUS_UNAUTHENTICATED))
+		m.command = TCP_NOT_AUTHENTICATED;
+	if (slice_is(status, STATUS_UNAVAILABLE) && !c->answer.is_chunked)
+		be_patient(c);
+	else if (slice_is(status, STATUS_UNAVAILABLE) || m.payload.n == 0)
+		ask_again(c);
+	else
+		refuse_requests(
+		    c, m, slice_is(status, STATUS_INVALID) ? 1 : SIZE_MAX);
+}
+
+static void
+on_failed(struct asker *a, enum worker_failure why)
+{
+	struct tcp_call *c = call_of(a);
+
+	if (why == WORKER_ABSENT) {
+		log_failure(c, "No worker can be reached.");
+		give_up(c);
+	} else if (c->answer.part == ANSWER_DONE) {
+		on_ended(a);
+	} else {
+		ask_again(c);
+	}
+}
+
+static const struct asker_events asker_events = {.ready = on_ready,
+    .output = on_output,
+    .written = on_written,
+    .ended = on_ended,
+    .failed = on_failed};
+
+bool
+tcp_call_check(struct tcp_call *c, int64_t now)
+{
+	if (c->is_asking && c->answer.is_chunked && subscribes(c)) {
+		c->since_ms = now; /* it has a worker, if no news */
+		c->repeats = 0;
+	}
+	if (!c->is_asking && now >= c->again_ms)
+		ask_worker(c);
+	return !is_confirmed(c) ||
+	       now - c->since_ms < gateway_of(c)->options->silence_ms;
+}

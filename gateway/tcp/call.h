@@ -1,0 +1,85 @@
+/*
+ * call - requests of a TCP client, on their way to a worker and back.
+ *
+ * A request is kept until it is answered.  When its worker ends before that,
+ * another is asked: a write has the same ids then, and a subscription goes on
+ * behind the last event that its client was sent.  See protocol/relay.h.
+ */
+#ifndef GATEWAY_TCP_CALL_H
+#define GATEWAY_TCP_CALL_H
+
+#include <stdbool.h>
+#include <sys/queue.h>
+
+#include "gateway/cgi_response.h"
+#include "gateway/tcp/frame.h"
+#include "gateway/worker_pool.h"
+
+struct tcp_session;
+
+struct tcp_request {
+	TAILQ_ENTRY(tcp_request) link;
+	unsigned int command;
+	struct correlation id;
+	uint64_t note;        /* its ticket, or its bookmark */
+	uint64_t transaction; /* that it commits */
+	size_t cost;          /* bytes that are counted for it */
+	struct slice who;     /* "login:password"; empty: nobody */
+	struct slice payload;
+	struct slice parts; /* messages to say before it */
+	char bytes[];       /* of these three */
+};
+TAILQ_HEAD(tcp_request_list, tcp_request);
+
+enum tcp_call_kind {
+	TCP_CALL_ASK,
+	TCP_CALL_WRITE,
+	TCP_CALL_FOLLOW,
+	TCP_CALL_CONSUME
+};
+
+struct tcp_call {
+	struct tcp_session *session;
+	enum tcp_call_kind kind;
+	struct buf who;                   /* as in all its requests */
+	struct tcp_request_list requests; /* not answered yet, oldest first */
+	LIST_ENTRY(tcp_call) link;
+
+	struct asker asker;
+	struct answer answer;
+	struct buf heard;     /* a message that has not come whole */
+	size_t untaken;       /* bytes of acks that the worker has not taken */
+	bool is_asking;       /* a worker has it, or will */
+	bool is_heard;        /* by the worker: more may be said */
+	bool is_paused;       /* until the client has room */
+	unsigned int repeats; /* since a worker last answered something */
+	int64_t since_ms;     /* when that was, by uv_now() */
+	int64_t again_ms;     /* while nobody is asked: when to do so */
+};
+
+/*
+ * Make a call of a request, which it takes over.  It tells requests.h when
+ * one is answered, and when the call is over and to be freed.
+ */
+struct tcp_call *tcp_call_new(
+    struct tcp_session *, enum tcp_call_kind, struct tcp_request *);
+
+/* Its worker learns it.  The caller has taken its requests back. */
+void tcp_call_free(struct tcp_call *);
+
+/* Take over a further request, in a call that writes. */
+void tcp_call_add(struct tcp_call *, struct tcp_request *);
+
+/* Pass on a consumer's ack or nak; it is lost while no worker listens. */
+void tcp_call_tell(struct tcp_call *, const struct package *);
+
+/* The client has room again. */
+void tcp_call_go_on(struct tcp_call *);
+
+/*
+ * To be called now and then, with uv_now(): ask again if it is time.  False: a
+ * subscription has had no worker for longer than a client may be silent.
+ */
+bool tcp_call_check(struct tcp_call *, int64_t now);
+
+#endif

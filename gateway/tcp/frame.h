@@ -1,0 +1,69 @@
+/*
+ * package - what clients of Event Store's TCP protocol send, and are sent.
+ *
+ *   length 4 | command 1 | flags 1 | correlation id 16 | credentials | payload
+ *
+ * The length is that of the rest, little-endian.  Credentials are there if the
+ * flags say so: a login and a password, each behind a byte with its length.
+ */
+#ifndef GATEWAY_TCP_FRAME_H
+#define GATEWAY_TCP_FRAME_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "store/base/buf.h"
+
+#define PACKAGE_MOST ((size_t)64 << 20) /* bytes behind the length */
+
+struct correlation {
+	unsigned char b[16];
+};
+
+struct package {
+	unsigned int command; /* see protocol/relay.h */
+	struct correlation id;
+	bool has_credentials;
+	bool has_token; /* in place of login and password, which are empty */
+	struct slice login, password;
+	struct slice payload;
+};
+
+enum package_found {
+	PACKAGE_PART, /* more must come; *rest stays as it is */
+	PACKAGE_WHOLE,
+	PACKAGE_BROKEN /* nothing behind it can be understood */
+};
+
+/*
+ * Take the first package off *rest, in which it stays.  Of one that is broken
+ * the payload is a sentence that says why, and the id is the one to answer to.
+ */
+enum package_found package_take(struct package *, struct slice *rest);
+
+/*
+ * Keep what is left of bytes that came, until more come.  If kept is not empty,
+ * they were added to it, and rest is its end.
+ */
+void package_keep_rest(struct buf *kept, struct slice rest);
+
+/* Add one without credentials. */
+void package_add(struct buf *, unsigned int command, const struct correlation *,
+    struct slice);
+
+/* A field of a payload, which is protobuf. */
+struct package_field {
+	uint64_t number;   /* of a varint */
+	struct slice text; /* of bytes */
+};
+
+/*
+ * Find the first that has this tag.  It is all zero if there is none, or none
+ * before the payload turns out to be malformed.
+ */
+struct package_field package_find(struct slice payload, unsigned int tag);
+
+/* Add a field that is a varint; the tag is below 16. */
+void package_add_number(struct buf *, unsigned int tag, uint64_t number);
+
+#endif

@@ -1,0 +1,457 @@
+#include "config.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "gateway/gateway.h"
+#include "gateway/tcp/requests.h"
+#include "gateway/tcp/session.h"
+#include "protocol/relay.h"
+
+/* Questions that workers have at a time: each answer may have megabytes. */
+#define MOST_ASKING 8
+
+/* A call that writes takes a place in its worker; it is ended after so long. */
+#define IDLE_MS 2000
+
+/* Bytes of the payload of a request that brings no events. */
+#define MOST_QUESTION 65000
+#define MOST_ANSWERS  250000
+
+/* Fields of the messages of transactions, and values of their result. */
+#define TAG_TRANSACTION 1
+#define TAG_RESULT      2
+#define TAG_FIRST       4
+#define TAG_LAST        5
+#define RESULT_DONE     0
+#define RESULT_UNKNOWN  6
+
+/* SubscriptionDropped, with the reason Unsubscribed. */
+#define UNSUBSCRIBED slice("\x08\x00", 2)
+
+void
+tcp_requests_init(struct tcp_requests *all, struct tcp_session *s)
+{
+	*all = (struct tcp_requests){.session = s};
+	TAILQ_INIT(&all->questions);
+	TAILQ_INIT(&all->writes);
+	LIST_INIT(&all->calls);
+	tcp_transactions_init(&all->transactions, &s->kept);
+}
+
+static bool
+subscribes(unsigned int command)
+{
+	return command == TCP_SUBSCRIBE || command == TCP_SUBSCRIBE_FILTERED ||
+	       command == TCP_CONSUME;
+}
+
+static struct slice
+copy_part(char **to, struct slice part)
+{
+	struct slice copy = slice(*to, part.n);
+
+	if (part.n > 0)
+		memcpy(*to, part.p, part.n);
+	*to += part.n;
+	return copy;
+}
+
+static void
+wipe_who(struct buf *b)
+{
+	if (b->n > 0)
+		explicit_bzero(b->p, b->n);
+	buf_fini(b);
+}
+
+/* The package's own credentials, or else those of the connection. */
+static struct slice
+copy_who(char **to, const struct tcp_requests *all, const struct package *p)
+{
+	const char *first = *to;
+
+	if (!p->has_credentials)
+		return copy_part(to, buf_slice(&all->who));
+	copy_part(to, p->login);
+	copy_part(to, slice_str(":"));
+	copy_part(to, p->password);
+	return slice(first, (size_t)(*to - first));
+}
+
+/* NULL: memory has run out, and the connection ends. */
+static struct tcp_request *
+make_request(
+    struct tcp_requests *all, const struct package *p, struct slice parts)
+{
+	size_t who =
+	    p->has_credentials ? p->login.n + 1 + p->password.n : all->who.n;
+	size_t cost = sizeof(struct tcp_request) + who + p->payload.n + parts.n;
+	struct tcp_request *q = buf_failed(&all->who) ? NULL : malloc(cost);
+	char *to;
+
+	if (q == NULL) {
+		all->is_broken = true;
+		return NULL;
+	}
+	*q = (struct tcp_request){
+	    .command = p->command, .id = p->id, .cost = cost};
+	to = q->bytes;
+	q->who = copy_who(&to, all, p);
+	q->payload = copy_part(&to, p->payload);
+	q->parts = copy_part(&to, parts);
+	all->session->kept += cost;
+	return q;
+}
+
+static void
+free_request(struct tcp_requests *all, struct tcp_request *q)
+{
+	all->session->kept -= q->cost;
+	if (!subscribes(q->command))
+		all->backlog -= q->cost;
+	explicit_bzero(q->bytes, q->who.n);
+	free(q);
+}
+
+static void
+free_list(struct tcp_requests *all, struct tcp_request_list *list)
+{
+	struct tcp_request *q, *next;
+
+	for (q = TAILQ_FIRST(list); q != NULL; q = next) {
+		next = TAILQ_NEXT(q, link);
+		free_request(all, q);
+	}
+	TAILQ_INIT(list);
+}
+
+void
+tcp_requests_answered(
+    struct tcp_requests *all, struct tcp_request *q, bool is_open)
+{
+	if (q->command == TCP_TRANSACTION_START && is_open)
+		tcp_transactions_start(&all->transactions, q->note, q->payload);
+	else if (q->command == TCP_TRANSACTION_COMMIT && !is_open)
+		tcp_transactions_end(&all->transactions, q->transaction);
+	free_request(all, q);
+}
+
+static void
+free_call(struct tcp_requests *all, struct tcp_call *c)
+{
+	if (c->kind == TCP_CALL_WRITE)
+		all->writing = NULL;
+	else if (c->kind == TCP_CALL_ASK)
+		all->nasking--;
+	else
+		all->nsubscriptions--;
+	LIST_REMOVE(c, link);
+	free_list(all, &c->requests);
+	tcp_call_free(c);
+}
+
+void
+tcp_requests_end_call(struct tcp_requests *all, struct tcp_call *c)
+{
+	free_call(all, c);
+	outlet_flush(&all->session->outlet); /* others may have their turn */
+}
+
+void
+tcp_requests_fini(struct tcp_requests *all)
+{
+	struct tcp_call *c, *next;
+
+	for (c = LIST_FIRST(&all->calls); c != NULL; c = next) {
+		next = LIST_NEXT(c, link);
+		free_call(all, c);
+	}
+	free_list(all, &all->questions);
+	free_list(all, &all->writes);
+	tcp_transactions_fini(&all->transactions);
+	wipe_who(&all->who);
+}
+
+static struct tcp_call *
+begin_call(
+    struct tcp_requests *all, enum tcp_call_kind kind, struct tcp_request *q)
+{
+	struct tcp_call *c = tcp_call_new(all->session, kind, q);
+
+	LIST_INSERT_HEAD(&all->calls, c, link);
+	return c;
+}
+
+/* A call is one account's: another's writes wait until it is through. */
+static void
+pass_on_writes(struct tcp_requests *all)
+{
+	struct tcp_request *q;
+	struct tcp_call *c;
+
+	while ((q = TAILQ_FIRST(&all->writes)) != NULL) {
+		c = all->writing;
+		if (c != NULL && !slice_eq(buf_slice(&c->who), q->who)) {
+			if (!TAILQ_EMPTY(&c->requests))
+				return;
+			free_call(all, c);
+		}
+		TAILQ_REMOVE(&all->writes, q, link);
+		if (all->writing == NULL)
+			all->writing = begin_call(all, TCP_CALL_WRITE, q);
+		else
+			tcp_call_add(all->writing, q);
+	}
+}
+
+void
+tcp_requests_go_on(struct tcp_requests *all)
+{
+	struct tcp_request *q;
+	struct tcp_call *c;
+
+	pass_on_writes(all);
+	if (tcp_session_is_full(all->session))
+		return;
+	while (all->nasking < MOST_ASKING &&
+	       (q = TAILQ_FIRST(&all->questions)) != NULL) {
+		TAILQ_REMOVE(&all->questions, q, link);
+		all->nasking++;
+		begin_call(all, TCP_CALL_ASK, q);
+	}
+	for (c = LIST_FIRST(&all->calls); all->has_paused && c != NULL;
+	     c = LIST_NEXT(c, link))
+		tcp_call_go_on(c);
+	all->has_paused = false;
+}
+
+static struct tcp_request *
+queue_request(struct tcp_requests *all, struct tcp_request_list *list,
+    const struct package *p, struct slice parts)
+{
+	struct tcp_request *q = make_request(all, p, parts);
+
+	if (q == NULL)
+		return NULL;
+	q->note = ++all->session->gateway->last_ticket;
+	all->backlog += q->cost;
+	TAILQ_INSERT_TAIL(list, q, link);
+	return q;
+}
+
+static void
+take_question(struct tcp_requests *all, const struct package *p)
+{
+	queue_request(all, &all->questions, p, slice("", 0));
+}
+
+static void
+take_write(struct tcp_requests *all, const struct package *p)
+{
+	queue_request(all, &all->writes, p, slice("", 0));
+}
+
+/* Wrong credentials count, too: each request that has no others is refused. */
+static void
+take_sign_in(struct tcp_requests *all, const struct package *p)
+{
+	if (!p->has_credentials) {
+		tcp_session_send(all->session, TCP_NOT_AUTHENTICATED, &p->id,
+		    slice_str("The package has no credentials."));
+		return;
+	}
+	wipe_who(&all->who);
+	buf_add_slice(&all->who, p->login);
+	buf_add_char(&all->who, ':');
+	buf_add_slice(&all->who, p->password);
+	take_question(all, p);
+}
+
+/* Both have the same beginning: which transaction, and what came of it. */
+static void
+answer_for_transaction(struct tcp_requests *all, const struct package *p,
+    uint64_t transaction, unsigned int result)
+{
+	struct buf m = {0};
+
+	package_add_number(&m, TAG_TRANSACTION, transaction);
+	package_add_number(&m, TAG_RESULT, result);
+	if (p->command == TCP_TRANSACTION_COMMIT) {
+		package_add_number(&m, TAG_FIRST, UINT64_MAX);
+		package_add_number(&m, TAG_LAST, UINT64_MAX);
+	}
+	tcp_session_send(all->session, p->command + 1, &p->id, buf_slice(&m));
+	buf_fini_part(&m, &all->session->outlet.out);
+}
+
+static void
+take_part(struct tcp_requests *all, const struct package *p)
+{
+	uint64_t id = package_find(p->payload, TAG_TRANSACTION).number;
+
+	answer_for_transaction(all, p, id,
+	    tcp_transactions_add(&all->transactions, id, p->payload)
+		? RESULT_DONE
+		: RESULT_UNKNOWN);
+}
+
+static void
+take_commit(struct tcp_requests *all, const struct package *p)
+{
+	uint64_t id = package_find(p->payload, TAG_TRANSACTION).number;
+	struct slice parts = tcp_transactions_parts(&all->transactions, id);
+	struct tcp_request *q;
+
+	if (parts.n == 0)
+		answer_for_transaction(all, p, id, RESULT_UNKNOWN);
+	else if ((q = queue_request(all, &all->writes, p, parts)) != NULL)
+		q->transaction = id;
+}
+
+/* NULL: there is none. */
+static struct tcp_call *
+find_subscription(const struct tcp_requests *all, const struct correlation *id)
+{
+	const struct tcp_request *q;
+	struct tcp_call *c;
+
+	for (c = LIST_FIRST(&all->calls); c != NULL; c = LIST_NEXT(c, link))
+		if ((q = TAILQ_FIRST(&c->requests)) != NULL &&
+		    subscribes(q->command) &&
+		    memcmp(q->id.b, id->b, sizeof(id->b)) == 0)
+			break;
+	return c;
+}
+
+static void
+take_subscription(struct tcp_requests *all, const struct package *p)
+{
+	struct tcp_call *before = find_subscription(all, &p->id);
+	struct tcp_request *q;
+
+	if (before != NULL)
+		free_call(all, before);
+	if (all->nsubscriptions >= all->session->gateway->options->max_calls) {
+		tcp_session_refuse(all->session, &p->id,
+		    slice_str("The connection has reached the subscription "
+			      "limit set by rill-gateway --max-calls."));
+	} else if ((q = make_request(all, p, slice("", 0))) != NULL) {
+		all->nsubscriptions++;
+		begin_call(all,
+		    p->command == TCP_CONSUME ? TCP_CALL_CONSUME
+					      : TCP_CALL_FOLLOW,
+		    q);
+	}
+}
+
+static void
+take_unsubscription(struct tcp_requests *all, const struct package *p)
+{
+	struct tcp_call *c = find_subscription(all, &p->id);
+
+	if (c != NULL)
+		free_call(all, c);
+	tcp_session_send(all->session, TCP_DROPPED, &p->id, UNSUBSCRIBED);
+}
+
+/* Those for a subscription that is over come late, and have no answer. */
+static void
+take_answers(struct tcp_requests *all, const struct package *p)
+{
+	struct tcp_call *c = find_subscription(all, &p->id);
+
+	if (c != NULL && c->kind == TCP_CALL_CONSUME)
+		tcp_call_tell(c, p);
+}
+
+static const struct known_command {
+	unsigned int command;
+	void (*take)(struct tcp_requests *, const struct package *);
+	size_t most; /* bytes of its payload */
+} known_commands[] = {
+    {TCP_APPEND, take_write, PACKAGE_MOST},
+    {TCP_DELETE, take_write, MOST_QUESTION},
+    {TCP_ACK, take_answers, MOST_ANSWERS},
+    {TCP_NAK, take_answers, MOST_ANSWERS},
+    {TCP_READ_EVENT, take_question, MOST_QUESTION},
+    {TCP_READ_STREAM, take_question, MOST_QUESTION},
+    {TCP_READ_STREAM_BACK, take_question, MOST_QUESTION},
+    {TCP_READ_ALL, take_question, MOST_QUESTION},
+    {TCP_READ_ALL_BACK, take_question, MOST_QUESTION},
+    {TCP_READ_FILTERED, take_question, MOST_QUESTION},
+    {TCP_READ_FILTERED_BACK, take_question, MOST_QUESTION},
+    {TCP_TRANSACTION_START, take_question, MOST_QUESTION},
+    {TCP_TRANSACTION_WRITE, take_part, PACKAGE_MOST},
+    {TCP_TRANSACTION_COMMIT, take_commit, MOST_QUESTION},
+    {TCP_SUBSCRIBE, take_subscription, MOST_QUESTION},
+    {TCP_SUBSCRIBE_FILTERED, take_subscription, MOST_QUESTION},
+    {TCP_CONSUME, take_subscription, MOST_QUESTION},
+    {TCP_UNSUBSCRIBE, take_unsubscription, MOST_QUESTION},
+    {TCP_GROUP_CREATE, take_question, MOST_QUESTION},
+    {TCP_GROUP_UPDATE, take_question, MOST_QUESTION},
+    {TCP_GROUP_DELETE, take_question, MOST_QUESTION},
+    {TCP_SCAVENGE, take_question, MOST_QUESTION},
+    {TCP_AUTHENTICATE, take_sign_in, MOST_QUESTION},
+};
+
+void
+tcp_requests_take(struct tcp_requests *all, const struct package *p)
+{
+	const size_t n = sizeof(known_commands) / sizeof(known_commands[0]);
+	const struct known_command *known = known_commands;
+	char why[100];
+
+	while (known < known_commands + n && known->command != p->command)
+		known++;
+	if (known == known_commands + n) {
+		snprintf(
+		    why, sizeof(why), "Unknown command 0x%02X.", p->command);
+		tcp_session_refuse(all->session, &p->id, slice_str(why));
+	} else if (p->payload.n > known->most) {
+		snprintf(why, sizeof(why),
+		    "The message has %zu bytes; the limit is %zu.",
+		    p->payload.n, known->most);
+		tcp_session_refuse(all->session, &p->id, slice_str(why));
+	} else if (p->has_token || slice_find(p->login, ':') < p->login.n) {
+		tcp_session_send(all->session, TCP_NOT_AUTHENTICATED, &p->id,
+		    slice_str("Sign in with a login (without a colon) and a "
+			      "password; tokens are not supported."));
+	} else {
+		known->take(all, p);
+	}
+}
+
+void
+tcp_requests_unsubscribe_all(struct tcp_requests *all)
+{
+	const struct tcp_request *q;
+	struct tcp_call *c, *next;
+
+	for (c = LIST_FIRST(&all->calls); c != NULL; c = next) {
+		next = LIST_NEXT(c, link);
+		q = TAILQ_FIRST(&c->requests);
+		if (q == NULL || !subscribes(q->command))
+			continue;
+		/* Its client asks again by itself for one that is unconfirmed.
+		 */
+		if (q->note != 0)
+			tcp_session_send(
+			    all->session, TCP_DROPPED, &q->id, UNSUBSCRIBED);
+		free_call(all, c);
+	}
+}
+
+bool
+tcp_requests_check(struct tcp_requests *all, int64_t now)
+{
+	struct tcp_call *c = all->writing;
+
+	if (c != NULL && TAILQ_EMPTY(&c->requests) &&
+	    now - c->since_ms >= IDLE_MS)
+		free_call(all, c);
+	for (c = LIST_FIRST(&all->calls); c != NULL; c = LIST_NEXT(c, link))
+		if (!tcp_call_check(c, now))
+			return false;
+	return true;
+}

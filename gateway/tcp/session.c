@@ -1,0 +1,444 @@
+#include "config.h"
+
+#include <stdlib.h>
+
+#include "gateway/fastcgi.h"
+#include "gateway/gateway.h"
+#include "gateway/tcp/session.h"
+#include "protocol/relay.h"
+#include "store/base/alloc.h"
+#include "store/base/clock.h"
+
+/* Beyond these nothing is read: bytes of requests, and packages not taken. */
+#define MOST_BACKLOG ((size_t)4 << 20)
+#define MOST_UNTAKEN 50000
+#define MOST_UNREAD  PACKAGE_MOST
+
+/*
+ * Clients give up when they have heard nothing for 1.5 s after a heartbeat.
+ * While theirs cannot be read, they are sent one after so long.
+ */
+#define QUIET_MS 500
+
+/* Bytes that a connection may hold though others have taken all room. */
+#define ALWAYS_ROOM 16384
+
+#define ENDING_MS 2000 /* for a client to read the last words, and close */
+
+#define PROXY_LINE_MOST 107 /* bytes, as the PROXY protocol says */
+#define NAME_MOST       200 /* bytes of a connection's name that are kept */
+
+/* Fields of IdentifyClient. */
+#define TAG_VERSION 1
+#define TAG_NAME    2
+
+static const struct correlation nobody;
+
+static int64_t
+now_ms(const struct tcp_session *s)
+{
+	return (int64_t)uv_now(&s->gateway->loop);
+}
+
+static void
+count_unread(struct tcp_session *s, size_t n)
+{
+	s->gateway->counts.unread_bytes += n - s->counted; /* or less */
+	s->counted = n;
+}
+
+static size_t
+held_bytes(const struct tcp_session *s)
+{
+	return s->in.n + s->kept + outlet_left(&s->outlet);
+}
+
+bool
+tcp_session_has_room(struct tcp_session *s)
+{
+	count_unread(s, held_bytes(s));
+	return s->counted <= ALWAYS_ROOM ||
+	       gateway_has_room(s->gateway, s->counted, 0);
+}
+
+bool
+tcp_session_is_full(const struct tcp_session *s)
+{
+	return outlet_left(&s->outlet) >= OUTLET_FULL;
+}
+
+static void
+on_closed(uv_handle_t *tcp)
+{
+	struct tcp_session *s = tcp->data;
+
+	outlet_fini(&s->outlet);
+	buf_fini(&s->in);
+	buf_fini(&s->parameters);
+	buf_fini(&s->name);
+	free(s);
+	free(tcp);
+}
+
+void
+tcp_session_close(struct tcp_session *s)
+{
+	if (uv_is_closing((uv_handle_t *)s->tcp))
+		return;
+	s->state = TCP_SESSION_ENDING;
+	tcp_requests_fini(&s->requests);
+	count_unread(s, 0);
+	LIST_REMOVE(s, link);
+	s->gateway->counts.connections--;
+	s->gateway->counts.tcp_connections--;
+	uv_close((uv_handle_t *)s->tcp, on_closed);
+}
+
+void
+tcp_session_send(struct tcp_session *s, unsigned int command,
+    const struct correlation *id, struct slice payload)
+{
+	package_add(&s->outlet.out, command, id, payload);
+	s->sent_ms = now_ms(s);
+	s->untaken++;
+	outlet_flush(&s->outlet);
+}
+
+void
+tcp_session_refuse(
+    struct tcp_session *s, const struct correlation *id, struct slice why)
+{
+	char where[ENDPOINT_TEXT_SIZE];
+
+	tcp_session_send(s, TCP_BAD_REQUEST, id, why);
+	if (!log_burst_admit(&s->gateway->failures, clock_mono_ms()))
+		return;
+	endpoint_print(where, &s->client);
+	log_warn("tcp", "client=%s told=\"%.*s\"", where, (int)why.n, why.p);
+}
+
+/* Nothing more is said; what the client still says is not looked at. */
+static void
+begin_ending(struct tcp_session *s)
+{
+	tcp_requests_fini(&s->requests);
+	s->state = TCP_SESSION_ENDING;
+	s->ending_ms = now_ms(s);
+	outlet_flush(&s->outlet);
+}
+
+static void
+end_with(struct tcp_session *s, const struct correlation *id, struct slice why)
+{
+	tcp_session_refuse(s, id, why);
+	begin_ending(s);
+}
+
+void
+tcp_session_take_leave(struct tcp_session *s)
+{
+	if (s->state >= TCP_SESSION_LEAVING)
+		return;
+	s->state = TCP_SESSION_LEAVING;
+	tcp_requests_unsubscribe_all(&s->requests);
+	outlet_flush(&s->outlet);
+}
+
+/* The name becomes a header's value, in which a NUL cannot stand. */
+static void
+identify_client(struct tcp_session *s, const struct package *p)
+{
+	struct slice name = package_find(p->payload, TAG_NAME).text;
+
+	s->is_narrow = package_find(p->payload, TAG_VERSION).number == 0;
+	if (name.n > NAME_MOST)
+		name.n = NAME_MOST;
+	buf_reset(&s->name);
+	buf_add_slice(&s->name, slice_take(&name, '\0'));
+	tcp_session_send(s, TCP_IDENTIFIED, &p->id, slice("", 0));
+}
+
+static void
+take_package(struct tcp_session *s, const struct package *p)
+{
+	switch (p->command) {
+	case TCP_HEARTBEAT:
+		tcp_session_send(s, TCP_HEARTBEAT_ANSWER, &p->id, slice("", 0));
+		break;
+	case TCP_HEARTBEAT_ANSWER:
+		break;
+	case TCP_PING:
+		tcp_session_send(s, TCP_PONG, &p->id, p->payload);
+		break;
+	case TCP_IDENTIFY:
+		identify_client(s, p);
+		break;
+	default:
+		/* A client repeats on its next connection what is left here. */
+		if (s->state == TCP_SESSION_OPEN)
+			tcp_requests_take(&s->requests, p);
+	}
+}
+
+/*
+ * "PROXY TCP4 client server port port".  Whether to believe it is for the
+ * worker to say, as of X-Forwarded-For.
+ */
+static void
+take_proxy_line(struct tcp_session *s, struct slice line)
+{
+	struct address client;
+	struct slice address;
+
+	slice_take(&line, ' ');
+	slice_take(&line, ' ');
+	address = slice_take(&line, ' ');
+	s->is_proxied = true;
+	if (address_parse(&client, address))
+		fastcgi_add_pair(
+		    &s->parameters, slice_str("HTTP_X_FORWARDED_FOR"), address);
+}
+
+/*
+ * A proxy may say first who connects; no package begins like that.  TLS would
+ * pass for the beginning of a long package, and both sides would wait.
+ */
+static void
+look_at_beginning(struct tcp_session *s, struct slice *rest)
+{
+	size_t end = slice_find(*rest, '\n');
+
+	if (rest->n < 4)
+		return;
+	if (!s->is_proxied && slice_starts(*rest, "PROX")) {
+		if (end < rest->n && end < PROXY_LINE_MOST) {
+			take_proxy_line(s, slice(rest->p, end));
+			*rest = slice_from(*rest, end + 1);
+			look_at_beginning(s, rest);
+			return;
+		}
+		if (rest->n < PROXY_LINE_MOST)
+			return;
+	}
+	s->state = TCP_SESSION_OPEN;
+	if (slice_starts(*rest, "\x16\x03\x01") ||
+	    slice_starts(*rest, "\x16\x03\x03"))
+		end_with(s, &nobody,
+		    slice_str("The client uses TLS, but this port does not: "
+			      "connect with UseSslConnection=false, or through "
+			      "a proxy that terminates TLS."));
+}
+
+/* Returns what is left of the bytes: a part of a package. */
+static struct slice
+take_packages(struct tcp_session *s, struct slice rest)
+{
+	enum package_found found = PACKAGE_WHOLE;
+	struct package p;
+
+	if (s->state == TCP_SESSION_NEW)
+		look_at_beginning(s, &rest);
+	while (s->state != TCP_SESSION_NEW && s->state != TCP_SESSION_ENDING &&
+	       (found = package_take(&p, &rest)) == PACKAGE_WHOLE)
+		take_package(s, &p);
+	if (found == PACKAGE_BROKEN)
+		end_with(s, &p.id, p.payload);
+	return s->state == TCP_SESSION_ENDING ? slice("", 0) : rest;
+}
+
+/* Most packages come whole, and are read where they are. */
+static void
+take_bytes(struct tcp_session *s, struct slice bytes)
+{
+	struct slice rest;
+
+	if (s->in.n > 0) {
+		buf_add_slice(&s->in, bytes);
+		bytes = buf_slice(&s->in);
+	}
+	rest = take_packages(s, bytes);
+	if (rest.n != s->in.n)
+		s->part_ms = now_ms(s);
+	package_keep_rest(&s->in, rest);
+}
+
+/* The client says nothing more, but may still read. */
+static void
+take_end(struct tcp_session *s)
+{
+	s->has_heard_all = true;
+	s->is_reading = false;
+	if (s->in.n > 0 && s->state != TCP_SESSION_ENDING)
+		end_with(s, &nobody,
+		    slice_str(
+			"The connection ended in the middle of a package."));
+	tcp_session_take_leave(s);
+	if (s->is_shut)
+		tcp_session_close(s);
+}
+
+static void on_read(uv_stream_t *, ssize_t, const uv_buf_t *);
+
+static void
+read_if_there_is_room(struct tcp_session *s)
+{
+	bool reads =
+	    s->state == TCP_SESSION_ENDING ||
+	    (s->requests.backlog <= MOST_BACKLOG && s->untaken < MOST_UNTAKEN &&
+		outlet_left(&s->outlet) < MOST_UNREAD);
+
+	if (s->has_heard_all || reads == s->is_reading)
+		return;
+	s->is_reading = reads;
+	s->part_ms = now_ms(s);
+	if (reads)
+		uv_read_start(
+		    (uv_stream_t *)s->tcp, gateway_give_room, on_read);
+	else
+		uv_read_stop((uv_stream_t *)s->tcp);
+}
+
+static void
+on_read(uv_stream_t *tcp, ssize_t n, const uv_buf_t *b)
+{
+	struct tcp_session *s = tcp->data;
+
+	if (n == UV_EOF) {
+		take_end(s);
+	} else if (n < 0) {
+		tcp_session_close(s);
+	} else if (n > 0) {
+		s->alive_ms = now_ms(s);
+		s->is_asked = false;
+		take_bytes(s, slice(b->base, (size_t)n));
+		tcp_requests_go_on(&s->requests);
+		/* Not with BadRequest, after which a client never comes back.
+		 */
+		if (buf_failed(&s->in) || s->requests.is_broken ||
+		    !tcp_session_has_room(s))
+			tcp_session_close(s);
+		else
+			read_if_there_is_room(s);
+	}
+}
+
+static struct tcp_session *
+session_of(struct outlet *o)
+{
+	return (struct tcp_session *)((char *)o -
+				      offsetof(struct tcp_session, outlet));
+}
+
+/*
+ * The client closes the connection; to do so first would lose what it has not
+ * read yet, if it has said something meanwhile.
+ */
+static void
+shut_connection(struct tcp_session *s)
+{
+	s->is_shut = true;
+	if (s->has_heard_all ||
+	    uv_shutdown(&s->end, (uv_stream_t *)s->tcp, NULL) != 0)
+		tcp_session_close(s);
+}
+
+/* Before anything is written, and again when all has been. */
+static void
+go_on(struct outlet *o)
+{
+	struct tcp_session *s = session_of(o);
+
+	tcp_requests_go_on(&s->requests);
+	if (s->state == TCP_SESSION_LEAVING && s->requests.backlog == 0)
+		begin_ending(s);
+	read_if_there_is_room(s);
+	count_unread(s, held_bytes(s));
+	if (s->state == TCP_SESSION_ENDING && o->out.n == 0 && !s->is_shut)
+		shut_connection(s);
+}
+
+/* That a heartbeat was written is no sign of life. */
+static void
+on_written(struct outlet *o)
+{
+	struct tcp_session *s = session_of(o);
+
+	s->untaken = 0;
+	if (!s->is_reading)
+		s->alive_ms = now_ms(s);
+}
+
+static void
+on_broken(struct outlet *o)
+{
+	tcp_session_close(session_of(o));
+}
+
+static const struct outlet_events outlet_events = {
+    .fill = go_on, .written = on_written, .broken = on_broken};
+
+void
+tcp_session_begin(struct gateway *g, uv_tcp_t *tcp)
+{
+	struct tcp_session *s = xcalloc(1, sizeof(*s));
+	struct endpoint server = gateway_server(tcp);
+	char host[ENDPOINT_TEXT_SIZE];
+
+	s->gateway = g;
+	s->tcp = tcp;
+	s->client = gateway_client(tcp);
+	s->is_narrow = true;
+	s->alive_ms = s->sent_ms = now_ms(s);
+	tcp->data = s;
+	LIST_INSERT_HEAD(&g->tcp_sessions, s, link);
+	g->counts.connections++;
+	g->counts.tcp_connections++;
+	outlet_init(
+	    &s->outlet, &g->outlets, (uv_stream_t *)tcp, &outlet_events);
+	tcp_requests_init(&s->requests, s);
+	gateway_add_parameters(&s->parameters, tcp);
+	endpoint_print(host, &server);
+	fastcgi_add_pair(
+	    &s->parameters, slice_str("HTTP_HOST"), slice_str(host));
+	read_if_there_is_room(s);
+}
+
+/* False: the client has been silent for too long. */
+static bool
+ask_if_alive(struct tcp_session *s, int64_t now)
+{
+	int64_t silent = now - s->alive_ms,
+		most = s->gateway->options->silence_ms;
+	bool is_unheard = !s->is_reading || s->in.n > 0;
+
+	if (silent >= most) {
+		gateway_note_limit(s->gateway, LIMIT_SILENCE);
+		return false;
+	}
+	if ((silent >= most / 2 && !s->is_asked) ||
+	    (is_unheard && now - s->sent_ms >= QUIET_MS)) {
+		s->is_asked = true;
+		tcp_session_send(s, TCP_HEARTBEAT, &nobody, slice("", 0));
+	}
+	return true;
+}
+
+void
+tcp_session_check(struct tcp_session *s, int64_t now)
+{
+	const struct options *o = s->gateway->options;
+	bool has_part = s->in.n > 0 && s->is_reading;
+
+	if (s->state == TCP_SESSION_ENDING) {
+		if (now - s->ending_ms >= ENDING_MS)
+			tcp_session_close(s);
+	} else if (has_part && (now - s->part_ms >= o->request_ms ||
+				   now - s->alive_ms >= o->silence_ms)) {
+		gateway_note_limit(s->gateway, LIMIT_REQUEST_TIME);
+		end_with(s, &nobody,
+		    slice_str("Timed out waiting for the rest of a package."));
+	} else if (!ask_if_alive(s, now) ||
+		   !tcp_requests_check(&s->requests, now)) {
+		tcp_session_close(s);
+	}
+}

@@ -1,0 +1,87 @@
+/*
+ * session - a client's connection that speaks Event Store's TCP protocol.
+ *
+ * It reads packages, and answers heartbeats whatever workers do.  Requests are
+ * left to requests.h.  A client that says more than workers take, or than
+ * it reads itself, is not read for a while.
+ */
+#ifndef GATEWAY_TCP_SESSION_H
+#define GATEWAY_TCP_SESSION_H
+
+#include <stdbool.h>
+#include <sys/queue.h>
+#include <uv.h>
+
+#include "gateway/endpoint.h"
+#include "gateway/output_buffer.h"
+#include "gateway/tcp/frame.h"
+#include "gateway/tcp/requests.h"
+
+struct gateway;
+
+enum tcp_session_state {
+	TCP_SESSION_NEW, /* its first bytes have not been looked at */
+	TCP_SESSION_OPEN,
+	TCP_SESSION_LEAVING, /* it ends when its requests are answered */
+	TCP_SESSION_ENDING   /* it ends when the client has what was said */
+};
+
+struct tcp_session {
+	struct gateway *gateway;
+	uv_tcp_t *tcp;
+	struct endpoint client; /* for the log, also when it has gone */
+	enum tcp_session_state state;
+	struct buf in; /* a package that has not come whole */
+	struct outlet outlet;
+	struct tcp_requests requests;
+
+	struct buf parameters; /* that all its calls have */
+	struct buf name;       /* of the connection, as the client says */
+	bool is_narrow;        /* the client has event numbers of 32 bits */
+	bool is_proxied;       /* a proxy has said who the client is */
+
+	size_t kept;    /* bytes of its requests, and of parts of answers */
+	size_t counted; /* among the gateway's unread bytes */
+	size_t untaken; /* packages that were said since the client had all */
+	bool is_reading, has_heard_all, is_shut;
+
+	/* By uv_now(): when it last took or said something, was last sent a
+	 * package, when the part in "in" began, and when it began to end. */
+	int64_t alive_ms, sent_ms, part_ms, ending_ms;
+	bool is_asked; /* if it is there, and has said nothing since */
+	uv_shutdown_t end;
+	LIST_ENTRY(tcp_session) link;
+};
+
+/* Take a connection that was accepted; it is freed at its end. */
+void tcp_session_begin(struct gateway *, uv_tcp_t *);
+
+void tcp_session_send(struct tcp_session *, unsigned int command,
+    const struct correlation *, struct slice payload);
+
+/* Send BadRequest with this sentence, which the log gets as well. */
+void tcp_session_refuse(
+    struct tcp_session *, const struct correlation *, struct slice why);
+
+/* Whether the client has so much to read that nothing should be added. */
+bool tcp_session_is_full(const struct tcp_session *);
+
+/*
+ * Count what it holds now, after that has grown.  False: it is more than the
+ * gateway allows, which is logged.
+ */
+bool tcp_session_has_room(struct tcp_session *);
+
+/*
+ * To be called four times a second, with uv_now(): send heartbeats, and end the
+ * connection if nobody is there.
+ */
+void tcp_session_check(struct tcp_session *, int64_t now);
+
+/* Drop its subscriptions, take no more requests, and end with the last one. */
+void tcp_session_take_leave(struct tcp_session *);
+
+/* Break it off. */
+void tcp_session_close(struct tcp_session *);
+
+#endif

@@ -1,0 +1,440 @@
+#include "config.h"
+
+#include <errno.h>
+#include <stdlib.h>
+#include <sys/socket.h>
+#include <sys/un.h>
+#include <unistd.h>
+
+#include "gateway/fastcgi.h"
+#include "gateway/gateway.h"
+#include "gateway/worker_pool.h"
+#include "store/base/alloc.h"
+
+#define AGAIN_MS    20   /* between attempts to reach a worker */
+#define PATIENCE_MS 5000 /* for which a request waits for one */
+
+/*
+ * Connections without a request take places in a worker, which has 4096, and
+ * those of a web server need some, too.  Many are idle for a moment only while
+ * there is much to do; closing these at once would halve the speed.
+ */
+#define IDLE_MOST   1024
+#define IDLE_FEW    48   /* may stay for longer */
+#define IDLE_MS     1000 /* without use */
+#define IDLE_FEW_MS 5000
+
+struct worker {
+	const char *path;
+	size_t busy;      /* channels with a request */
+	int64_t again_ms; /* no new connection before; by uv_now() */
+	/* Without a request; that which was used last comes first. */
+	TAILQ_HEAD(channels_idle, channel) idle;
+	size_t nidle;
+};
+
+/* A connection to a worker. */
+struct channel {
+	uv_pipe_t pipe;
+	struct worker *worker;
+	struct asker *asker; /* NULL: it is idle, or being closed */
+	TAILQ_ENTRY(channel) link;
+	int64_t idle_since_ms;
+	struct outlet outlet;
+	struct fastcgi_reader reader;
+	bool may_repeat;   /* its request is whole, and short */
+	bool has_answered; /* something has come for this request */
+	bool is_deaf;      /* what was written, the worker has not taken */
+};
+
+void
+workers_init(struct workers *w, struct gateway *g, char *const *paths, size_t n)
+{
+	size_t i;
+
+	*w = (struct workers){.gateway = g, .n = n};
+	TAILQ_INIT(&w->waiting);
+	w->all = xcalloc(n, sizeof(*w->all));
+	for (i = 0; i < n; i++) {
+		w->all[i].path = paths[i];
+		TAILQ_INIT(&w->all[i].idle);
+	}
+	uv_timer_init(&g->loop, &w->again);
+	w->again.data = w;
+}
+
+static void
+on_closed(uv_handle_t *h)
+{
+	struct channel *c = h->data;
+
+	outlet_fini(&c->outlet);
+	free(c);
+}
+
+/* It has no asker any more, and is not among those that are idle. */
+static void
+close_channel(struct channel *c)
+{
+	uv_close((uv_handle_t *)&c->pipe, on_closed);
+}
+
+static void
+take_off_idle(struct channel *c)
+{
+	TAILQ_REMOVE(&c->worker->idle, c, link);
+	c->worker->nidle--;
+}
+
+/* Close the oldest until there are no more than that. */
+static void
+close_idle(struct worker *worker, size_t most)
+{
+	struct channel *c;
+
+	while (worker->nidle > most) {
+		c = TAILQ_LAST(&worker->idle, channels_idle);
+		take_off_idle(c);
+		close_channel(c);
+	}
+}
+
+static void
+keep_idle(struct channel *c)
+{
+	c->idle_since_ms = (int64_t)uv_now(c->pipe.loop);
+	TAILQ_INSERT_HEAD(&c->worker->idle, c, link);
+	c->worker->nidle++;
+	uv_unref((uv_handle_t *)&c->pipe);
+	close_idle(c->worker, IDLE_MOST);
+}
+
+/* Part the channel from its asker, which may be freed then. */
+static struct asker *
+part_from_asker(struct channel *c)
+{
+	struct asker *a = c->asker;
+
+	c->asker = NULL;
+	a->channel = NULL;
+	c->worker->busy--;
+	return a;
+}
+
+static void
+break_off(struct channel *c, enum worker_failure why)
+{
+	struct asker *a;
+
+	if (c->asker == NULL) {
+		take_off_idle(c);
+		close_channel(c);
+		return;
+	}
+	a = part_from_asker(c);
+	close_channel(c);
+	if (why == WORKER_UNREAD) {
+		/* Its other connections may have ended at the same time. */
+		close_idle(c->worker, 0);
+		a->wants_new = true;
+	}
+	a->events->failed(a, why);
+}
+
+static void
+end_request(struct channel *c)
+{
+	bool is_done = c->asker->has_said_all && outlet_left(&c->outlet) == 0;
+	struct asker *a;
+
+	asker_go_on(
+	    c->asker); /* it may have paused, and another may ask at once */
+	a = part_from_asker(c);
+	if (is_done)
+		keep_idle(c);
+	else
+		close_channel(c);
+	a->events->ended(a);
+}
+
+static void
+read_records(struct channel *c, struct slice rest)
+{
+	struct asker *a = c->asker;
+	enum fastcgi_event event;
+	struct slice content;
+
+	do {
+		event = fastcgi_read(&c->reader, &rest, &content);
+		if (event == FASTCGI_OUTPUT && a != NULL)
+			a->events->output(a, content);
+		else if (event == FASTCGI_END && a != NULL && rest.n == 0)
+			end_request(c);
+		else if (event != FASTCGI_MORE)
+			break_off(c, WORKER_LOST);
+	} while (event != FASTCGI_MORE && a != NULL && c->asker == a);
+}
+
+/*
+ * A worker may close a connection while a request is on its way there.  Then it
+ * was not written, or the system tells that there were unread bytes; and
+ * whoever reads a short request reads all of it at once.
+ */
+static bool
+is_surely_unread(const struct channel *c, ssize_t error)
+{
+	return c->may_repeat && !c->has_answered &&
+	       (c->is_deaf || outlet_left(&c->outlet) > 0 ||
+		   error == UV_ECONNRESET);
+}
+
+static void
+on_read(uv_stream_t *pipe, ssize_t n, const uv_buf_t *b)
+{
+	struct channel *c = pipe->data;
+
+	if (n < 0) {
+		break_off(
+		    c, is_surely_unread(c, n) ? WORKER_UNREAD : WORKER_LOST);
+	} else if (n > 0) {
+		c->has_answered = true;
+		read_records(c, slice(b->base, (size_t)n));
+	}
+}
+
+static struct channel *
+channel_of(struct outlet *o)
+{
+	return (struct channel *)((char *)o - offsetof(struct channel, outlet));
+}
+
+static void
+on_written(struct outlet *o)
+{
+	struct channel *c = channel_of(o);
+
+	if (c->asker != NULL)
+		c->asker->events->written(c->asker);
+}
+
+/*
+ * There may be an answer to read all the same; that the connection has ended is
+ * read behind it.
+ */
+static void
+on_deaf(struct outlet *o)
+{
+	struct channel *c = channel_of(o);
+
+	c->is_deaf = true;
+	if (buf_failed(&o->out))
+		break_off(c, WORKER_LOST);
+}
+
+static const struct outlet_events outlet_events = {
+    .written = on_written, .broken = on_deaf};
+
+int
+workers_connect(const char *path)
+{
+	struct sockaddr_un a = {.sun_family = AF_UNIX};
+	int fd;
+
+	if (strlen(path) >= sizeof(a.sun_path))
+		return -1;
+	memcpy(a.sun_path, path, strlen(path));
+	fd = socket(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
+	if (fd >= 0 && connect(fd, (struct sockaddr *)&a, sizeof(a)) != 0) {
+		close(fd);
+		fd = -1;
+	}
+	return fd;
+}
+
+static struct channel *
+open_channel(struct workers *w, struct worker *worker)
+{
+	int fd = workers_connect(worker->path);
+	struct channel *c;
+
+	if (fd < 0)
+		return NULL;
+	c = xcalloc(1, sizeof(*c));
+	c->worker = worker;
+	uv_pipe_init(&w->gateway->loop, &c->pipe, 0);
+	c->pipe.data = c;
+	outlet_init(&c->outlet, &w->gateway->outlets, (uv_stream_t *)&c->pipe,
+	    &outlet_events);
+	if (uv_pipe_open(&c->pipe, fd) != 0) {
+		close(fd);
+		close_channel(c);
+		return NULL;
+	}
+	uv_read_start((uv_stream_t *)&c->pipe, gateway_give_room, on_read);
+	return c;
+}
+
+/* NULL: no worker can be reached now. */
+static struct worker *
+choose_worker(struct workers *w, bool wants_new)
+{
+	int64_t now = (int64_t)uv_now(&w->gateway->loop);
+	struct worker *best = NULL, *next;
+	size_t i;
+
+	for (i = 0; i < w->n; i++) {
+		next = &w->all[(w->first + i) % w->n];
+		if (((next->nidle > 0 && !wants_new) ||
+			now >= next->again_ms) &&
+		    (best == NULL || next->busy < best->busy))
+			best = next;
+	}
+	w->first = (w->first + 1) % w->n;
+	return best;
+}
+
+static struct channel *
+take_channel(struct workers *w, bool wants_new)
+{
+	struct channel *c = NULL;
+	struct worker *worker;
+
+	while (c == NULL && (worker = choose_worker(w, wants_new)) != NULL) {
+		if (worker->nidle > 0 && !wants_new) {
+			c = TAILQ_FIRST(&worker->idle);
+			take_off_idle(c);
+		} else if ((c = open_channel(w, worker)) == NULL) {
+			worker->again_ms =
+			    (int64_t)uv_now(&w->gateway->loop) + AGAIN_MS;
+		}
+	}
+	return c;
+}
+
+static void
+begin_request(struct channel *c, struct asker *a)
+{
+	uv_ref((uv_handle_t *)&c->pipe);
+	c->worker->busy++;
+	c->asker = a;
+	a->channel = c;
+	c->has_answered = false;
+	a->events->ready(a);
+	c->may_repeat =
+	    a->has_said_all && c->outlet.out.n <= WORKER_READS_AT_ONCE;
+}
+
+static void
+take_off_waiting(struct workers *w, struct asker *a)
+{
+	a->is_waiting = false;
+	TAILQ_REMOVE(&w->waiting, a, link);
+	if (TAILQ_EMPTY(&w->waiting))
+		uv_timer_stop(&w->again);
+}
+
+static void
+try_again(uv_timer_t *again)
+{
+	struct workers *w = again->data;
+	int64_t now = (int64_t)uv_now(again->loop);
+	struct asker *a, *next;
+	struct channel *c;
+
+	for (a = TAILQ_FIRST(&w->waiting); a != NULL; a = next) {
+		next = TAILQ_NEXT(a, link);
+		c = take_channel(w, a->wants_new);
+		if (c == NULL && now < a->until_ms)
+			continue;
+		take_off_waiting(w, a);
+		if (c != NULL)
+			begin_request(c, a);
+		else
+			a->events->failed(a, WORKER_ABSENT);
+	}
+}
+
+void
+workers_ask(struct workers *w, struct asker *a)
+{
+	struct channel *c = take_channel(w, a->wants_new);
+
+	if (c != NULL) {
+		begin_request(c, a);
+		return;
+	}
+	if (TAILQ_EMPTY(&w->waiting))
+		uv_timer_start(&w->again, try_again, AGAIN_MS, AGAIN_MS);
+	a->is_waiting = true;
+	a->until_ms = (int64_t)uv_now(&w->gateway->loop) + PATIENCE_MS;
+	TAILQ_INSERT_TAIL(&w->waiting, a, link);
+}
+
+void
+workers_leave(struct workers *w, struct asker *a)
+{
+	struct channel *c = a->channel;
+
+	if (a->is_waiting)
+		take_off_waiting(w, a);
+	if (c != NULL) {
+		if (a->talks)
+			outlet_write_last(&c->outlet);
+		part_from_asker(c);
+		close_channel(c);
+	}
+}
+
+static bool
+is_oldest_unused(const struct worker *worker, int64_t now)
+{
+	const struct channel *c = TAILQ_LAST(&worker->idle, channels_idle);
+
+	return now - c->idle_since_ms >=
+	       (worker->nidle > IDLE_FEW ? IDLE_MS : IDLE_FEW_MS);
+}
+
+void
+workers_check(struct workers *w, int64_t now)
+{
+	struct worker *worker;
+
+	for (worker = w->all; worker < w->all + w->n; worker++)
+		while (worker->nidle > 0 && is_oldest_unused(worker, now))
+			close_idle(worker, worker->nidle - 1);
+}
+
+void
+workers_close(struct workers *w)
+{
+	size_t i;
+
+	for (i = 0; i < w->n; i++)
+		close_idle(&w->all[i], 0);
+}
+
+void
+workers_fini(struct workers *w)
+{
+	free(w->all);
+}
+
+struct buf *
+asker_out(struct asker *a)
+{
+	outlet_flush(&a->channel->outlet);
+	return &a->channel->outlet.out;
+}
+
+void
+asker_pause(struct asker *a)
+{
+	uv_read_stop((uv_stream_t *)&a->channel->pipe);
+}
+
+void
+asker_go_on(struct asker *a)
+{
+	uv_read_start(
+	    (uv_stream_t *)&a->channel->pipe, gateway_give_room, on_read);
+}

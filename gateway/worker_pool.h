@@ -1,0 +1,110 @@
+/*
+ * workers - who answers, and the connections to them.
+ *
+ * A connection carries one request at a time and is used again.  A request goes
+ * to the worker that has the fewest.  While none can be reached, as when they
+ * are being replaced, requests wait for a moment.
+ */
+#ifndef GATEWAY_WORKER_POOL_H
+#define GATEWAY_WORKER_POOL_H
+
+#include <stdbool.h>
+#include <sys/queue.h>
+#include <uv.h>
+
+#include "store/base/slice.h"
+
+/*
+ * Bytes that a worker reads at once, by libfcgi.  Who asks keeps a request that
+ * is not longer until something has come of it.
+ */
+#define WORKER_READS_AT_ONCE 8192
+
+struct asker;
+struct channel;
+struct gateway;
+struct worker;
+
+enum worker_failure {
+	WORKER_ABSENT, /* none could be reached for some seconds */
+	WORKER_LOST,   /* it ended the connection, or said what is no answer */
+	WORKER_UNREAD  /* likewise, but before it read the request: ask again */
+};
+
+/* Called back for who asks; only ready also from within workers_ask(). */
+struct asker_events {
+	/* A worker listens: write the request to asker_out(). */
+	void (*ready)(struct asker *);
+	/* A part of the answer has come. */
+	void (*output)(struct asker *, struct slice);
+	/* The worker has taken all that was written. */
+	void (*written)(struct asker *);
+	/* It has answered, or will not.  The asker asks nobody now. */
+	void (*ended)(struct asker *);
+	void (*failed)(struct asker *, enum worker_failure);
+};
+
+struct asker {
+	const struct asker_events *events;
+	/*
+	 * A connection that was used before will not do: the worker may just be
+	 * closing it, and the request cannot be told again.
+	 */
+	bool wants_new;
+	bool has_said_all; /* its request is written to the end */
+	bool talks; /* what it said counts, though it leaves without an end */
+	struct channel *channel; /* NULL: it waits for one, or asks nobody */
+	bool is_waiting;
+	int64_t until_ms; /* it waits so long */
+	TAILQ_ENTRY(asker) link;
+};
+
+struct workers {
+	struct gateway *gateway;
+	struct worker *all;
+	size_t n;
+	size_t first; /* that is looked at: so all have their turn */
+	TAILQ_HEAD(askers_waiting, asker) waiting;
+	uv_timer_t again;
+};
+
+/* The paths of their sockets are borrowed. */
+void workers_init(
+    struct workers *, struct gateway *, char *const *paths, size_t n);
+
+/* Close connections that were not used for some seconds; now by uv_now(). */
+void workers_check(struct workers *, int64_t now);
+
+/*
+ * When the loop has ended, since nobody asks any more: close the connections
+ * that are left.  They do not keep it going.
+ */
+void workers_close(struct workers *);
+
+/*
+ * Connect to a Unix socket; -1: nobody listens, or there is no room, with errno
+ * EAGAIN or EMFILE.  That does not wait.
+ */
+int workers_connect(const char *path);
+
+/* When it has ended again. */
+void workers_fini(struct workers *);
+
+/* Have a worker answer: ready is called when one can be told the request. */
+void workers_ask(struct workers *, struct asker *);
+
+/*
+ * Want no answer any more.  The worker learns it by the end of the connection,
+ * behind what an asker that talks has said.
+ * Does nothing for who asks nobody.
+ */
+void workers_leave(struct workers *, struct asker *);
+
+/* Add to it what the worker is to be told, before the loop waits again. */
+struct buf *asker_out(struct asker *);
+
+/* Read no more of the answer until it is wanted again. */
+void asker_pause(struct asker *);
+void asker_go_on(struct asker *);
+
+#endif

@@ -1,0 +1,86 @@
+#include "config.h"
+
+#include <assert.h>
+#include <stdint.h>
+
+#include "gateway/cgi_response.h"
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t n);
+
+/* What was made of an answer: its body, and how its reading ended. */
+struct made {
+	struct answer a;
+	struct buf body;
+	bool is_broken;
+};
+
+static void
+check_lines(const struct buf *lines)
+{
+	struct slice rest = buf_slice(lines);
+	struct answer_field f;
+	size_t i, count = 0;
+
+	while (answer_take_field(&rest, &f)) {
+		assert(f.name.n > 0 && ++count <= ANSWER_FIELDS_MAX);
+		for (i = 0; i < f.name.n; i++)
+			assert(f.name.p[i] > ' ' && f.name.p[i] != ':' &&
+			       (f.name.p[i] < 'A' || f.name.p[i] > 'Z'));
+		for (i = 0; i < f.value.n; i++)
+			assert(f.value.p[i] != '\r' && f.value.p[i] != '\n' &&
+			       f.value.p[i] != '\0');
+	}
+}
+
+/* Read it in pieces of so many bytes. */
+static void
+read_all(struct made *m, struct slice all, size_t piece_size)
+{
+	enum answer_event event;
+	struct slice piece, part;
+
+	while (all.n > 0 && !m->is_broken) {
+		piece = slice(all.p, piece_size < all.n ? piece_size : all.n);
+		all = slice_from(all, piece.n);
+		do {
+			event = answer_read(&m->a, &piece, &part);
+			if (event == ANSWER_HAS_BODY)
+				buf_add_slice(&m->body, part);
+		} while (event != ANSWER_MORE && event != ANSWER_BROKEN);
+		m->is_broken = event == ANSWER_BROKEN;
+	}
+}
+
+static void
+forget(struct made *m)
+{
+	answer_fini(&m->a);
+	buf_fini(&m->body);
+}
+
+/* However it is cut, the same is made of it. */
+int
+LLVMFuzzerTestOneInput(const uint8_t *data, size_t n)
+{
+	struct made whole = {0}, cut = {0};
+	struct slice all;
+
+	if (n < 2)
+		return 0;
+	all = slice(data + 1, n - 1);
+	read_all(&whole, all, all.n);
+	read_all(&cut, all, (size_t)data[0] % 16 + 1);
+	assert(whole.is_broken == cut.is_broken);
+	assert(slice_eq(buf_slice(&whole.body), buf_slice(&cut.body)));
+	if (!whole.is_broken) {
+		assert(answer_may_end(&whole.a) == answer_may_end(&cut.a));
+		assert(whole.a.part == ANSWER_HEAD || whole.a.status >= 200);
+		if (whole.a.part != ANSWER_HEAD)
+			check_lines(&whole.a.head);
+		if (whole.a.part == ANSWER_DONE)
+			check_lines(&whole.a.trailers);
+	}
+	forget(&whole);
+	forget(&cut);
+	return 0;
+}

@@ -1,0 +1,53 @@
+#include "config.h"
+
+#include <assert.h>
+#include <stdint.h>
+
+#include "fcgi/formats/tcp_read.h"
+#include "gateway/tcp/frame.h"
+#include "store/base/page.h"
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t n);
+
+static bool
+lies_in(struct slice part, struct slice whole)
+{
+	return part.n == 0 ||
+	       (part.p >= whole.p && part.p + part.n <= whole.p + whole.n);
+}
+
+/* As a worker takes it, if it is a request to read. */
+static void
+check_read(const struct package *p)
+{
+	struct relay m = {.command = p->command, .payload = p->payload};
+	struct page *pg = page_new();
+	struct buf answer = {0};
+	struct tcp_read t;
+
+	if (tcp_read_init(&t, &m, pg)) {
+		assert(t.outcome != ERR_OK ||
+		       (t.reading.n >= 1 && t.reading.n <= PAGE_MAX_EVENTS));
+		assert(t.outcome == ERR_OK || t.why[0] != '\0');
+		tcp_read_answer(&answer, &t);
+		assert(answer.n > RELAY_PREFIX + RELAY_HEAD);
+	}
+	tcp_read_fini(&t);
+	buf_fini(&answer);
+	page_free(&pg);
+}
+
+int
+LLVMFuzzerTestOneInput(const uint8_t *data, size_t n)
+{
+	struct slice all = slice(data, n), rest = all;
+	struct package p;
+
+	while (package_take(&p, &rest) == PACKAGE_WHOLE) {
+		assert(lies_in(p.login, all) && lies_in(p.password, all));
+		assert(lies_in(p.payload, all) && lies_in(rest, all));
+		assert(lies_in(package_find(p.payload, 2).text, p.payload));
+		check_read(&p);
+	}
+	return 0;
+}

@@ -1,0 +1,161 @@
+#include "config.h"
+
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <string.h>
+
+#include <cmocka.h>
+
+#include "gateway/cgi_response.h"
+
+#define COUNT(a) (sizeof(a) / sizeof((a)[0]))
+
+/* What was made of an answer, as text: "200|a=1|body|b=2", or "broken". */
+static const char *
+read_in_pieces(struct buf *made, struct slice all, size_t n)
+{
+	struct slice piece, part, body = {0}, lines;
+	enum answer_event event = ANSWER_MORE;
+	struct buf whole_body = {0};
+	struct answer_field f;
+	struct answer a = {0};
+
+	while (all.n > 0 && event != ANSWER_BROKEN) {
+		piece = slice(all.p, n < all.n ? n : all.n);
+		all = slice_from(all, piece.n);
+		do {
+			event = answer_read(&a, &piece, &part);
+			if (event == ANSWER_HAS_BODY)
+				buf_add_slice(&whole_body, part);
+		} while (event != ANSWER_MORE && event != ANSWER_BROKEN);
+	}
+	buf_reset(made);
+	buf_printf(made, "%d|", a.status);
+	lines = buf_slice(&a.head);
+	while (answer_take_field(&lines, &f))
+		buf_printf(made, "%.*s=%.*s|", (int)f.name.n, f.name.p,
+		    (int)f.value.n, f.value.p);
+	body = buf_slice(&whole_body);
+	buf_add_slice(made, body);
+	lines = buf_slice(&a.trailers);
+	while (answer_take_field(&lines, &f))
+		buf_printf(made, "|%.*s=%.*s", (int)f.name.n, f.name.p,
+		    (int)f.value.n, f.value.p);
+	if (event == ANSWER_BROKEN || !answer_may_end(&a)) {
+		buf_reset(made);
+		buf_add_str(
+		    made, event == ANSWER_BROKEN ? "broken" : "cut off");
+	}
+	buf_add_char(made, '\0');
+	assert_false(buf_failed(&whole_body));
+	buf_fini(&whole_body);
+	answer_fini(&a);
+	return made->p;
+}
+
+static void
+answers_are_read_in_pieces_of_any_size(void **state)
+{
+	static const struct {
+		const char *said, *made;
+	} cases[] = {
+	    {"Status: 201 Created\r\nX-Name:  a b \r\n\r\nbody\r\n",
+		"201|x-name=a b|body\r\n"},
+	    {"Status: 404\nA: 1\n\n", "404|a=1|"},
+	    {"A:\r\n\r\n", "200|a=|"},
+	    {"\r\nbody", "200|body"},
+	    {"Connection: close\r\nKeep-Alive: 1\r\nB: 2\r\n\r\n", "200|b=2|"},
+	    {"Transfer-Encoding: chunked\r\n\r\n"
+	     "3\r\nabc\r\nA;x=y\r\n0123456789\r\n0\r\ngrpc-status: 0\r\n\r\n",
+		"200|abc0123456789|grpc-status=0"},
+	    {"Transfer-Encoding: chunked\r\n\r\n0\r\n\r\n", "200|"},
+	};
+	struct buf made = {0};
+	size_t i, n;
+
+	(void)state;
+	for (i = 0; i < COUNT(cases); i++)
+		for (n = 1; n <= strlen(cases[i].said); n++)
+			assert_string_equal(
+			    read_in_pieces(&made, slice_str(cases[i].said), n),
+			    cases[i].made);
+	buf_fini(&made);
+}
+
+static void
+what_is_no_answer_is_broken(void **state)
+{
+	static const char *const cases[] = {"no header\r\n\r\n",
+	    ": no name\r\n\r\n", "A b: 1\r\n\r\n", "A: \x01\r\n\r\n",
+	    "A: 1\r2\r\n\r\n", ":status: 200\r\n\r\n", "Status: x\r\n\r\n",
+	    "Status: 2000\r\n\r\n", "Status: 101 Switching\r\n\r\n",
+	    "Transfer-Encoding: chunked\r\n\r\nx\r\n",
+	    "Transfer-Encoding: chunked\r\n\r\n\r\n",
+	    "Transfer-Encoding: chunked\r\n\r\n1\r\nab\r\n",
+	    "Transfer-Encoding: chunked\r\n\r\n111111111111111111111\r\n",
+	    "Transfer-Encoding: chunked\r\n\r\n0\r\n\r\nmore"};
+	struct buf made = {0};
+	size_t i, n;
+
+	(void)state;
+	for (i = 0; i < COUNT(cases); i++)
+		for (n = 1; n <= strlen(cases[i]); n++)
+			assert_string_equal(
+			    read_in_pieces(&made, slice_str(cases[i]), n),
+			    "broken");
+	buf_fini(&made);
+}
+
+static void
+an_answer_that_is_cut_off_may_not_end(void **state)
+{
+	static const char *const cases[] = {"", "Status: 200 OK\r\n",
+	    "Transfer-Encoding: chunked\r\n\r\n",
+	    "Transfer-Encoding: chunked\r\n\r\n3\r\nab",
+	    "Transfer-Encoding: chunked\r\n\r\n1\r\na\r\n",
+	    "Transfer-Encoding: chunked\r\n\r\n0\r\ngrpc-status: 0\r\n"};
+	struct buf made = {0};
+	size_t i;
+
+	(void)state;
+	for (i = 0; i < COUNT(cases); i++)
+		assert_string_equal(
+		    read_in_pieces(&made, slice_str(cases[i]), 7), "cut off");
+	buf_fini(&made);
+}
+
+static void
+headers_are_bounded(void **state)
+{
+	struct buf many = {0}, made = {0};
+	size_t i;
+
+	(void)state;
+	for (i = 0; i <= ANSWER_FIELDS_MAX; i++)
+		buf_add_str(&many, "a: 1\n");
+	assert_string_equal(
+	    read_in_pieces(&made, buf_slice(&many), 1000), "broken");
+	buf_reset(&many);
+	buf_add_str(&many, "a: ");
+	for (i = 0; i < ANSWER_LINES_MAX; i++)
+		buf_add_char(&many, 'a');
+	assert_string_equal(
+	    read_in_pieces(&made, buf_slice(&many), 1000), "broken");
+	buf_fini(&many);
+	buf_fini(&made);
+}
+
+int
+main(void)
+{
+	const struct CMUnitTest tests[] = {
+	    cmocka_unit_test(answers_are_read_in_pieces_of_any_size),
+	    cmocka_unit_test(what_is_no_answer_is_broken),
+	    cmocka_unit_test(an_answer_that_is_cut_off_may_not_end),
+	    cmocka_unit_test(headers_are_bounded),
+	};
+
+	return cmocka_run_group_tests(tests, NULL, NULL);
+}
