@@ -11,7 +11,7 @@ import threading
 import time
 
 TESTS = pathlib.Path(__file__).resolve().parent.parent
-sys.path += [str(TESTS), str(TESTS / "cluster")]
+sys.path += [str(TESTS / "support"), str(TESTS / "cluster")]
 
 from lab import Lab  # noqa: E402
 from load import EVENT_BYTES, rate, run, wrk_command  # noqa: E402

@@ -13,8 +13,7 @@ import pathlib
 import sys
 import tempfile
 
-sys.path[:0] = [str(pathlib.Path(__file__).resolve().parent.parent / part)
-                for part in (".", "http")]
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "support"))
 
 from events import await_accounts  # noqa: E402
 from load import EVENT_BYTES, wrk  # noqa: E402

@@ -16,8 +16,7 @@ import sys
 import tempfile
 import time
 
-sys.path[:0] = [str(pathlib.Path(__file__).resolve().parent.parent / part)
-                for part in (".", "http")]
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "support"))
 
 from crowd import Crowd  # noqa: E402
 from events import ADMIN, ATOM, await_accounts, fill, get, links, \

@@ -27,7 +27,7 @@ import traceback
 HERE = pathlib.Path(__file__).resolve().parent
 os.environ.setdefault("RILL_BUILDDIR", os.getcwd())
 sys.path[:0] = [str(HERE), *(str(HERE.parent / part)
-                             for part in ("", "http", "fronts", "cluster"))]
+                             for part in ("support", "fronts", "cluster"))]
 
 import charts  # noqa: E402
 import results  # noqa: E402

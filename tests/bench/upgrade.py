@@ -14,8 +14,7 @@ import tempfile
 import threading
 import time
 
-sys.path[:0] = [str(pathlib.Path(__file__).resolve().parent.parent / part)
-                for part in (".", "http")]
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "support"))
 
 from events import await_accounts  # noqa: E402
 from load import append_rate, fill  # noqa: E402

@@ -29,7 +29,7 @@ import tempfile
 import time
 import traceback
 
-sys.path.append(str(pathlib.Path(__file__).resolve().parent.parent))
+sys.path.append(str(pathlib.Path(__file__).resolve().parents[1] / "support"))
 
 import groups  # noqa: E402
 from fault_lab import FaultLab, describe, for_each, read_tables, verify  # noqa: E402

@@ -18,7 +18,7 @@ import sys
 import tempfile
 import time
 
-sys.path.append(str(pathlib.Path(__file__).resolve().parent.parent))
+sys.path.append(str(pathlib.Path(__file__).resolve().parents[1] / "support"))
 
 from fault_lab import describe, seconds_until, why_not_whole  # noqa: E402
 from fault_runs import busy, numbers  # noqa: E402

@@ -13,7 +13,7 @@ import signal
 import sys
 
 sys.path[:0] = [str(pathlib.Path(__file__).resolve().parent.parent / part)
-                for part in ("", "http", "fronts")]
+                for part in ("support", "fronts")]
 
 import pytest
 

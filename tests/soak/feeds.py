@@ -26,7 +26,7 @@ import tempfile
 import threading
 
 TESTS = pathlib.Path(__file__).resolve().parent.parent
-sys.path += [str(TESTS), str(TESTS / "cluster")]
+sys.path += [str(TESTS / "support"), str(TESTS / "cluster")]
 
 from events import event, path, post  # noqa: E402
 from lab import Lab  # noqa: E402

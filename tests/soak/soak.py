@@ -30,7 +30,7 @@ import threading
 import time
 
 TESTS = pathlib.Path(__file__).resolve().parent.parent
-sys.path += [str(TESTS), str(TESTS / "crash")]
+sys.path += [str(TESTS / "support"), str(TESTS / "crash")]
 
 import load  # noqa: E402
 from accidents import Killer, SoakNode  # noqa: E402

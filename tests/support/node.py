@@ -12,7 +12,7 @@ import time
 import urllib.parse
 import uuid
 
-SOURCE = pathlib.Path(__file__).resolve().parent.parent
+SOURCE = pathlib.Path(__file__).resolve().parents[2]
 BUILD = pathlib.Path(os.environ.get("RILL_BUILDDIR", SOURCE))
 
 START_SECONDS = 60  # sanitizers on a busy machine are slow
