@@ -1,18 +1,22 @@
-"""What every suite shares: TAP for automake, and the node fixture.
+"""What every suite shares: TAP for automake, and the fixtures of nodes.
 
 With RILL_TAP=1 (tests/pytest.sh sets it) the outcome is printed as TAP in
 place of pytest's own report.  A skipped test counts as failed, since everything
 the tests need is installed by ./autogen.sh --install-deps; but for those that
-say what the machine cannot do, see skips.py.
+say what the machine cannot do, see support/skips.py.
 """
 
 import os
+import shutil
 import signal
+import sys
 
 import pytest
 
 import skips
-from node import Node
+from events import new_name, started
+from node import Node, wait_until
+from patient import PatientNode
 
 TAP = os.environ.get("RILL_TAP") == "1"
 SLOW_SECONDS = 5  # who takes longer is told of, since make check is to be quick
@@ -33,7 +37,7 @@ class TapReport:
     def comment(self, text):
         for line in text.splitlines():
             print("# " + line)
-        os.sys.stdout.flush()
+        sys.stdout.flush()
 
     def pytest_collectreport(self, report):
         if not report.passed:
@@ -83,6 +87,14 @@ def pytest_configure(config):
         config.pluginmanager.register(TapReport(), "tap")
 
 
+def pytest_collectstart(collector):
+    """Files of two suites may have one name, and pytest imports a file by its name."""
+    imported = sys.modules.get(collector.path.stem)
+    if isinstance(collector, pytest.Module) and imported and (
+            imported.__file__ != str(collector.path)):
+        del sys.modules[collector.path.stem]
+
+
 @pytest.fixture
 def node_factory(tmp_path):
     """make(**settings) starts a node of its own; all end with the test."""
@@ -102,7 +114,21 @@ def node_factory(tmp_path):
 @pytest.fixture(scope="session")
 def node(tmp_path_factory):
     """One node that the tests of a suite share; they use streams of their own."""
-    shared = Node(tmp_path_factory.mktemp("node"), tcp=True, password_cost=1)
-    shared.start()
-    yield shared
-    shared.stop()
+    with started(Node(tmp_path_factory.mktemp("node"), tcp=True, password_cost=1)) as shared:
+        yield shared
+
+
+@pytest.fixture
+def name():
+    return new_name()
+
+
+@pytest.fixture(scope="module")
+def projecting(tmp_path_factory):
+    if not (shutil.which("nodejs") or shutil.which("node")):
+        pytest.skip("nodejs is not installed")
+    with started(PatientNode(tmp_path_factory.mktemp("projecting") / "node",
+                             projector=True)) as node:
+        wait_until(lambda: "rill-projector: serves" in node.output, 60,
+                   "rill-projector is there")
+        yield node

@@ -4,7 +4,7 @@ import json
 
 import pytest
 
-import test_rillctl_client as client
+import rillctl_client as client
 from events import ADMIN, JSON, assert_refused, fill, get, new_name
 from groups import (MESSAGES, answer_for, command, group, info, make, take)
 from node import rillctl

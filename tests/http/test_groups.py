@@ -4,7 +4,7 @@ import json
 
 import pytest
 
-import test_rillctl_client as client
+import rillctl_client as client
 from events import (ADMIN, JSON, assert_refused, await_accounts, event, fill,
                     get, new_name, path, set_metadata, stored_ids, write)
 from groups import (MESSAGES, answer_for, answering_ids, command, group, info,

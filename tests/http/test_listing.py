@@ -7,7 +7,7 @@ import pytest
 
 from events import (ADMIN, assert_refused, fill, get, links, new_name, path,
                     set_metadata)
-from test_rillctl_client import rillctl, said
+from rillctl_client import rillctl, said
 
 
 @pytest.fixture

@@ -7,7 +7,7 @@ from calls import pb
 from events import ADMIN, fill, new_name
 from group_calls import GroupClient
 from groups import answer_for, info, make, take
-from test_grpc_write import refused, signed_in
+from test_write import refused, signed_in
 from users import make_user
 
 MISSING = "persistent-subscription-does-not-exist"

@@ -7,7 +7,7 @@ from events import ADMIN, fill, new_name, write, event
 from group_calls import GroupClient, numbers
 from groups import answer_for, command, info, make, take
 from node import wait_until
-from test_grpc_write import refused, signed_in
+from test_write import refused, signed_in
 
 MISSING = "persistent-subscription-does-not-exist"
 SOON = 10  # seconds

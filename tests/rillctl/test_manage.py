@@ -11,9 +11,9 @@ import pytest
 import projections
 from events import JSON, event, fill, get, new_name, path, set_metadata, started, write
 from node import BUILD, Node
-from test_rillctl_client import (RILLCTL, SECONDS, a_server_of_our_own,  # noqa: F401
-                                 assert_refused, rillctl, said)
-from test_rillctl_user import Terminal
+from rillctl_client import RILLCTL, SECONDS, assert_refused, rillctl, said
+from test_client import a_server_of_our_own  # noqa: F401
+from test_user import Terminal
 from users import knows
 
 SIGNED_IN = {"RILL_USER": "admin", "RILL_PASSWORD": "changeit"}

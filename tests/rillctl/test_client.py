@@ -13,36 +13,11 @@ import pytest
 
 from events import (ADMIN, JSON, fill, get, new_id, new_name, path,
                     set_metadata, stored_ids)
-from node import BUILD, wait_until
-from test_rillctl_user import Terminal
+from node import wait_until
+from rillctl_client import RILLCTL, SECONDS, assert_refused, environment, rillctl, said
+from test_user import Terminal
 
-RILLCTL = str(BUILD / "store/rillctl")
-SECONDS = 60
 BUSY_SECONDS = 8  # longer than a connection between nodes may stall
-
-
-def environment(node, **more):
-    """Without a configuration, which nobody is to need."""
-    return {"PATH": os.environ["PATH"], "RILL_CONFIG": "/nowhere",
-            "RILL_URL": getattr(node, "base", node), **more}
-
-
-def rillctl(node, *words, text="", **more):
-    return subprocess.run([RILLCTL, *map(str, words)], input=text, text=True,
-                          env=environment(node, **more), capture_output=True,
-                          start_new_session=True, timeout=SECONDS)
-
-
-def said(run):
-    """The lines of a command that went well, and told of nothing."""
-    assert (run.returncode, run.stderr) == (0, "")
-    return run.stdout.splitlines()
-
-
-def assert_refused(run, status, sentence):
-    assert run.returncode == status, run.stderr
-    assert run.stdout == ""
-    assert sentence in run.stderr
 
 
 def numbers(lines):
