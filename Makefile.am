@@ -24,20 +24,24 @@ noinst_LIBRARIES = store/librill.a
 include store/accounts/files.am
 include store/base/files.am
 include store/bdb/files.am
+include store/events/files.am
 include store/node/files.am
 include store/projections/files.am
+include store/settings/files.am
 include store/streams/files.am
 include store/subscriptions/files.am
 include store/upkeep/files.am
 store_librill_a_SOURCES = $(store_accounts_files) $(store_base_files) \
-	$(store_bdb_files) $(store_node_files) $(store_projections_files) \
-	$(store_streams_files) $(store_subscriptions_files) $(store_upkeep_files)
+	$(store_bdb_files) $(store_events_files) $(store_node_files) \
+	$(store_projections_files) $(store_settings_files) $(store_streams_files) \
+	$(store_subscriptions_files) $(store_upkeep_files)
 store_libs = store/librill.a $(DB_LIBS) $(JANSSON_LIBS) $(NETTLE_LIBS) \
 	$(PCRE2_LIBS) $(UUID_LIBS)
 
 bin_PROGRAMS = store/rillctl
 include store/ctl/files.am
-store_rillctl_SOURCES = $(store_ctl_files)
+include store/ctl/migrate/files.am
+store_rillctl_SOURCES = $(store_ctl_files) $(store_ctl_migrate_files)
 store_rillctl_LDADD = $(store_libs) protocol/libprotocol.a $(CRYPT_LIBS) $(LIBCURL_LIBS) \
 	$(PROTOBUF_LIBS)
 

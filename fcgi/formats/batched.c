@@ -4,7 +4,7 @@
 #include "fcgi/formats/proposed.h"
 #include "protocol/batches.pb-c.h"
 #include "store/base/buf.h"
-#include "store/base/message.h"
+#include "store/events/message.h"
 #include "store/streams/append.h"
 
 /* Codes of google.rpc. */

@@ -11,7 +11,7 @@
 #include <stddef.h>
 
 #include "store/base/err.h"
-#include "store/base/event.h"
+#include "store/events/event.h"
 
 struct buf;
 struct json_value;

@@ -11,7 +11,7 @@
 
 #include "store/base/buf.h"
 #include "store/base/clock.h"
-#include "store/base/page.h"
+#include "store/events/page.h"
 
 struct json_out;
 

@@ -6,9 +6,9 @@
 #include "fcgi/formats/group_call.h"
 #include "store/base/buf.h"
 #include "store/base/clock.h"
-#include "store/base/expression.h"
 #include "store/base/json_string.h"
-#include "store/base/message.h"
+#include "store/events/expression.h"
+#include "store/events/message.h"
 
 #define TICKS_PER_MS (CLOCK_TICKS_PER_S / 1000)
 

@@ -5,7 +5,7 @@
 #define FCGI_FORMATS_GROUP_CALL_H
 
 #include "protocol/groups.pb-c.h"
-#include "store/base/subscription_settings.h"
+#include "store/settings/subscription_settings.h"
 
 /*
  * The settings that a group gets, and its start as a place of source.h.  What

@@ -8,7 +8,7 @@
 #include "store/base/be.h"
 #include "store/base/buf.h"
 #include "store/base/clock.h"
-#include "store/base/message.h"
+#include "store/events/message.h"
 #include "store/node/clients_list.h"
 #include "store/subscriptions/status.h"
 

@@ -3,7 +3,7 @@
 #include "fcgi/formats/body.h"
 #include "fcgi/formats/proposed.h"
 #include "store/base/json.h"
-#include "store/base/message.h"
+#include "store/events/message.h"
 #include "store/streams/append.h"
 
 bool

@@ -6,7 +6,7 @@
 #include "protocol/groups.pb-c.h"
 #include "store/base/buf.h"
 #include "store/base/clock.h"
-#include "store/base/message.h"
+#include "store/events/message.h"
 
 /* An event as a client gets it; the parts stand in here. */
 struct recorded {

@@ -5,9 +5,9 @@
 
 #include "fcgi/formats/read_call.h"
 #include "store/base/alloc.h"
-#include "store/base/expression.h"
-#include "store/base/message.h"
-#include "store/base/page.h"
+#include "store/events/expression.h"
+#include "store/events/message.h"
+#include "store/events/page.h"
 
 /* Events between two checkpoints, for who asks for the usual number. */
 #define USUAL_WINDOW 32

@@ -10,8 +10,8 @@
 #include <stdint.h>
 
 #include "store/base/buf.h"
-#include "store/base/filter.h"
 #include "store/base/slice.h"
+#include "store/events/filter.h"
 
 struct page;
 

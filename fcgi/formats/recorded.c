@@ -8,7 +8,7 @@
 #include "store/base/alloc.h"
 #include "store/base/buf.h"
 #include "store/base/json.h"
-#include "store/base/message.h"
+#include "store/events/message.h"
 #include "store/streams/append.h"
 
 static enum err

@@ -3,8 +3,8 @@
 #include "fcgi/formats/entry.h"
 #include "fcgi/formats/tcp_answer.h"
 #include "store/base/clock.h"
-#include "store/base/message.h"
-#include "store/base/page.h"
+#include "store/events/message.h"
+#include "store/events/page.h"
 
 /* DateTime.ToBinary() of .NET at the beginning of 1970, in UTC. */
 #define DOTNET_1970 (INT64_C(621355968000000000) + (INT64_C(1) << 62))

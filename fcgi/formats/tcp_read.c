@@ -6,9 +6,9 @@
 #include "fcgi/formats/tcp_answer.h"
 #include "fcgi/formats/tcp_read.h"
 #include "store/base/alloc.h"
-#include "store/base/expression.h"
-#include "store/base/message.h"
-#include "store/base/page.h"
+#include "store/events/expression.h"
+#include "store/events/message.h"
+#include "store/events/page.h"
 
 #define NEWEST (-1) /* as a number, and as a position */
 

@@ -15,8 +15,8 @@
 
 #include "protocol/relay.h"
 #include "protocol/tcp.pb-c.h"
-#include "store/base/filter.h"
 #include "store/base/pattern.h"
+#include "store/events/filter.h"
 #include "store/streams/reading.h"
 
 struct tcp_read {

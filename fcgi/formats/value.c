@@ -8,7 +8,7 @@
 #include "store/base/alloc.h"
 #include "store/base/json.h"
 #include "store/base/json_string.h"
-#include "store/base/message.h"
+#include "store/events/message.h"
 
 #define NUMBER_SIZE 32 /* of a double's text */
 

@@ -18,7 +18,7 @@
 #include "store/base/conf.h"
 #include "store/base/identity.h"
 #include "store/base/log.h"
-#include "store/base/page.h"
+#include "store/events/page.h"
 #include "store/node/submit.h"
 
 /* Of one call: appends in hand, and their bytes. */

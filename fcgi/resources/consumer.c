@@ -15,7 +15,7 @@
 #include "store/base/clock.h"
 #include "store/base/conf.h"
 #include "store/base/identity.h"
-#include "store/base/index_name.h"
+#include "store/events/index_name.h"
 #include "store/node/clients_list.h"
 #include "store/node/consume.h"
 #include "store/node/role.h"

@@ -11,8 +11,8 @@
 
 #include "fcgi/formats/etag.h"
 #include "fcgi/resources/options.h"
-#include "store/base/filter.h"
 #include "store/base/slice.h"
+#include "store/events/filter.h"
 #include "store/streams/reading.h"
 
 #define FEED_DEFAULT_COUNT 20

@@ -5,7 +5,7 @@
 #include "fcgi/resources/filtering.h"
 #include "fcgi/server/request.h"
 #include "store/base/clock.h"
-#include "store/base/filter.h"
+#include "store/events/filter.h"
 
 #define LONGEST_TIME 64
 

@@ -10,8 +10,8 @@
 #include "fcgi/resources/resource.h"
 #include "fcgi/server/caching.h"
 #include "fcgi/server/request.h"
-#include "store/base/name.h"
-#include "store/base/page.h"
+#include "store/events/name.h"
+#include "store/events/page.h"
 #include "store/streams/access.h"
 
 struct serving {

@@ -13,7 +13,7 @@
 #include "protocol/batches.pb-c.h"
 #include "store/base/clock.h"
 #include "store/base/conf.h"
-#include "store/base/message.h"
+#include "store/events/message.h"
 
 #define MS_PER_S  1000
 #define NS_PER_MS 1000000

@@ -9,7 +9,7 @@
 #include "fcgi/resources/resource.h"
 #include "fcgi/server/request.h"
 #include "protocol/groups.pb-c.h"
-#include "store/base/message.h"
+#include "store/events/message.h"
 
 /* The form of a wish is whether it wants UUIDs as bits. */
 static const char *

@@ -11,7 +11,7 @@
 #include "fcgi/server/call.h"
 #include "fcgi/server/request.h"
 #include "protocol/export.pb-c.h"
-#include "store/base/message.h"
+#include "store/events/message.h"
 #include "store/upkeep/export.h"
 
 #define MOST_BYTES 2048 /* of a message, which has a stream's name */

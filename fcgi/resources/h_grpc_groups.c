@@ -16,7 +16,7 @@
 #include "protocol/groups.pb-c.h"
 #include "store/base/conf.h"
 #include "store/base/identity.h"
-#include "store/base/message.h"
+#include "store/events/message.h"
 #include "store/node/clients_list.h"
 #include "store/node/submit.h"
 #include "store/subscriptions/status.h"

@@ -12,7 +12,7 @@
 #include "fcgi/resources/services.h"
 #include "fcgi/server/call.h"
 #include "fcgi/server/request.h"
-#include "store/base/message.h"
+#include "store/events/message.h"
 
 /*
  * What clients take the server for: they ask it for what that version can do,

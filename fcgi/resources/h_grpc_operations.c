@@ -14,7 +14,7 @@
 #include "protocol/operations.pb-c.h"
 #include "store/base/clock.h"
 #include "store/base/json.h"
-#include "store/base/message.h"
+#include "store/events/message.h"
 
 #define MOST_BYTES      1024 /* of a message */
 #define MOST_STATISTICS 64

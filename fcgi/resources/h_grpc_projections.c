@@ -14,7 +14,7 @@
 #include "protocol/projections.pb-c.h"
 #include "store/base/identity.h"
 #include "store/base/json.h"
-#include "store/base/message.h"
+#include "store/events/message.h"
 #include "store/projections/projected.h"
 
 #define MOST_BYTES (PROJECTION_MAX_SOURCE + 4096) /* of a message */

@@ -16,7 +16,7 @@
 #include "fcgi/server/server.h"
 #include "store/base/alloc.h"
 #include "store/base/conf.h"
-#include "store/base/message.h"
+#include "store/events/message.h"
 #include "store/node/submit.h"
 
 /* A call while its messages are read. */

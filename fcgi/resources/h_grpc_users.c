@@ -11,7 +11,7 @@
 #include "fcgi/server/request.h"
 #include "protocol/users.pb-c.h"
 #include "store/base/identity.h"
-#include "store/base/message.h"
+#include "store/events/message.h"
 
 #define MOST_BYTES 131072 /* of a message */
 

@@ -14,7 +14,7 @@
 #include "fcgi/server/request.h"
 #include "fcgi/server/server.h"
 #include "store/base/conf.h"
-#include "store/base/message.h"
+#include "store/events/message.h"
 #include "store/node/submit.h"
 
 /* Of a call that only names a stream. */

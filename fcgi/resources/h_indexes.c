@@ -13,7 +13,7 @@
 #include "fcgi/server/caching.h"
 #include "fcgi/server/request.h"
 #include "store/base/clock.h"
-#include "store/base/page.h"
+#include "store/events/page.h"
 #include "store/streams/catalog.h"
 
 struct serving {

@@ -20,7 +20,7 @@
 #include "fcgi/server/server.h"
 #include "store/base/alloc.h"
 #include "store/base/clock.h"
-#include "store/base/name.h"
+#include "store/events/name.h"
 #include "store/node/consume.h"
 #include "store/node/role.h"
 #include "store/node/store.h"

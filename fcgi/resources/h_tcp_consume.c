@@ -12,7 +12,7 @@
 #include "fcgi/server/request.h"
 #include "fcgi/server/server.h"
 #include "store/base/identity.h"
-#include "store/base/message.h"
+#include "store/events/message.h"
 #include "store/node/run.h"
 #include "store/streams/source.h"
 

@@ -18,7 +18,7 @@
 #include "fcgi/server/request.h"
 #include "fcgi/server/server.h"
 #include "store/base/alloc.h"
-#include "store/base/message.h"
+#include "store/events/message.h"
 #include "store/node/run.h"
 
 /* At a time, at most: a client that does not read holds them in memory. */

@@ -2,8 +2,8 @@
 
 #include <stdio.h>
 
-#include "fcgi/formats/json_line.h"
 #include "fcgi/formats/header.h"
+#include "fcgi/formats/json_line.h"
 #include "fcgi/resources/feed.h"
 #include "fcgi/resources/filtering.h"
 #include "fcgi/resources/following.h"
@@ -12,8 +12,8 @@
 #include "fcgi/resources/sending.h"
 #include "fcgi/server/request.h"
 #include "store/base/clock.h"
-#include "store/base/filter.h"
 #include "store/base/log.h"
+#include "store/events/filter.h"
 #include "store/streams/stream.h"
 
 #define EVENTS 256 /* at a time */

@@ -7,7 +7,7 @@
 #include "fcgi/server/server.h"
 #include "store/base/clock.h"
 #include "store/base/conf.h"
-#include "store/base/page.h"
+#include "store/events/page.h"
 #include "store/node/control.h"
 #include "store/node/role.h"
 #include "store/node/run.h"

@@ -8,7 +8,7 @@
 #include "fcgi/server/request.h"
 #include "fcgi/server/server.h"
 #include "store/base/conf.h"
-#include "store/base/message.h"
+#include "store/events/message.h"
 #include "store/streams/refusal.h"
 
 /* States of streams that no append expects. */

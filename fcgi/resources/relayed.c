@@ -6,7 +6,7 @@
 #include "fcgi/server/call.h"
 #include "fcgi/server/request.h"
 #include "fcgi/server/server.h"
-#include "store/base/message.h"
+#include "store/events/message.h"
 #include "store/node/role.h"
 #include "store/node/store.h"
 

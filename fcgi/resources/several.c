@@ -10,7 +10,7 @@
 #include "fcgi/server/server.h"
 #include "store/base/conf.h"
 #include "store/base/identity.h"
-#include "store/base/name.h"
+#include "store/events/name.h"
 #include "store/projections/projection.h"
 #include "store/streams/refusal.h"
 

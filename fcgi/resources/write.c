@@ -16,7 +16,7 @@
 #include "fcgi/server/server.h"
 #include "store/base/conf.h"
 #include "store/base/identity.h"
-#include "store/base/index_name.h"
+#include "store/events/index_name.h"
 #include "store/node/role.h"
 #include "store/node/run.h"
 #include "store/node/store.h"

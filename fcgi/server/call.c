@@ -7,7 +7,7 @@
 #include "fcgi/server/intake.h"
 #include "fcgi/server/request.h"
 #include "store/base/be.h"
-#include "store/base/message.h"
+#include "store/events/message.h"
 
 /* In front of a message: whether it is compressed, and its length. */
 #define HEAD 5

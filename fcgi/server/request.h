@@ -22,8 +22,8 @@
 #include "fcgi/server/poll.h"
 #include "fcgi/server/reply.h"
 #include "store/accounts/account.h"
-#include "store/base/name.h"
-#include "store/base/page.h"
+#include "store/events/name.h"
+#include "store/events/page.h"
 
 struct connection;
 struct server;

@@ -17,8 +17,8 @@
 
 #include "store/base/buf.h"
 #include "store/base/err.h"
-#include "store/base/name.h"
 #include "store/base/slice.h"
+#include "store/events/name.h"
 #include "store/node/lasting.h"
 
 #define ACCOUNT_MAX_PASSWORD 500 /* bytes */

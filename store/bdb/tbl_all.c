@@ -1,8 +1,8 @@
 #include "config.h"
 
-#include "store/base/event.h"
 #include "store/bdb/tbl.h"
 #include "store/bdb/tbl_all.h"
+#include "store/events/event.h"
 
 #define BULK_SIZE ENV_PAGE_BYTES /* the least that the library accepts */
 

@@ -3,11 +3,11 @@
 #include <assert.h>
 
 #include "store/base/buf.h"
-#include "store/base/event.h"
 #include "store/base/varint.h"
 #include "store/bdb/env_tables.h"
 #include "store/bdb/tbl.h"
 #include "store/bdb/tbl_events.h"
+#include "store/events/event.h"
 
 #define PAIR_BYTES  48      /* key, offsets and slack of a pair in bulk */
 #define BULK_MOST   1048576 /* unless one record alone has more */

@@ -20,8 +20,8 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "store/base/page.h"
 #include "store/bdb/txn.h"
+#include "store/events/page.h"
 
 struct events_range {
 	uint64_t stream_id;

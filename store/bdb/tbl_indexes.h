@@ -18,9 +18,9 @@
 
 #include <stdint.h>
 
-#include "store/base/index_name.h"
 #include "store/base/varint.h"
 #include "store/bdb/txn.h"
+#include "store/events/index_name.h"
 
 #define INDEX_BLOCK       64 /* entries */
 #define INDEX_BLOCK_BYTES (INDEX_BLOCK * 3 * VARINT_MOST)

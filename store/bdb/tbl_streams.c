@@ -1,8 +1,8 @@
 #include "config.h"
 
-#include "store/base/event.h"
 #include "store/bdb/tbl.h"
 #include "store/bdb/tbl_streams.h"
+#include "store/events/event.h"
 
 #define FLAG_DELETED 1
 

@@ -25,11 +25,11 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "store/base/name.h"
-#include "store/base/settings.h"
 #include "store/base/slice.h"
 #include "store/base/varint.h"
 #include "store/bdb/txn.h"
+#include "store/events/name.h"
+#include "store/settings/stream_settings.h"
 
 #define STREAM_RECORD_SIZE (1 + 5 * VARINT_MOST + SETTINGS_MAX_SIZE)
 

@@ -29,10 +29,10 @@
 #include <stdint.h>
 
 #include "store/base/guid.h"
-#include "store/base/name.h"
-#include "store/base/subscription_settings.h"
 #include "store/base/varint.h"
 #include "store/bdb/txn.h"
+#include "store/events/name.h"
+#include "store/settings/subscription_settings.h"
 
 #define MESSAGE_BLOCK       32 /* places */
 #define MESSAGE_BLOCK_BYTES (MESSAGE_BLOCK * (1 + 3 * VARINT_MOST + 16))

@@ -12,11 +12,11 @@
 #include "store/base/alloc.h"
 #include "store/base/conf.h"
 #include "store/base/log.h"
-#include "store/ctl/ctl_args.h"
-#include "store/ctl/ctl_commands.h"
-#include "store/ctl/ctl_remote.h"
-#include "store/ctl/ctl_syntax.h"
-#include "store/ctl/ctl_text.h"
+#include "store/ctl/args.h"
+#include "store/ctl/commands.h"
+#include "store/ctl/remote.h"
+#include "store/ctl/syntax.h"
+#include "store/ctl/text.h"
 
 /* c NULL: no command, or one that is not there. */
 static int

@@ -1,8 +1,8 @@
 #include "config.h"
 
 #include "store/base/clock.h"
-#include "store/base/index_name.h"
 #include "store/bdb/txn.h"
+#include "store/events/index_name.h"
 #include "store/node/batch.h"
 #include "store/node/role.h"
 #include "store/node/store.h"

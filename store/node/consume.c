@@ -1,7 +1,7 @@
 #include "config.h"
 
 #include "store/base/clock.h"
-#include "store/base/page.h"
+#include "store/events/page.h"
 #include "store/node/consume.h"
 #include "store/node/run.h"
 #include "store/node/submit.h"

@@ -6,7 +6,7 @@
 #include "store/base/clock.h"
 #include "store/base/log.h"
 #include "store/base/mutex.h"
-#include "store/base/page.h"
+#include "store/events/page.h"
 #include "store/node/agent_link.h"
 #include "store/node/forward_msg.h"
 #include "store/node/role.h"

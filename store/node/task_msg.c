@@ -1,7 +1,7 @@
 #include "config.h"
 
 #include "store/base/be.h"
-#include "store/base/page.h"
+#include "store/events/page.h"
 #include "store/node/msg.h"
 #include "store/node/task_msg.h"
 

@@ -10,7 +10,7 @@
 #include <unistd.h>
 
 #include "store/base/mapped.h"
-#include "store/base/name.h"
+#include "store/events/name.h"
 #include "store/node/wakeup.h"
 
 /*

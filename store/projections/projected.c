@@ -2,7 +2,7 @@
 
 #include "store/accounts/own_event.h"
 #include "store/base/json.h"
-#include "store/base/name.h"
+#include "store/events/name.h"
 #include "store/projections/projected.h"
 
 /* Of [state, result] the one that is wanted. */

@@ -36,8 +36,8 @@
 #include <stdint.h>
 
 #include "store/base/err.h"
-#include "store/base/name.h"
 #include "store/base/slice.h"
+#include "store/events/name.h"
 
 struct json_t; /* jansson's */
 struct store;

@@ -4,10 +4,10 @@
 
 #include "store/base/buf.h"
 #include "store/base/json.h"
-#include "store/base/name.h"
-#include "store/base/page.h"
-#include "store/base/settings.h"
 #include "store/bdb/tbl_events.h"
+#include "store/events/name.h"
+#include "store/events/page.h"
+#include "store/settings/stream_settings.h"
 #include "store/streams/append.h"
 #include "store/streams/defaults.h"
 #include "store/streams/judge.h"

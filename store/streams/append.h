@@ -17,7 +17,7 @@
 #include <stdint.h>
 
 #include "store/base/err.h"
-#include "store/base/event.h"
+#include "store/events/event.h"
 
 struct identity;
 struct rows;

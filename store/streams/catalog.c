@@ -3,12 +3,12 @@
 #include <string.h>
 
 #include "store/base/hex.h"
-#include "store/base/name.h"
-#include "store/base/page.h"
 #include "store/bdb/tbl_all.h"
 #include "store/bdb/tbl_events.h"
 #include "store/bdb/tbl_indexes.h"
 #include "store/bdb/tbl_streams.h"
+#include "store/events/name.h"
+#include "store/events/page.h"
 #include "store/streams/catalog.h"
 #include "store/streams/sealed.h"
 #include "store/streams/source.h"

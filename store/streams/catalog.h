@@ -11,8 +11,8 @@
 #include <stdint.h>
 
 #include "store/base/err.h"
-#include "store/base/index_name.h"
 #include "store/base/slice.h"
+#include "store/events/index_name.h"
 
 struct identity;
 struct page;

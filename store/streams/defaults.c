@@ -4,7 +4,6 @@
 #include <inttypes.h>
 #include <stdlib.h>
 
-#include "store/base/acl.h"
 #include "store/base/alloc.h"
 #include "store/base/json.h"
 #include "store/base/json_cause.h"
@@ -12,10 +11,11 @@
 #include "store/base/log.h"
 #include "store/base/misspelt.h"
 #include "store/base/mutex.h"
-#include "store/base/name.h"
 #include "store/base/place.h"
 #include "store/bdb/env.h"
 #include "store/bdb/txn.h"
+#include "store/events/name.h"
+#include "store/settings/acl.h"
 #include "store/streams/defaults.h"
 #include "store/streams/stream.h"
 

@@ -2,11 +2,11 @@
 
 #include <assert.h>
 
-#include "store/base/event.h"
 #include "store/base/json.h"
-#include "store/base/name.h"
 #include "store/base/place.h"
-#include "store/base/settings.h"
+#include "store/events/event.h"
+#include "store/events/name.h"
+#include "store/settings/stream_settings.h"
 #include "store/streams/defaults.h"
 #include "store/streams/document.h"
 

@@ -4,15 +4,15 @@
 
 #include "store/base/alloc.h"
 #include "store/base/buf.h"
-#include "store/base/event.h"
-#include "store/base/name.h"
-#include "store/base/page.h"
 #include "store/bdb/env_tables.h"
 #include "store/bdb/tbl_all.h"
 #include "store/bdb/tbl_events.h"
 #include "store/bdb/tbl_indexes.h"
 #include "store/bdb/tbl_mark.h"
 #include "store/bdb/tbl_streams.h"
+#include "store/events/event.h"
+#include "store/events/name.h"
+#include "store/events/page.h"
 #include "store/streams/indexing.h"
 #include "store/streams/link.h"
 

@@ -1,9 +1,9 @@
 #include "config.h"
 
-#include "store/base/index_name.h"
-#include "store/base/name.h"
-#include "store/base/settings.h"
 #include "store/bdb/tbl_event_ids.h"
+#include "store/events/index_name.h"
+#include "store/events/name.h"
+#include "store/settings/stream_settings.h"
 #include "store/streams/access.h"
 #include "store/streams/document.h"
 #include "store/streams/indexing.h"

@@ -1,6 +1,6 @@
 #include "config.h"
 
-#include "store/base/name.h"
+#include "store/events/name.h"
 #include "store/streams/link.h"
 
 /*

@@ -10,7 +10,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "store/base/event.h"
+#include "store/events/event.h"
 
 #define LINK_TYPE "$>"
 

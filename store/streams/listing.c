@@ -1,8 +1,8 @@
 #include "config.h"
 
-#include "store/base/page.h"
 #include "store/bdb/tbl_events.h"
 #include "store/bdb/tbl_streams.h"
+#include "store/events/page.h"
 #include "store/streams/access.h"
 #include "store/streams/listing.h"
 #include "store/streams/sealed.h"

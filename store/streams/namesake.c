@@ -4,8 +4,8 @@
 #include <stdio.h>
 
 #include "store/base/log.h"
-#include "store/base/name.h"
 #include "store/bdb/tbl_streams.h"
+#include "store/events/name.h"
 #include "store/streams/namesake.h"
 
 #define PREFIX (sizeof(NAME_OF_ACCOUNTS) - 1)

@@ -1,6 +1,6 @@
 #include "config.h"
 
-#include "store/base/page.h"
+#include "store/events/page.h"
 #include "store/streams/reading.h"
 
 /* Past places that are hidden or empty, to the first that shows an event. */

@@ -4,10 +4,10 @@
 #include <string.h>
 
 #include "store/base/alloc.h"
-#include "store/base/name.h"
-#include "store/base/page.h"
 #include "store/bdb/tbl_all.h"
 #include "store/bdb/tbl_streams.h"
+#include "store/events/name.h"
+#include "store/events/page.h"
 #include "store/streams/index_merge.h"
 #include "store/streams/listing.h"
 #include "store/streams/recent.h"

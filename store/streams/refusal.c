@@ -4,7 +4,7 @@
 #include <stdlib.h>
 
 #include "store/base/alloc.h"
-#include "store/base/name.h"
+#include "store/events/name.h"
 #include "store/streams/document.h"
 #include "store/streams/refusal.h"
 

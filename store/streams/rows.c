@@ -3,11 +3,11 @@
 #include <assert.h>
 
 #include "store/base/clock.h"
-#include "store/base/event.h"
-#include "store/base/name.h"
 #include "store/bdb/tbl_all.h"
 #include "store/bdb/tbl_event_ids.h"
 #include "store/bdb/tbl_events.h"
+#include "store/events/event.h"
+#include "store/events/name.h"
 #include "store/streams/indexing.h"
 #include "store/streams/link.h"
 #include "store/streams/rows.h"

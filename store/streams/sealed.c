@@ -5,9 +5,9 @@
 #include <stdint.h>
 
 #include "store/base/hex.h"
-#include "store/base/page.h"
 #include "store/bdb/tbl_events.h"
 #include "store/bdb/tbl_streams.h"
+#include "store/events/page.h"
 #include "store/streams/sealed.h"
 
 #define SECRET NAME_OF_ACCOUNTS "admin"

@@ -11,8 +11,8 @@
 #include <stddef.h>
 
 #include "store/base/err.h"
-#include "store/base/name.h"
 #include "store/base/slice.h"
+#include "store/events/name.h"
 
 struct txn;
 

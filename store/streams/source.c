@@ -2,10 +2,10 @@
 
 #include <assert.h>
 
-#include "store/base/filter.h"
-#include "store/base/page.h"
 #include "store/bdb/tbl_all.h"
 #include "store/bdb/tbl_events.h"
+#include "store/events/filter.h"
+#include "store/events/page.h"
 #include "store/streams/access.h"
 #include "store/streams/source.h"
 #include "store/streams/source_kind.h"

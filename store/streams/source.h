@@ -13,8 +13,8 @@
 #include <stdint.h>
 
 #include "store/base/err.h"
-#include "store/base/index_name.h"
 #include "store/base/slice.h"
+#include "store/events/index_name.h"
 #include "store/streams/stream.h"
 
 struct entry;

@@ -1,8 +1,8 @@
 #include "config.h"
 
-#include "store/base/filter.h"
-#include "store/base/page.h"
 #include "store/bdb/tbl_all.h"
+#include "store/events/filter.h"
+#include "store/events/page.h"
 #include "store/streams/access.h"
 #include "store/streams/index_merge.h"
 #include "store/streams/link.h"

@@ -2,8 +2,8 @@
 
 #include <stdlib.h>
 
-#include "store/base/filter.h"
-#include "store/base/page.h"
+#include "store/events/filter.h"
+#include "store/events/page.h"
 #include "store/streams/access.h"
 #include "store/streams/source_kind.h"
 

@@ -11,9 +11,9 @@
 #include <stdint.h>
 
 #include "store/base/err.h"
-#include "store/base/name.h"
-#include "store/base/page.h"
-#include "store/base/settings.h"
+#include "store/events/name.h"
+#include "store/events/page.h"
+#include "store/settings/stream_settings.h"
 #include "store/streams/append.h"
 
 struct store;

@@ -3,8 +3,8 @@
 #include <string.h>
 
 #include "store/base/be.h"
-#include "store/base/settings.h"
 #include "store/bdb/tbl_event_ids.h"
+#include "store/settings/stream_settings.h"
 #include "store/streams/target.h"
 
 /*

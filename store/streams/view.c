@@ -1,9 +1,9 @@
 #include "config.h"
 
-#include "store/base/filter.h"
-#include "store/base/page.h"
 #include "store/bdb/tbl_events.h"
 #include "store/bdb/tbl_streams.h"
+#include "store/events/filter.h"
+#include "store/events/page.h"
 #include "store/streams/access.h"
 #include "store/streams/source.h"
 #include "store/streams/view.h"

@@ -4,8 +4,8 @@
 #include <string.h>
 
 #include "store/base/alloc.h"
-#include "store/base/page.h"
 #include "store/bdb/tbl_event_ids.h"
+#include "store/events/page.h"
 #include "store/subscriptions/answering.h"
 #include "store/subscriptions/handling.h"
 #include "store/subscriptions/parked.h"

@@ -2,8 +2,8 @@
 
 #include <stdio.h>
 
-#include "store/base/filter_json.h"
-#include "store/base/page.h"
+#include "store/events/filter_json.h"
+#include "store/events/page.h"
 #include "store/subscriptions/handling.h"
 #include "store/subscriptions/parked.h"
 

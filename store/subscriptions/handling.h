@@ -7,8 +7,8 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "store/base/filter.h"
 #include "store/bdb/tbl_subscriptions.h"
+#include "store/events/filter.h"
 #include "store/subscriptions/origin.h"
 #include "store/subscriptions/task.h"
 

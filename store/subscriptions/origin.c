@@ -2,7 +2,7 @@
 
 #include "store/base/buf.h"
 #include "store/base/identity.h"
-#include "store/base/page.h"
+#include "store/events/page.h"
 #include "store/streams/access.h"
 #include "store/subscriptions/origin.h"
 #include "store/subscriptions/source_set.h"

@@ -9,7 +9,7 @@
 #include "store/base/json.h"
 #include "store/base/json_string.h"
 #include "store/base/log.h"
-#include "store/base/page.h"
+#include "store/events/page.h"
 #include "store/streams/append.h"
 #include "store/streams/link.h"
 #include "store/streams/target.h"

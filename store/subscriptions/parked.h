@@ -10,8 +10,8 @@
 #include <stdbool.h>
 
 #include "store/base/err.h"
-#include "store/base/name.h"
 #include "store/base/slice.h"
+#include "store/events/name.h"
 
 struct handling;
 struct message;

@@ -1,7 +1,7 @@
 #include "config.h"
 
-#include "store/base/page.h"
 #include "store/bdb/tbl_subscriptions.h"
+#include "store/events/page.h"
 #include "store/streams/source.h"
 #include "store/subscriptions/parked.h"
 #include "store/subscriptions/parked_list.h"

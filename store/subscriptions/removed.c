@@ -5,7 +5,7 @@
 
 #include "store/base/json.h"
 #include "store/base/json_string.h"
-#include "store/base/settings.h"
+#include "store/settings/stream_settings.h"
 #include "store/subscriptions/removed.h"
 
 #define MEMBER "removed"

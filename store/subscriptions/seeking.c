@@ -1,7 +1,7 @@
 #include "config.h"
 
 #include "store/base/identity.h"
-#include "store/base/page.h"
+#include "store/events/page.h"
 #include "store/subscriptions/handling.h"
 #include "store/subscriptions/seeking.h"
 

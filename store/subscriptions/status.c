@@ -1,13 +1,13 @@
 #include "config.h"
 
 #include "store/base/clock.h"
-#include "store/base/filter.h"
-#include "store/base/filter_json.h"
-#include "store/base/page.h"
 #include "store/bdb/tbl_subscriptions.h"
+#include "store/events/filter.h"
+#include "store/events/filter_json.h"
+#include "store/events/page.h"
 #include "store/streams/access.h"
-#include "store/subscriptions/parked.h"
 #include "store/subscriptions/origin.h"
+#include "store/subscriptions/parked.h"
 #include "store/subscriptions/removed.h"
 #include "store/subscriptions/status.h"
 

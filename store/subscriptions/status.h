@@ -9,7 +9,7 @@
 
 #include "store/base/err.h"
 #include "store/base/slice.h"
-#include "store/base/subscription_settings.h"
+#include "store/settings/subscription_settings.h"
 
 struct identity;
 struct txn;

@@ -1,6 +1,6 @@
 #include "config.h"
 
-#include "store/base/page.h"
+#include "store/events/page.h"
 #include "store/subscriptions/handling.h"
 #include "store/subscriptions/source_set.h"
 #include "store/subscriptions/taking.h"

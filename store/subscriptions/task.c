@@ -4,7 +4,7 @@
 
 #include "store/base/clock.h"
 #include "store/base/identity.h"
-#include "store/base/name.h"
+#include "store/events/name.h"
 #include "store/streams/access.h"
 #include "store/streams/append.h"
 #include "store/streams/rows.h"

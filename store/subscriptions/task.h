@@ -14,9 +14,9 @@
 
 #include "store/base/err.h"
 #include "store/base/guid.h"
-#include "store/base/name.h"
 #include "store/base/slice.h"
-#include "store/base/subscription_settings.h"
+#include "store/events/name.h"
+#include "store/settings/subscription_settings.h"
 
 struct append_batch;
 struct identity;

@@ -9,7 +9,7 @@
 #include "store/base/json_cause.h"
 #include "store/base/json_string.h"
 #include "store/base/log.h"
-#include "store/base/name.h"
+#include "store/events/name.h"
 #include "store/upkeep/event_line.h"
 
 #define COUNT(a)   (sizeof(a) / sizeof((a)[0]))

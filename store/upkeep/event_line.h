@@ -46,8 +46,8 @@
 #include <stddef.h>
 
 #include "store/base/buf.h"
-#include "store/base/event.h"
 #include "store/base/slice.h"
+#include "store/events/event.h"
 
 struct event_line {
 	struct slice stream;

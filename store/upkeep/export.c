@@ -1,11 +1,11 @@
 #include "config.h"
 
 #include "store/base/buf.h"
-#include "store/base/name.h"
-#include "store/base/page.h"
 #include "store/bdb/tbl_events.h"
 #include "store/bdb/tbl_streams.h"
 #include "store/bdb/tbl_subscriptions.h"
+#include "store/events/name.h"
+#include "store/events/page.h"
 #include "store/node/run.h"
 #include "store/streams/stream.h"
 #include "store/subscriptions/moving.h"

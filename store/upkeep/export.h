@@ -14,8 +14,8 @@
 #include <stdint.h>
 
 #include "store/base/err.h"
-#include "store/base/name.h"
 #include "store/base/slice.h"
+#include "store/events/name.h"
 
 struct buf;
 struct store;

@@ -7,7 +7,6 @@
 
 #include "store/base/alloc.h"
 #include "store/base/log.h"
-#include "store/base/page.h"
 #include "store/bdb/env.h"
 #include "store/bdb/tbl_all.h"
 #include "store/bdb/tbl_counters.h"
@@ -15,6 +14,7 @@
 #include "store/bdb/tbl_events.h"
 #include "store/bdb/tbl_streams.h"
 #include "store/bdb/txn.h"
+#include "store/events/page.h"
 #include "store/node/run.h"
 #include "store/upkeep/verify.h"
 #include "store/upkeep/verify_rows.h"

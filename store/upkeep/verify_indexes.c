@@ -5,13 +5,13 @@
 
 #include "store/base/alloc.h"
 #include "store/base/buf.h"
-#include "store/base/page.h"
 #include "store/bdb/tbl_all.h"
 #include "store/bdb/tbl_counters.h"
 #include "store/bdb/tbl_events.h"
 #include "store/bdb/tbl_indexes.h"
 #include "store/bdb/tbl_mark.h"
 #include "store/bdb/tbl_streams.h"
+#include "store/events/page.h"
 #include "store/streams/indexing.h"
 #include "store/upkeep/verify_rows.h"
 

@@ -4,7 +4,7 @@
 #include <stdint.h>
 
 /* It belongs to rillctl, which is no library. */
-#include "store/ctl/ctl_part.c"
+#include "store/ctl/migrate/part.c"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t n);
 

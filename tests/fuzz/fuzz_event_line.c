@@ -3,7 +3,7 @@
 #include <assert.h>
 #include <stdint.h>
 
-#include "store/base/name.h"
+#include "store/events/name.h"
 #include "store/upkeep/event_line.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t n);

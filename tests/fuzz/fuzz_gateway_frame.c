@@ -5,7 +5,7 @@
 
 #include "fcgi/formats/tcp_read.h"
 #include "gateway/tcp/frame.h"
-#include "store/base/page.h"
+#include "store/events/page.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t n);
 

@@ -14,7 +14,7 @@
 #include "store/base/conf.h"
 #include "store/base/guid.h"
 #include "store/base/json.h"
-#include "store/base/name.h"
+#include "store/events/name.h"
 #include "store/streams/link.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t n);

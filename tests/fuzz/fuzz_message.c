@@ -5,8 +5,8 @@
 
 #include "store/base/buf.h"
 #include "store/base/identity.h"
-#include "store/base/name.h"
-#include "store/base/page.h"
+#include "store/events/name.h"
+#include "store/events/page.h"
 #include "store/node/forward_msg.h"
 #include "store/node/task_msg.h"
 

@@ -4,7 +4,7 @@
 #include <stdint.h>
 
 #include "store/base/json.h"
-#include "store/base/settings.h"
+#include "store/settings/stream_settings.h"
 
 #define TRUNCATE_BEFORE 7
 

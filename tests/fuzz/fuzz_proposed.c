@@ -6,8 +6,8 @@
 #include "fcgi/formats/body.h"
 #include "fcgi/formats/proposed.h"
 #include "store/base/json.h"
-#include "store/base/message.h"
-#include "store/base/page.h"
+#include "store/events/message.h"
+#include "store/events/page.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t n);
 

@@ -6,7 +6,7 @@
 #include "fcgi/formats/read_answer.h"
 #include "fcgi/formats/read_call.h"
 #include "store/base/buf.h"
-#include "store/base/page.h"
+#include "store/events/page.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t n);
 

@@ -6,7 +6,6 @@
 #include <unistd.h>
 
 #include "store/base/buf.h"
-#include "store/base/event.h"
 #include "store/bdb/env_log.h"
 #include "store/bdb/tbl.h"
 #include "store/bdb/tbl_all.h"
@@ -14,6 +13,7 @@
 #include "store/bdb/tbl_event_ids.h"
 #include "store/bdb/tbl_events.h"
 #include "store/bdb/tbl_streams.h"
+#include "store/events/event.h"
 #include "tests/unit/fixture_store.h"
 
 /* So many transactions leave few log files behind. */

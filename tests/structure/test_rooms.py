@@ -7,7 +7,8 @@ import source
 
 # From the bottom up.
 ROOMS = {
-    "store": ["base", "bdb", "streams", "subscriptions", "node", "accounts", "projections", "upkeep", "ctl"],
+    "store": ["base", "events", "settings", "bdb", "streams", "subscriptions", "node",
+              "accounts", "projections", "upkeep", "ctl"],
     "fcgi": ["formats", "server", "auth", "resources", "worker"],
 }
 
@@ -18,14 +19,14 @@ class Part:
     """What the compiler made of a file."""
 
     def __init__(self, path):
-        self.name, self.room = path.stem, path.parent.name
+        self.name, self.room = path.stem, path.parent.name.replace("migrate", "ctl")
         self.defines = set()  # what others can use
         self.needs = set()    # what others must have
 
 
 def objects(layer):
     """Without those of sources that are gone, which a build folder keeps."""
-    return [path for path in sorted((source.BUILD / layer).glob("*/*.o"))
+    return [path for path in sorted((source.BUILD / layer).glob("*/**/*.o"))
             if (source.TOP / path.relative_to(source.BUILD)).with_suffix(".c").exists()]
 
 

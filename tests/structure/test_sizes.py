@@ -26,7 +26,7 @@ CALLED_BY_A_LIBRARY = {
     ("gateway/http2/session.c", "on_header"),
     ("store/bdb/env_copy.c", "on_write"),
     ("store/bdb/env_io.c", "tell_size"),
-    ("store/ctl/ctl_http.c", "on_progress"),
+    ("store/ctl/http.c", "on_progress"),
 }
 
 

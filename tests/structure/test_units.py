@@ -51,11 +51,13 @@ APART = {
         "transactions": "what no worker has heard of yet, with limits of its own",
     },
     "store/ctl": {
-        "ctl_quoting": "how bash splits a line, not what completes it",
-        "ctl_transfer": "how libcurl waits, not what is asked",
-        "ctl_compare": "counts and prints, and asks nobody",
-        "ctl_moved": "compares, and copies nothing",
-        "ctl_moved_projections": "projections, not events",
+        "quoting": "how bash splits a line, not what completes it",
+        "transfer": "how libcurl waits, not what is asked",
+    },
+    "store/ctl/migrate": {
+        "compare": "counts and prints, and asks nobody",
+        "moved": "compares, and copies nothing",
+        "moved_projections": "projections, not events",
     },
     "store/node": {
         "batch": "what runs in the transaction, and may run again",

@@ -17,9 +17,9 @@
 #include <cmocka.h>
 
 #include "store/base/err.h"
-#include "store/base/event.h"
-#include "store/base/page.h"
 #include "store/bdb/txn.h"
+#include "store/events/event.h"
+#include "store/events/page.h"
 #include "store/streams/source.h"
 #include "store/streams/stream.h"
 #include "store/subscriptions/change.h"

@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "store/base/alloc.h"
-#include "store/base/settings.h"
+#include "store/settings/stream_settings.h"
 #include "tests/unit/fixture_store.h"
 
 /*

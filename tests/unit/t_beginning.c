@@ -4,7 +4,7 @@
 
 #include "store/base/clock.h"
 #include "store/base/identity.h"
-#include "store/base/page.h"
+#include "store/events/page.h"
 #include "store/streams/reading.h"
 #include "tests/unit/fixture_store.h"
 

@@ -6,9 +6,9 @@
 #include <string.h>
 
 #include "store/base/identity.h"
-#include "store/base/name.h"
 #include "store/bdb/env.h"
 #include "store/bdb/handles.h"
+#include "store/events/name.h"
 #include "store/node/run.h"
 #include "tests/unit/fixture_store.h"
 

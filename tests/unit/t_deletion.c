@@ -6,7 +6,7 @@
 
 #include "store/base/alloc.h"
 #include "store/base/identity.h"
-#include "store/base/settings.h"
+#include "store/settings/stream_settings.h"
 #include "tests/unit/fixture_store.h"
 
 /* What the newest event that a stream shows has as data. */

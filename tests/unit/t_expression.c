@@ -8,8 +8,8 @@
 
 #include <cmocka.h>
 
-#include "store/base/expression.h"
-#include "store/base/filter.h"
+#include "store/events/expression.h"
+#include "store/events/filter.h"
 
 #define COUNT(a) (sizeof(a) / sizeof((a)[0]))
 

@@ -8,7 +8,7 @@
 
 #include <cmocka.h>
 
-#include "store/base/filter.h"
+#include "store/events/filter.h"
 
 #define COUNT(a) (sizeof(a) / sizeof((a)[0]))
 

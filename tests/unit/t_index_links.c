@@ -4,8 +4,8 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "store/base/filter.h"
 #include "store/base/identity.h"
+#include "store/events/filter.h"
 #include "store/streams/source.h"
 #include "store/upkeep/scavenge.h"
 #include "store/upkeep/upgrade.h"

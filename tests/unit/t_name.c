@@ -8,7 +8,7 @@
 
 #include <cmocka.h>
 
-#include "store/base/name.h"
+#include "store/events/name.h"
 
 #define COUNT(a) (sizeof(a) / sizeof((a)[0]))
 

@@ -9,7 +9,7 @@
 
 #include <cmocka.h>
 
-#include "store/base/page.h"
+#include "store/events/page.h"
 
 #define MIB (1u << 20)
 

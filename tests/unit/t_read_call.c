@@ -10,8 +10,8 @@
 
 #include "fcgi/formats/read_call.h"
 #include "store/base/buf.h"
-#include "store/base/message.h"
-#include "store/base/page.h"
+#include "store/events/message.h"
+#include "store/events/page.h"
 
 static Pb__Nothing nothing = PB__NOTHING__INIT;
 

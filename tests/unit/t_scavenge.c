@@ -7,13 +7,13 @@
 #include <string.h>
 
 #include "store/base/clock.h"
-#include "store/base/event.h"
 #include "store/base/log.h"
 #include "store/bdb/env.h"
 #include "store/bdb/tbl.h"
 #include "store/bdb/tbl_event_ids.h"
 #include "store/bdb/tbl_events.h"
 #include "store/bdb/tbl_streams.h"
+#include "store/events/event.h"
 #include "store/upkeep/scavenge.h"
 #include "tests/unit/fixture_store.h"
 

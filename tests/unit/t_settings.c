@@ -10,7 +10,7 @@
 #include <cmocka.h>
 
 #include "store/base/json.h"
-#include "store/base/settings.h"
+#include "store/settings/stream_settings.h"
 
 #define COUNT(a) (sizeof(a) / sizeof((a)[0]))
 

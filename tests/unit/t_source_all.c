@@ -3,10 +3,10 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "store/base/expression.h"
-#include "store/base/filter.h"
 #include "store/base/identity.h"
-#include "store/base/page.h"
+#include "store/events/expression.h"
+#include "store/events/filter.h"
+#include "store/events/page.h"
 #include "store/streams/source.h"
 #include "store/upkeep/scavenge.h"
 #include "tests/unit/fixture_store.h"

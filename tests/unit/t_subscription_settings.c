@@ -2,8 +2,8 @@
 
 #include <string.h>
 
-#include "store/base/subscription_settings.h"
 #include "store/base/varint.h"
+#include "store/settings/subscription_settings.h"
 #include "tests/unit/fixture_store.h"
 
 static void

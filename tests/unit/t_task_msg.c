@@ -2,7 +2,7 @@
 #include "config.h"
 
 #include "store/base/identity.h"
-#include "store/base/page.h"
+#include "store/events/page.h"
 #include "store/node/forward_msg.h"
 #include "store/node/task_msg.h"
 #include "tests/unit/fixture_store.h"

@@ -8,8 +8,8 @@
 
 #include <cmocka.h>
 
-#include "store/base/event.h"
 #include "store/base/varint.h"
+#include "store/events/event.h"
 
 #define PAIRS 100000
 

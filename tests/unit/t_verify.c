@@ -4,7 +4,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "store/base/event.h"
 #include "store/bdb/env.h"
 #include "store/bdb/tbl.h"
 #include "store/bdb/tbl_all.h"
@@ -12,6 +11,7 @@
 #include "store/bdb/tbl_event_ids.h"
 #include "store/bdb/tbl_events.h"
 #include "store/bdb/tbl_streams.h"
+#include "store/events/event.h"
 #include "tests/unit/fixture_store.h"
 
 /*

@@ -1,0 +1,260 @@
+/*
+ * groups - rillctl groups and rillctl parked: consumer groups.
+ */
+#include "config.h"
+
+#include <inttypes.h>
+#include <jansson.h>
+#include <stdio.h>
+#include <string.h>
+#include <sysexits.h>
+
+#include "store/ctl/args.h"
+#include "store/ctl/commands.h"
+#include "store/ctl/remote.h"
+#include "store/ctl/settings.h"
+#include "store/ctl/table.h"
+#include "store/ctl/text.h"
+
+#define GROUP       "/subscriptions/*/*"
+#define STOP        "stopAt=" /* what says where a replay ends */
+#define PARKED_PAGE 100
+#define PATH_SIZE   100
+
+/* An older node tells only up to where all messages are answered for. */
+static long long
+count_unanswered(const json_t *group)
+{
+	const char *const name = "unansweredMessageCount";
+
+	if (json_object_get(group, name) != NULL)
+		return ctl_text_number(group, name);
+	return ctl_text_number(group, "lastKnownEventNumber") -
+	       ctl_text_number(group, "lastProcessedEventNumber");
+}
+
+/* Scripts parse these words. */
+static void
+print_for_script(const json_t *group)
+{
+	ctl_text_print(stdout, slice_str(ctl_text_of(group, "eventStreamId")));
+	putchar('\t');
+	ctl_text_print(stdout, slice_str(ctl_text_of(group, "groupName")));
+	printf("\t%lld behind\t%lld out\t%lld to retry\t%lld parked\n",
+	    count_unanswered(group),
+	    ctl_text_number(group, "totalInFlightMessages"),
+	    ctl_text_number(group, "retryBufferCount"),
+	    ctl_text_number(group, "parkedMessageCount"));
+}
+
+static void
+print_groups(json_t *groups, bool as_json)
+{
+	struct ctl_table table = {.as_json = as_json,
+	    .columns = {{"STREAM", "eventStreamId", CTL_TABLE_TEXT},
+		{"GROUP", "groupName", CTL_TABLE_TEXT},
+		{"BACKLOG", "backlog", CTL_TABLE_NUMBER},
+		{"IN FLIGHT", "totalInFlightMessages", CTL_TABLE_NUMBER},
+		{"AWAITING RETRY", "retryBufferCount", CTL_TABLE_NUMBER},
+		{"PARKED", "parkedMessageCount", CTL_TABLE_NUMBER}}};
+	bool is_for_script = !as_json && !ctl_table_is_aligned();
+	json_t *group;
+	size_t i;
+
+	json_array_foreach(groups, i, group) {
+		if (is_for_script)
+			print_for_script(group);
+		else if (!as_json)
+			json_object_set_new(group, "backlog",
+			    json_integer(count_unanswered(group)));
+	}
+	if (!is_for_script)
+		ctl_table_print(&table, groups);
+}
+
+int
+ctl_groups_list(struct ctl_remote *r)
+{
+	bool is_of_stream = r->args->nwords > 0;
+	int status;
+
+	r->tolerated[0] = is_of_stream ? 404 : 0;
+	status = ctl_remote_get(
+	    r, is_of_stream ? "/subscriptions/*" : "/subscriptions");
+	if (is_of_stream && r->call.status == 404)
+		return ctl_text_fail(
+		    status, "%s has no consumer groups", r->args->subject);
+	if (status == EX_OK)
+		print_groups(r->document, r->args->json);
+	return status;
+}
+
+int
+ctl_groups_show(struct ctl_remote *r)
+{
+	int status = ctl_remote_get(r, GROUP "/info");
+	json_t *one;
+
+	if (status != EX_OK)
+		return status;
+	one = json_pack("[O]", r->document);
+	print_groups(one, r->args->json);
+	json_decref(one);
+	if (r->args->json)
+		return EX_OK;
+	if (ctl_table_is_aligned())
+		putchar('\n');
+	ctl_settings_print(json_object_get(r->document, "config"));
+	return EX_OK;
+}
+
+int
+ctl_groups_create(struct ctl_remote *r)
+{
+	json_t *settings =
+	    ctl_settings_read(r->args->words + 2, ctl_settings_of_group);
+
+	return settings == NULL
+		   ? EX_DATAERR
+		   : ctl_remote_send_json(r, "PUT", GROUP, settings);
+}
+
+/* The node replaces all settings, so the others are sent as they are. */
+int
+ctl_groups_change(struct ctl_remote *r)
+{
+	json_t *settings =
+	    ctl_settings_read(r->args->words + 2, ctl_settings_of_group);
+	int status =
+	    settings == NULL ? EX_DATAERR : ctl_remote_get(r, GROUP "/info");
+
+	if (status != EX_OK) {
+		json_decref(settings);
+		return status;
+	}
+	json_object_update_missing(
+	    settings, json_object_get(r->document, "config"));
+	return ctl_remote_send_json(r, "POST", GROUP, settings);
+}
+
+int
+ctl_groups_delete(struct ctl_remote *r)
+{
+	return ctl_remote_delete(r, GROUP);
+}
+
+/* Digits, and few enough to fit. */
+static bool
+is_number(const char *text)
+{
+	size_t n = strspn(text, "0123456789");
+
+	return n < 19 && text[n] == '\0';
+}
+
+/* All that is parked, or what stands below a number. */
+int
+ctl_groups_replay(struct ctl_remote *r)
+{
+	const char *stop = r->args->nwords > 2 ? r->args->words[2] : STOP;
+	char path[PATH_SIZE];
+
+	if (!slice_starts(slice_str(stop), STOP) ||
+	    !is_number(stop + strlen(STOP)))
+		return ctl_text_fail(
+		    EX_DATAERR, "expected " STOP "NUMBER, not \"%s\"", stop);
+	snprintf(path, sizeof(path), GROUP "/replayParked?%s", stop);
+	return ctl_remote_post(r, path);
+}
+
+int
+ctl_parked_list(struct ctl_remote *r)
+{
+	struct ctl_table table = {.as_json = r->args->json,
+	    .columns = {{"NUMBER", "number", CTL_TABLE_NUMBER},
+		{"PARKED AT", "added", CTL_TABLE_TEXT},
+		{"STREAM", "streamId", CTL_TABLE_TEXT},
+		{"EVENT", "eventNumber", CTL_TABLE_NUMBER},
+		{"TYPE", "eventType", CTL_TABLE_TEXT},
+		{"REASON", "reason", CTL_TABLE_PROSE}}};
+	int64_t left = r->args->count < 0 ? INT64_MAX : r->args->count;
+	int64_t next = r->args->from < 0 ? 0 : r->args->from, from = -1;
+	char path[PATH_SIZE];
+	const json_t *page;
+	int status;
+
+	while (left > 0 && next > from && !ferror(stdout)) {
+		from = next;
+		snprintf(path, sizeof(path),
+		    GROUP "/parked?from=%" PRId64 "&count=%" PRId64, from,
+		    left < PARKED_PAGE ? left : PARKED_PAGE);
+		if ((status = ctl_remote_get(r, path)) != EX_OK)
+			return status;
+		page = json_object_get(r->document, "parked");
+		ctl_table_print(&table, page);
+		left -= (int64_t)json_array_size(page);
+		next = ctl_text_number(r->document, "next");
+	}
+	return EX_OK;
+}
+
+/* Either numbers or --all, so that a forgotten argument discards nothing. */
+static int
+check_choice(const struct ctl_args *args)
+{
+	size_t i;
+
+	if (args->all == (args->nwords > 2))
+		return ctl_text_fail(EX_USAGE,
+		    "give either the numbers of parked messages or --all");
+	for (i = 2; i < args->nwords; i++)
+		if (!is_number(args->words[i]))
+			return ctl_text_fail(EX_DATAERR,
+			    "\"%s\" is not the number of a parked message",
+			    args->words[i]);
+	return EX_OK;
+}
+
+/* It stops at the first one that fails. */
+static int
+send_for_each(struct ctl_remote *r, bool replays)
+{
+	char path[PATH_SIZE];
+	int status = EX_OK;
+	size_t i;
+
+	for (i = 2; i < r->args->nwords && status == EX_OK; i++) {
+		snprintf(path, sizeof(path), GROUP "/parked/%s%s",
+		    r->args->words[i], replays ? "/replay" : "");
+		r->tolerated[0] = 404;
+		status = replays ? ctl_remote_post(r, path)
+				 : ctl_remote_delete(r, path);
+		if (r->call.status == 404 &&
+		    ctl_remote_get(r, GROUP "/parked?count=1") == EX_OK)
+			ctl_text_fail(0, "%s has no parked message %s",
+			    r->args->subject, r->args->words[i]);
+	}
+	return status;
+}
+
+int
+ctl_parked_replay(struct ctl_remote *r)
+{
+	int status = check_choice(r->args);
+
+	if (status != EX_OK)
+		return status;
+	return r->args->all ? ctl_remote_post(r, GROUP "/replayParked")
+			    : send_for_each(r, true);
+}
+
+int
+ctl_parked_discard(struct ctl_remote *r)
+{
+	int status = check_choice(r->args);
+
+	if (status != EX_OK)
+		return status;
+	return r->args->all ? ctl_remote_delete(r, GROUP "/parked")
+			    : send_for_each(r, false);
+}

@@ -1,0 +1,211 @@
+#include "config.h"
+
+#include <strings.h>
+
+#include "store/base/alloc.h"
+#include "store/base/json.h"
+#include "store/base/json_string.h"
+#include "store/ctl/migrate/choice.h"
+#include "store/ctl/migrate/part.h"
+#include "store/ctl/text.h"
+#include "store/events/index_name.h"
+#include "store/events/name.h"
+
+/* How the names of streams begin that a server keeps for itself. */
+static const char *const own[] = {CTL_CHOICE_MARKS, "$projections-",
+    "$persistentsubscription", "$stats-", "$scavenges", "$epoch-information",
+    "$mem-"};
+
+/* Streams that a new store has. */
+static const char *const made[] = {
+    "$users", "$user-admin", "$users-password-notifications"};
+
+static struct slice
+base_of(struct slice stream)
+{
+	return name_is_meta(stream) ? name_base(stream) : stream;
+}
+
+bool
+ctl_choice_read(struct ctl_choice *c, const char *streams, const char *since)
+{
+	if (streams != NULL &&
+	    !filter_list_set(&c->filter.streams, slice_str(streams)))
+		return ctl_text_fail(false, "--stream takes a comma-separated "
+					    "list of names, such as order-*");
+	if (since != NULL &&
+	    !filter_since_parse(&c->filter.since, slice_str(since)))
+		return ctl_text_fail(false,
+		    "--since takes a time in UTC, such as 2026-01-31 or "
+		    "2026-01-31T08:00:00Z");
+	return true;
+}
+
+static bool
+is_own(struct slice base)
+{
+	size_t i, n;
+
+	for (i = 0; i < sizeof(own) / sizeof(own[0]); i++) {
+		n = strlen(own[i]);
+		if (base.n >= n && strncasecmp(base.p, own[i], n) == 0)
+			return true;
+	}
+	return false;
+}
+
+/* What Event Store gives to each index: everybody may read it, as here. */
+static bool
+says_nothing_new(const struct event *ev)
+{
+	static const char usual[] =
+	    "{\"$acl\":{\"$r\":\"$all\",\"$mr\":\"$all\"}}";
+	size_t i, at = 0;
+
+	for (i = 0; i < ev->data.n; i++)
+		if (!slice_is_blank_at(ev->data, i) &&
+		    (at == sizeof(usual) - 1 || ev->data.p[i] != usual[at++]))
+			return false;
+	return ev->number == 0 && at == sizeof(usual) - 1;
+}
+
+/*
+ * Whether it is part of an index: a link, or what the server says of it.  A
+ * stream of another kind may have such a name.
+ */
+static bool
+is_indexed(struct slice stream, const struct event *ev)
+{
+	struct index_name name;
+
+	if (!index_name_parse(base_of(stream), &name))
+		return false;
+	return name_is_meta(stream) ? says_nothing_new(ev)
+				    : slice_starts(ev->type, "$");
+}
+
+/* Whether it says who may do what, or how a stream is to be treated. */
+static bool
+is_rule(struct slice stream)
+{
+	return name_is_meta(stream) || name_is_account(stream) ||
+	       slice_is(stream, "$users") || slice_is(stream, "$settings");
+}
+
+static bool
+takes(const struct ctl_choice *c, struct slice stream, const struct event *ev)
+{
+	struct slice base = base_of(stream);
+
+	if (is_own(base) || is_indexed(stream, ev))
+		return false;
+	if (c->filter.streams.n > 0 && !filter_takes(&c->filter.streams, base))
+		return false;
+	return ev->created >= c->filter.since || is_rule(stream);
+}
+
+uint64_t
+ctl_choice_take_out(const struct ctl_choice *c, struct ctl_part *page)
+{
+	struct ctl_part_event *ev;
+	uint64_t out = 0;
+	size_t i;
+
+	for (i = 0; i < page->n; i++) {
+		ev = &page->events[i];
+		if (takes(c, ev->line.stream, &ev->line.event))
+			continue;
+		ctl_part_take_out(ev);
+		out++;
+	}
+	return out;
+}
+
+bool
+ctl_choice_yields(struct slice stream)
+{
+	return name_is_account(stream) || slice_is(stream, "$settings");
+}
+
+bool
+ctl_choice_shares(struct slice stream)
+{
+	return ctl_choice_yields(stream) ||
+	       slice_starts(stream, "$projection-") ||
+	       slice_starts(stream, "$projected-");
+}
+
+bool
+ctl_choice_appends(struct slice stream)
+{
+	size_t i;
+
+	for (i = 0; i < sizeof(made) / sizeof(made[0]); i++)
+		if (slice_is(base_of(stream), made[i]))
+			return true;
+	return false;
+}
+
+bool
+ctl_choice_fits(const struct ctl_choice *c, struct slice stream,
+    const struct event *ev, const char **why)
+{
+	if (!name_check(stream, why))
+		return false;
+	*why = "It has no number on the source.";
+	if (ev->number < 0)
+		return false;
+	*why = "Its type is longer than 1000 bytes.";
+	if (ev->type.n > EVENT_MAX_TYPE)
+		return false;
+	*why = "It is larger than max_event_bytes in rill.json.";
+	return ev->data.n + ev->metadata.n <= c->max_event_bytes;
+}
+
+/* Returns whether the list named everybody. */
+static bool
+add_list(struct buf *b, struct slice list)
+{
+	static const char everybody[] = "\"" CTL_EVERYBODY "\"";
+	const size_t n = sizeof(everybody) - 1;
+	bool is_found = false;
+
+	while (list.n > 0)
+		if (list.n >= n && strncasecmp(list.p, everybody, n) == 0) {
+			buf_add_str(b, "\"" CTL_ACCOUNTS "\"");
+			list = slice_from(list, n);
+			is_found = true;
+		} else {
+			buf_add_char(b, list.p[0]);
+			list = slice_from(list, 1);
+		}
+	return is_found;
+}
+
+char *
+ctl_choice_close_list(const struct event_line *l)
+{
+	struct slice rest = l->event.data;
+	struct json_value all, v;
+	struct buf text = {0};
+	struct json_iter it;
+	struct slice name;
+	char *closed = NULL;
+	bool is_found = false;
+
+	if (!name_is_meta(l->stream) || !json_parse(&all, rest, NULL))
+		return NULL;
+	json_iter_init(&it, all);
+	while (json_iter_member(&it, &name, &v)) {
+		if (!json_name_is(name, "$acl"))
+			continue;
+		buf_add(&text, rest.p, (size_t)(v.text.p - rest.p));
+		is_found = add_list(&text, v.text) || is_found;
+		rest = slice_from(rest, (size_t)(v.text.p + v.text.n - rest.p));
+	}
+	buf_add_slice(&text, rest);
+	if (is_found && !buf_failed(&text))
+		closed = xstrndup(text.p, text.n);
+	buf_fini(&text);
+	return closed;
+}

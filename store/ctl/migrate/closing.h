@@ -1,0 +1,48 @@
+/*
+ * closing - keeping closed what was closed at the other server.
+ */
+#ifndef STORE_CTL_MIGRATE_CLOSING_H
+#define STORE_CTL_MIGRATE_CLOSING_H
+
+#include <stdbool.h>
+
+#include "store/base/err.h"
+#include "store/base/slice.h"
+
+struct buf;
+struct ctl_http;
+struct event_line;
+struct store;
+
+/*
+ * Metadata or settings that cannot be used might have closed a stream.  Whether
+ * an event can be used; if not, the reason is added to why, unless that is
+ * NULL.
+ */
+bool ctl_closing_fits(const struct event_line *, struct buf *why);
+
+/* Give it data that closes its stream, or all streams, to all but $admins. */
+void ctl_closing_replace(struct event_line *);
+
+/*
+ * From version 5 on Event Store lets nobody in without an account.  Have
+ * $settings say the same for streams that have no list of their own.
+ *
+ * The text of such settings, made of others; the caller frees it.  NULL: these
+ * say so already.
+ */
+char *ctl_closing_add(struct slice settings);
+
+/*
+ * Write them if those that are here do not say so.  Returns what
+ * own_event_write() does; the user has been told why.
+ */
+enum err ctl_closing_write(struct store *);
+
+/*
+ * Say so if the other server lets nobody in without an account, and this node
+ * does; st NULL: if it would.
+ */
+void ctl_closing_tell(const struct ctl_http *, struct store *st);
+
+#endif

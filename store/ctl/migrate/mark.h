@@ -1,0 +1,44 @@
+/*
+ * mark - up to where another server has been read.
+ *
+ * That is the newest event of a stream of its own for each server, and is
+ * written in the transaction that writes the last events before that place.  It
+ * may lag: what comes twice is passed over.
+ *
+ * The stream is named after the server's URL, also by gRPC, so that a move may
+ * begin by one protocol and go on by the other.  What was chosen is part of the
+ * name: the mark holds for nothing else.
+ */
+#ifndef STORE_CTL_MIGRATE_MARK_H
+#define STORE_CTL_MIGRATE_MARK_H
+
+#include <stdbool.h>
+
+#include "store/base/err.h"
+#include "store/ctl/migrate/part.h"
+
+struct ctl_address;
+struct ctl_args;
+struct import_batch;
+struct store;
+
+struct ctl_mark {
+	char *stream;               /* where it stands; the caller frees it */
+	char place[CTL_PART_PLACE]; /* "": nothing has been read */
+	bool is_there;              /* there is one in the store */
+};
+
+/*
+ * Read it; of the nodes of a cluster, that which has come farthest.  Returns
+ * what run_read() does.
+ */
+enum err ctl_mark_read(struct ctl_mark *, struct store *,
+    const struct ctl_address *, const struct ctl_args *);
+
+/* If it is not there, and others are, print why they do not count. */
+void ctl_mark_tell(const struct ctl_mark *, struct store *);
+
+/* Have a batch write it.  ERR_NO_MEMORY. */
+enum err ctl_mark_add(struct ctl_mark *, struct import_batch *);
+
+#endif

@@ -1,0 +1,243 @@
+#include "config.h"
+
+#include <stdlib.h>
+
+#include "store/base/alloc.h"
+#include "store/bdb/tbl_event_ids.h"
+#include "store/bdb/tbl_events.h"
+#include "store/bdb/tbl_streams.h"
+#include "store/ctl/migrate/choice.h"
+#include "store/ctl/migrate/closing.h"
+#include "store/ctl/migrate/compare.h"
+#include "store/ctl/migrate/moved.h"
+#include "store/ctl/migrate/source.h"
+#include "store/ctl/text.h"
+#include "store/events/page.h"
+#include "store/node/run.h"
+
+struct ctl_moved {
+	struct store *store;
+	const struct ctl_choice *choice;
+	uint64_t until; /* how long the way there was where this run began */
+	struct ctl_compare compare;
+	struct page *page;
+
+	/* What earlier runs have copied; NULL: it has all been read. */
+	struct ctl_source *past;
+
+	struct ctl_part *part; /* is compared now */
+	bool is_past;          /* it came over in an earlier run */
+};
+
+struct ctl_moved *
+ctl_moved_new(const struct ctl_http *http, struct store *st,
+    const struct ctl_choice *choice, const char *until)
+{
+	struct ctl_moved *m = xcalloc(1, sizeof(*m));
+
+	m->store = st;
+	m->choice = choice;
+	m->until = ctl_source_way(until);
+	m->page = page_new();
+	if (until[0] != '\0')
+		m->past = ctl_source_open(http, "", false);
+	return m;
+}
+
+void
+ctl_moved_free(struct ctl_moved **mp)
+{
+	struct ctl_moved *m = *mp;
+
+	if (m == NULL)
+		return;
+	ctl_compare_fini(&m->compare);
+	page_free(&m->page);
+	ctl_source_close(&m->past);
+	free(m);
+	*mp = NULL;
+}
+
+/* Whether the data here are those from there, or what was made of them. */
+static bool
+has_data(const struct ctl_part_event *there, struct slice here)
+{
+	char *closed;
+	bool is;
+
+	if (there->lacks_data || there->is_changed ||
+	    slice_eq(here, there->line.event.data))
+		return true;
+	closed = ctl_choice_close_list(&there->line);
+	is = closed != NULL && slice_is(here, closed);
+	free(closed);
+	return is;
+}
+
+/* Whether it is the same event, as it comes by AtomPub. */
+static bool
+is_damaged(const struct ctl_part_event *there, const struct event *here)
+{
+	return guid_cmp(&here->id, &there->line.event.id) == 0 &&
+	       (here->data.n == 0 || ctl_part_is_damaged(here->data) ||
+		   ctl_part_is_damaged(here->metadata));
+}
+
+/* Compare with the event of the same number here. */
+static enum err
+judge_event(
+    struct txn *tx, struct ctl_moved *m, struct ctl_part_event *ev, uint64_t id)
+{
+	const struct event *there = &ev->line.event;
+	struct event here = {.number = there->number};
+	enum err e;
+
+	page_reset(m->page);
+	e = tbl_events_get(tx, m->page, id, &here);
+	if (e != ERR_OK)
+		return e == ERR_NO_EVENT ? ERR_OK : e;
+	if (slice_eq(here.type, there->type) && has_data(ev, here.data) &&
+	    slice_eq(here.metadata, there->metadata))
+		ev->verdict = CTL_SAME;
+	else
+		ev->verdict = is_damaged(ev, &here) ? CTL_DAMAGED : CTL_ANOTHER;
+	return ERR_OK;
+}
+
+static enum err
+find_verdict(struct txn *tx, struct ctl_moved *m, struct ctl_part_event *ev)
+{
+	const struct event_line *l = &ev->line;
+	struct stream_record r;
+	enum err e = tbl_streams_get(tx, l->stream, &r);
+	int64_t number;
+
+	ev->verdict = CTL_MISSING;
+	if (e != ERR_OK)
+		return e == ERR_NO_STREAM ? ERR_OK : e;
+	if (ctl_choice_shares(l->stream)) {
+		e = tbl_event_ids_get(tx, r.id, &l->event.id, &number);
+		if (e == ERR_OK || r.forgotten > 0)
+			ev->verdict = CTL_SAME;
+		return e == ERR_NO_EVENT ? ERR_OK : e;
+	}
+	if (l->event.number >= r.first)
+		return judge_event(tx, m, ev, r.id);
+	ev->verdict = CTL_SAME; /* it has been scavenged here */
+	return ERR_OK;
+}
+
+static bool
+is_compared(const struct ctl_part_event *ev)
+{
+	return ev->line.stream.n > 0 && !ctl_choice_appends(ev->line.stream);
+}
+
+static enum err
+judge_all(struct txn *tx, void *arg)
+{
+	struct ctl_moved *m = arg;
+	enum err e = ERR_OK;
+	size_t i;
+
+	for (i = 0; i < m->part->n && e == ERR_OK; i++)
+		if (is_compared(&m->part->events[i]))
+			e = find_verdict(tx, m, &m->part->events[i]);
+	return e;
+}
+
+static enum err
+tell_if_unreadable(enum err e)
+{
+	if (e != ERR_OK)
+		ctl_text_fail(0, "the store cannot be read: %s", err_text(e));
+	return e;
+}
+
+enum err
+ctl_moved_compare(struct ctl_moved *m, struct ctl_part *part)
+{
+	size_t i;
+	enum err e;
+
+	if (part->n == 0)
+		return ERR_OK;
+	m->part = part;
+	e = tell_if_unreadable(run_read(m->store, judge_all, m));
+	for (i = 0; i < part->n && e == ERR_OK; i++)
+		if (is_compared(&part->events[i]))
+			ctl_compare_note(
+			    &m->compare, &part->events[i], m->is_past);
+	return e;
+}
+
+/*
+ * What could not come, or as it is, was told when it was copied.  What stands
+ * behind the mark may not be here yet, and is compared when it comes.
+ */
+static void
+judge_changed(struct ctl_moved *m, struct ctl_part *page)
+{
+	struct ctl_part_event *ev;
+	const char *why;
+	size_t i;
+
+	for (i = 0; i < page->n; i++) {
+		ev = &page->events[i];
+		if (ev->line.stream.n == 0)
+			continue;
+		if (ev->at.commit <= m->until &&
+		    ctl_choice_fits(
+			m->choice, ev->line.stream, &ev->line.event, &why))
+			ev->is_changed = !ctl_closing_fits(&ev->line, NULL);
+		else
+			ctl_part_take_out(ev);
+	}
+}
+
+bool
+ctl_moved_is_whole(const struct ctl_moved *m)
+{
+	return m->past == NULL;
+}
+
+/* A transaction may go on in the next page, which AtomPub does not tell. */
+static bool
+is_last(const struct ctl_moved *m, const struct ctl_part *page)
+{
+	uint64_t commit =
+	    page->n == 0 ? 0 : page->events[page->n - 1].at.commit;
+
+	if (commit > 0)
+		return commit > m->until;
+	return page->n == 0 || ctl_source_way(page->next) >= m->until;
+}
+
+enum err
+ctl_moved_look_back(struct ctl_moved *m)
+{
+	struct ctl_part *page;
+	enum err e;
+
+	if (m->past == NULL)
+		return ERR_OK;
+	if ((e = ctl_source_next(m->past, &page)) != ERR_OK)
+		return e;
+	ctl_choice_take_out(m->choice, page);
+	m->is_past = true;
+	if ((e = ctl_source_fill(m->past)) == ERR_OK) {
+		judge_changed(m, page);
+		e = ctl_moved_compare(m, page);
+	}
+	m->is_past = false;
+	if (is_last(m, page))
+		ctl_source_close(&m->past);
+	return e;
+}
+
+enum err
+ctl_moved_print(struct ctl_moved *m, uint64_t *differ)
+{
+	return tell_if_unreadable(
+	    ctl_compare_print(&m->compare, m->store, m->past != NULL, differ));
+}

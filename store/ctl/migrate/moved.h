@@ -1,0 +1,50 @@
+/*
+ * moved - whether what was to come over from another server is here.
+ *
+ * Each page is compared when it has been written, event by event, so nothing is
+ * left to be read when the writers are switched.  What earlier runs have copied
+ * is read again meanwhile, a page at a time.
+ */
+#ifndef STORE_CTL_MIGRATE_MOVED_H
+#define STORE_CTL_MIGRATE_MOVED_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "store/base/err.h"
+
+struct ctl_choice;
+struct ctl_http;
+struct ctl_moved;
+struct ctl_part;
+struct store;
+
+/*
+ * http leads to the other server; until is where this run began there, "": at
+ * the beginning.  All of it stays the caller's.
+ */
+struct ctl_moved *ctl_moved_new(const struct ctl_http *http, struct store *,
+    const struct ctl_choice *, const char *until);
+void ctl_moved_free(struct ctl_moved **);
+
+/*
+ * Compare a page that has its data with what is here; events of streams without
+ * a name are passed over.  Returns what run_read() does; the user has been told
+ * why.
+ */
+enum err ctl_moved_compare(struct ctl_moved *, struct ctl_part *);
+
+/*
+ * Compare one more page of what earlier runs have copied, until all is compared
+ * and it is whole.  Likewise, and as ctl_source_next().
+ */
+enum err ctl_moved_look_back(struct ctl_moved *);
+bool ctl_moved_is_whole(const struct ctl_moved *);
+
+/*
+ * Print which streams are not the same, and what to do; *differ gets how many
+ * there are.  Returns what run_read() does.
+ */
+enum err ctl_moved_print(struct ctl_moved *, uint64_t *differ);
+
+#endif

@@ -1,0 +1,149 @@
+#include "config.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "store/bdb/tbl_events.h"
+#include "store/bdb/tbl_indexes.h"
+#include "store/ctl/migrate/asking.h"
+#include "store/ctl/migrate/positions.h"
+#include "store/ctl/migrate/readers.h"
+#include "store/ctl/text.h"
+#include "store/events/index_name.h"
+#include "store/node/run.h"
+#include "store/streams/index_merge.h"
+#include "store/streams/link.h"
+#include "store/streams/stream.h"
+
+#define MOST_ASKED 1000 /* places, one after the other */
+#define ALL        "$all/"
+
+struct search {
+	struct index_name index;
+	struct slice place;  /* the stream of links */
+	int64_t at;          /* the link's number there */
+	struct buf target;   /* what it leads to */
+	struct slice stream; /* of that */
+	int64_t event;
+	int64_t number; /* found */
+};
+
+/* Read STREAM/NUMBER, of an index. */
+static bool
+read_place(struct search *s, const char *place)
+{
+	const char *slash = strrchr(place, '/');
+	char *end;
+
+	if (slash == NULL || slash[1] < '0' || slash[1] > '9')
+		return false;
+	s->at = strtoll(slash + 1, &end, 10);
+	s->place = slice(place, (size_t)(slash - place));
+	return *end == '\0' && index_name_parse(s->place, &s->index) &&
+	       !index_lists_streams(s->index.kind);
+}
+
+/*
+ * Find out which event the other server has there; ERR_NO_EVENT: none, or not
+ * any more.
+ */
+static enum err
+ask_for_entry(struct search *s, struct ctl_http *http)
+{
+	struct event link = {.type = slice_str(LINK_TYPE)};
+	enum err e = ctl_asking_link(http, s->place, s->at, &s->target);
+
+	link.data = buf_slice(&s->target);
+	if (e == ERR_OK && (!link_parse(&link, &s->event, &s->stream) ||
+			       slice_eq(s->stream, s->place)))
+		e = ERR_NO_EVENT;
+	return e;
+}
+
+/* ERR_NO_EVENT: it is not here. */
+static enum err
+find_event_here(struct txn *tx, void *arg)
+{
+	struct search *s = arg;
+	struct index_key key;
+	struct stream stream;
+	struct index_entry event = {.number = s->event};
+	enum err e = stream_lookup(tx, s->stream, &stream);
+
+	if (e == ERR_OK)
+		e = tbl_events_position(
+		    tx, stream.id, s->event, &event.position);
+	if (e == ERR_NO_STREAM || e == ERR_DELETED)
+		return ERR_NO_EVENT;
+	if (e != ERR_OK)
+		return e;
+	event.stream_id = stream.id;
+	index_key_make(&key, &s->index);
+	e = index_merge_find_event(tx, &key, &event, &s->number);
+	return e == ERR_NO_EVENT
+		   ? index_merge_find(tx, &key, event.position, &s->number)
+		   : e;
+}
+
+/*
+ * What was deleted or scavenged there is in no index here.  Then the event
+ * before it is as good, since nothing stands between them.
+ */
+static enum err
+go_back(struct search *s, const struct ctl_readers *r)
+{
+	int64_t last = s->at > MOST_ASKED ? s->at - MOST_ASKED : 0;
+	enum err e;
+
+	do {
+		if ((e = ask_for_entry(s, r->http)) == ERR_OK)
+			e = run_read(r->store, find_event_here, s);
+	} while (e == ERR_NO_EVENT && s->at-- > last);
+	if (e == ERR_NO_EVENT && s->at < 0)
+		e = ERR_NO_STREAM;
+	if (e == ERR_NO_EVENT || e == ERR_NO_STREAM)
+		ctl_text_fail(0,
+		    "none of the events in %.*s up to that number is in this "
+		    "store",
+		    (int)s->place.n, s->place.p);
+	return e;
+}
+
+/* Clients of gRPC count from 1, so theirs is that of the next event here. */
+static enum err
+find_in_all(const struct ctl_readers *r, const char *text, int64_t *position)
+{
+	struct ctl_position there;
+
+	if (!ctl_http_is_grpc(r->http))
+		ctl_text_fail(0,
+		    "a position in $all can only be looked up over gRPC: "
+		    "give the server as esdb://HOST:PORT");
+	else if (!ctl_positions_read(&there, text))
+		ctl_text_fail(0,
+		    "--reader takes a position in $all as '$all/1234' or "
+		    "'$all/C:1234/P:1200'");
+	else
+		return ctl_positions_find(r, there, true, position);
+	return ERR_INVALID;
+}
+
+enum err
+ctl_readers_find(
+    const struct ctl_readers *r, const char *place, int64_t *number)
+{
+	struct search s = {.number = -1};
+	enum err e;
+
+	if (slice_starts(slice_str(place), ALL))
+		return find_in_all(r, place + strlen(ALL), number);
+	if (!read_place(&s, place)) {
+		ctl_text_fail(0, "--reader takes a stream of links and a "
+				 "number, such as '$ce-order/1234'");
+		return ERR_INVALID;
+	}
+	e = go_back(&s, r);
+	*number = s.number;
+	buf_fini(&s.target);
+	return e;
+}

@@ -1,0 +1,62 @@
+#include "config.h"
+
+#include <errno.h>
+#include <string.h>
+
+#include "store/base/clock.h"
+#include "store/base/conf.h"
+#include "store/ctl/store.h"
+#include "store/ctl/text.h"
+#include "store/node/control.h"
+#include "store/node/custody.h"
+#include "store/node/store.h"
+
+#define PATIENCE_MS   10000
+#define LOOK_AGAIN_MS 20
+
+bool
+ctl_store_has_agent(const struct conf *conf)
+{
+	struct custody *c;
+	bool alive;
+
+	if (custody_open(&c, conf->data) != ERR_OK)
+		return ctl_text_fail(
+		    false, "%s: %s", conf->data, strerror(errno));
+	alive = custody_agent_alive(c);
+	custody_close(&c);
+	if (!alive)
+		ctl_text_fail(0,
+		    "no agent is running for %s; start the node first",
+		    conf->data);
+	return alive;
+}
+
+/* The agent lets others in a moment before it listens, so it is asked again. */
+enum err
+ctl_store_hold(
+    struct control_hold **out, const struct conf *conf, const char *what)
+{
+	int64_t deadline = clock_mono_ms() + PATIENCE_MS;
+	char why[CONTROL_WHY_SIZE];
+	enum err e;
+
+	if (!ctl_store_has_agent(conf))
+		return ERR_UNAVAILABLE;
+	while (
+	    (e = control_hold(out, conf->data, what, why)) == ERR_UNAVAILABLE &&
+	    clock_mono_ms() < deadline)
+		clock_sleep_ms(LOOK_AGAIN_MS);
+	if (e != ERR_OK)
+		ctl_text_fail(0, "%s", why);
+	return e;
+}
+
+enum err
+ctl_store_open(struct store **out, const struct conf *conf)
+{
+	struct store_options o = {
+	    .program = "rillctl", .conf = conf, .patience_ms = PATIENCE_MS};
+
+	return store_open(out, &o);
+}

@@ -1,0 +1,46 @@
+/*
+ * expression - what a gRPC client wants of a feed, made a filter: events whose
+ * type, or whose stream's name, matches a regular expression or begins with one
+ * of several texts.
+ *
+ * Where that comes to a list of names and beginnings, as ^(order-|bill-) and
+ * ^abc$ do, the filter has the list, and with it the indexes.  A line end
+ * behind a name, which .NET's $ passes over, is not looked for then.
+ *
+ * Such a filter takes from $all what the server has for itself, and links, too.
+ * But types that are named, or begin somehow, are those of ordinary streams,
+ * unless one begins with $; and in streams that are named so, links stand that
+ * led somewhere when they were written.
+ */
+#ifndef STORE_EVENTS_EXPRESSION_H
+#define STORE_EVENTS_EXPRESSION_H
+
+#include <stdbool.h>
+#include <stddef.h>
+
+#include "store/base/pattern.h"
+#include "store/base/slice.h"
+
+struct buf;
+struct filter;
+
+#define EXPRESSION_MOST_REGEX 4096 /* bytes */
+
+struct expression {
+	bool is_of_type;    /* else of the stream's name */
+	struct slice regex; /* see pattern.h; empty: the prefixes count */
+	const struct slice *prefixes; /* as they are; an empty one takes all */
+	size_t nprefixes;
+};
+
+/*
+ * Fill the whole filter, which borrows nothing; free it with filter_fini().
+ * False: it is empty, and why is a sentence for the user.
+ */
+bool expression_to_filter(
+    const struct expression *, struct filter *, char why[PATTERN_WHY_SIZE]);
+
+/* Add the regular expression that matches this very text. */
+void expression_quote(struct buf *, struct slice text);
+
+#endif

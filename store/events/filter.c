@@ -1,0 +1,205 @@
+#include "config.h"
+
+#include <stdlib.h>
+
+#include "store/base/alloc.h"
+#include "store/base/clock.h"
+#include "store/base/pattern.h"
+#include "store/events/event.h"
+#include "store/events/filter.h"
+
+struct slice
+filter_list_text(const struct filter_list *l)
+{
+	return slice(l->longer != NULL ? l->longer : l->text, l->n);
+}
+
+bool
+filter_next(struct slice *rest, struct filter_name *name)
+{
+	const char *end;
+	size_t n;
+
+	if (rest->n == 0)
+		return false;
+	end = memchr(rest->p, FILTER_COMMA, rest->n);
+	n = end == NULL ? rest->n : (size_t)(end - rest->p);
+	name->text = slice(rest->p, n);
+	name->is_prefix = n > 0 && rest->p[n - 1] == '*';
+	name->text.n -= name->is_prefix;
+	*rest = slice_from(*rest, n + (end != NULL));
+	return true;
+}
+
+bool
+filter_add(struct filter_list *l, const struct filter_name *name)
+{
+	struct slice text = name->text;
+	size_t n = l->n + (l->n > 0) + text.n + name->is_prefix;
+	char *p;
+
+	if (n > FILTER_LONGEST || slice_find(text, FILTER_COMMA) < text.n ||
+	    (!name->is_prefix && (text.n == 0 || text.p[text.n - 1] == '*')))
+		return false;
+	if (n > sizeof(l->text) && l->longer == NULL) {
+		l->longer = xmalloc(FILTER_LONGEST);
+		memcpy(l->longer, l->text, l->n);
+	}
+	p = (l->longer != NULL ? l->longer : l->text) + l->n;
+	if (l->n > 0)
+		*p++ = FILTER_COMMA;
+	if (text.n > 0)
+		memcpy(p, text.p, text.n);
+	if (name->is_prefix)
+		p[text.n] = '*';
+	l->n = n;
+	return true;
+}
+
+/* Put FILTER_COMMA for each comma that stands between names. */
+static void
+mark_commas(struct filter_list *l)
+{
+	char comma =
+	    memchr(l->text, FILTER_COMMA, l->n) != NULL ? FILTER_COMMA : ',';
+	bool goes_on;
+	size_t i;
+
+	for (i = 0; i < l->n; i++) {
+		if (l->text[i] != comma)
+			continue;
+		goes_on = i + 1 < l->n &&
+			  (l->text[i + 1] == ' ' || l->text[i + 1] == '[');
+		l->text[i] = goes_on ? ',' : FILTER_COMMA;
+	}
+}
+
+/* Unless it has a *, or there is no room for it: names are seldom that long. */
+static void
+add_whole(struct filter_list *l, struct slice text)
+{
+	if (text.n == 0 || memchr(text.p, FILTER_COMMA, text.n) != NULL ||
+	    memchr(text.p, '*', text.n) != NULL ||
+	    memchr(l->text, FILTER_COMMA, l->n) == NULL ||
+	    l->n + 1 + text.n > sizeof(l->text))
+		return;
+	l->text[l->n] = FILTER_COMMA;
+	l->whole = l->n + 1;
+	memcpy(l->text + l->whole, text.p, text.n);
+	l->n = l->whole + text.n;
+}
+
+bool
+filter_list_set(struct filter_list *l, struct slice text)
+{
+	struct slice rest;
+	struct filter_name name;
+
+	l->n = l->whole = 0;
+	l->longer = NULL;
+	if (text.n > sizeof(l->text))
+		return false;
+	if (text.n > 0)
+		memcpy(l->text, text.p, text.n);
+	l->n = text.n;
+	mark_commas(l);
+	rest = filter_list_text(l);
+	while (filter_next(&rest, &name))
+		if (name.text.n == 0 && !name.is_prefix)
+			return false;
+	if (l->n > 0 && l->text[l->n - 1] == FILTER_COMMA)
+		return false;
+	add_whole(l, text);
+	return true;
+}
+
+bool
+filter_since_parse(int64_t *ticks, struct slice text)
+{
+	char whole[] = "0000-00-00T00:00:00Z";
+
+	if (text.n == strlen("0000-00-00")) {
+		memcpy(whole, text.p, text.n);
+		text = slice_str(whole);
+	}
+	return clock_parse(ticks, text) && *ticks >= 0;
+}
+
+bool
+filter_chooses(const struct filter *f)
+{
+	return f->types.n > 0 || f->streams.n > 0 || f->type_pattern != NULL ||
+	       f->stream_pattern != NULL;
+}
+
+void
+filter_fini(struct filter *f)
+{
+	pattern_free(&f->type_pattern);
+	pattern_free(&f->stream_pattern);
+	free(f->types.longer);
+	free(f->streams.longer);
+	f->types.longer = f->streams.longer = NULL;
+	f->types.n = f->streams.n = 0;
+}
+
+static bool
+fits(const struct filter_name *wanted, struct slice name)
+{
+	if (wanted->is_prefix && name.n > wanted->text.n)
+		name.n = wanted->text.n;
+	return slice_eq(wanted->text, name);
+}
+
+bool
+filter_takes(const struct filter_list *l, struct slice name)
+{
+	struct slice rest = filter_list_text(l);
+	struct filter_name wanted;
+
+	while (filter_next(&rest, &wanted))
+		if (fits(&wanted, name))
+			return true;
+	return l->n == 0;
+}
+
+static enum err
+judge(const struct filter_list *l, struct pattern *p, struct slice name,
+    size_t *cost)
+{
+	if (!filter_takes(l, name))
+		return ERR_NO_EVENT;
+	return p == NULL ? ERR_OK : pattern_match(p, name, cost);
+}
+
+enum err
+filter_takes_event(const struct filter *f, const struct event *ev, size_t *cost)
+{
+	return judge(&f->types, f->type_pattern, ev->type, cost);
+}
+
+enum err
+filter_takes_stream(const struct filter *f, struct slice name, size_t *cost)
+{
+	return judge(&f->streams, f->stream_pattern, name, cost);
+}
+
+static bool
+names_system(const struct filter *f, const struct filter_list *l)
+{
+	struct slice rest = filter_list_text(l);
+	struct filter_name name;
+
+	while (filter_next(&rest, &name))
+		if (slice_starts(name.text, "$") ||
+		    (f->with_system && name.text.n == 0))
+			return true;
+	return false;
+}
+
+bool
+filter_takes_system(const struct filter *f)
+{
+	return (f->with_system && f->types.n == 0 && f->streams.n == 0) ||
+	       names_system(f, &f->types) || names_system(f, &f->streams);
+}

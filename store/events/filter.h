@@ -1,0 +1,101 @@
+/*
+ * filter - which events of a feed a reader wants.
+ *
+ * Types and streams are lists of names with commas between them; a name that
+ * ends in * stands for all that begin so.  A comma with a blank or [ behind it
+ * belongs to the name, as in what .NET calls its types: "Shop.OrderPaid, Shop".
+ */
+#ifndef STORE_EVENTS_FILTER_H
+#define STORE_EVENTS_FILTER_H
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include "store/base/err.h"
+#include "store/base/slice.h"
+
+#define FILTER_MOST    2000  /* bytes of a list */
+#define FILTER_LONGEST 16384 /* of one that filter_add() makes */
+
+/* In a list: a comma that is none of a name's.  No name has this byte. */
+#define FILTER_COMMA '\0'
+
+struct event;
+struct pattern;
+
+struct filter_list {
+	char text[FILTER_MOST]; /* names with FILTER_COMMA between them */
+	size_t n;               /* 0: everything is wanted */
+	size_t whole; /* where the last one begins, if it is all others, with
+			 commas; else 0 */
+	char *longer; /* the text, if that has no room for it; else NULL */
+};
+
+struct filter {
+	struct filter_list types, streams;
+	struct pattern *type_pattern, *stream_pattern; /* NULL: there is none */
+	int64_t since;    /* ticks: nothing from before; 0: all */
+	bool with_system; /* of $all: see filter_takes_system() */
+};
+
+/*
+ * Free the patterns, and lists that are longer.  Only a filter that
+ * expression.h filled in has such.
+ */
+void filter_fini(struct filter *);
+
+/*
+ * Where the text has a FILTER_COMMA, its other commas belong to names.  Where
+ * it has none, nobody can tell whether they do, so the whole is a name as well.
+ * False: it is too long, or has an empty name.
+ */
+bool filter_list_set(struct filter_list *, struct slice text);
+
+/*
+ * Read a time, see clock_parse(), or a day of UTC, such as 2026-01-31.  False:
+ * it is none, or before 1970.
+ */
+bool filter_since_parse(int64_t *ticks, struct slice text);
+
+/* Whether it leaves out events for what they are, or for their streams. */
+bool filter_chooses(const struct filter *);
+
+/*
+ * Whether it takes an event for what that is, or for its stream.  ERR_NO_EVENT:
+ * it does not.  What else, and the cost: see pattern_match().
+ */
+enum err filter_takes_event(
+    const struct filter *, const struct event *, size_t *cost);
+enum err filter_takes_stream(
+    const struct filter *, struct slice name, size_t *cost);
+
+/* Whether a list takes a name. */
+bool filter_takes(const struct filter_list *, struct slice name);
+
+/*
+ * Whether it takes what the server has for itself in $all: if one of its names
+ * begins with $.  One that is with_system has it as well if it has no names, or
+ * one that stands for all.
+ */
+bool filter_takes_system(const struct filter *);
+
+/*
+ * Take the next name off a list that rest begins as the whole of; *is_prefix:
+ * it ended in *, which is not in it.  False: there is no more.
+ */
+struct filter_name {
+	struct slice text;
+	bool is_prefix;
+};
+struct slice filter_list_text(const struct filter_list *);
+bool filter_next(struct slice *rest, struct filter_name *);
+
+/*
+ * Add a name as it is, with commas and all, to a list that was empty at first,
+ * or made so; free it with filter_fini().  False: there is no room, or it is
+ * one that a list cannot have, such as a whole name that ends in *.
+ */
+bool filter_add(struct filter_list *, const struct filter_name *);
+
+#endif

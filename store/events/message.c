@@ -1,0 +1,158 @@
+#include "config.h"
+
+#include "store/base/be.h"
+#include "store/base/buf.h"
+#include "store/events/message.h"
+#include "store/events/page.h"
+
+#define HEAD 5 /* a zero, since it is not compressed, and the length */
+
+/*
+ * What a message may take in memory, for each of its bytes and beside that.  An
+ * event without data takes more than five times its bytes; a message that is
+ * nothing but empty parts would take thirty times as much.
+ */
+#define MOST_TIMES 6
+#define MOST_PARTS ((size_t)64 << 10)
+
+void
+message_add(struct buf *b, const ProtobufCMessage *m)
+{
+	size_t n = protobuf_c_message_get_packed_size(m);
+	uint8_t *to = (uint8_t *)buf_room(b, HEAD + n);
+
+	if (to == NULL)
+		return;
+	to[0] = 0;
+	be_put32(to + 1, (uint32_t)n);
+	protobuf_c_message_pack(m, to + HEAD);
+	buf_end(b, (char *)to + HEAD + n);
+}
+
+void
+message_add_bare(struct buf *b, const ProtobufCMessage *m)
+{
+	size_t n = protobuf_c_message_get_packed_size(m);
+	uint8_t *to = (uint8_t *)buf_room(b, n);
+
+	if (to == NULL)
+		return;
+	protobuf_c_message_pack(m, to);
+	buf_end(b, (char *)to + n);
+}
+
+void
+message_add_nothing(struct buf *b)
+{
+	const Pb__Nothing nothing = PB__NOTHING__INIT;
+
+	message_add(b, &nothing.base);
+}
+
+static void *
+allocate(void *page, size_t n)
+{
+	void *p;
+
+	return page_alloc(page, n, &p) == ERR_OK ? p : NULL;
+}
+
+/* All of it goes at once, with the page. */
+static void
+leave(void *page, void *p)
+{
+	(void)page;
+	(void)p;
+}
+
+void *
+message_read(
+    const ProtobufCMessageDescriptor *kind, struct slice s, struct page *pg)
+{
+	ProtobufCAllocator allocator = {allocate, leave, pg};
+	size_t limit = page_bytes(pg) + MOST_TIMES * s.n + MOST_PARTS;
+	void *m;
+
+	page_limit(pg, limit < PAGE_MAX_BYTES ? limit : PAGE_MAX_BYTES);
+	m = protobuf_c_message_unpack(
+	    kind, &allocator, s.n, (const uint8_t *)s.p);
+	page_limit(pg, PAGE_MAX_BYTES);
+	return m;
+}
+
+bool
+message_take(struct slice *rest, struct slice *message)
+{
+	size_t n;
+
+	if (rest->n < HEAD || rest->p[0] != 0)
+		return false;
+	n = be_get32((const unsigned char *)rest->p + 1);
+	if (n > rest->n - HEAD)
+		return false;
+	*message = slice(rest->p + HEAD, n);
+	*rest = slice_from(*rest, HEAD + n);
+	return true;
+}
+
+ProtobufCBinaryData
+message_bytes(struct slice s)
+{
+	return (ProtobufCBinaryData){s.n, (uint8_t *)(uintptr_t)s.p};
+}
+
+struct slice
+message_text(ProtobufCBinaryData d)
+{
+	return slice(d.data, d.len);
+}
+
+void
+message_guid_set(struct message_guid *m, const struct guid *id, bool as_bits)
+{
+	m->uuid = (Pb__Uuid)PB__UUID__INIT;
+	if (as_bits) {
+		m->bits = (Pb__UuidBits)PB__UUID_BITS__INIT;
+		m->bits.high = (int64_t)be_get64(id->b);
+		m->bits.low = (int64_t)be_get64(id->b + 8);
+		m->uuid.value_case = PB__UUID__VALUE_BITS;
+		m->uuid.bits = &m->bits;
+		return;
+	}
+	guid_print(m->text, id);
+	m->uuid.value_case = PB__UUID__VALUE_TEXT;
+	m->uuid.text = message_bytes(slice(m->text, GUID_TEXT_LEN));
+}
+
+bool
+message_guid_read(struct guid *id, const Pb__Uuid *uuid)
+{
+	if (uuid != NULL && uuid->value_case == PB__UUID__VALUE_TEXT)
+		return guid_parse(id, message_text(uuid->text));
+	if (uuid == NULL || uuid->value_case != PB__UUID__VALUE_BITS)
+		return false;
+	be_put64(id->b, (uint64_t)uuid->bits->high);
+	be_put64(id->b + 8, (uint64_t)uuid->bits->low);
+	return true;
+}
+
+struct slice
+message_guid_text(const Pb__Uuid *uuid, char text[GUID_TEXT_LEN + 1])
+{
+	struct guid id;
+
+	if (uuid != NULL && uuid->value_case == PB__UUID__VALUE_TEXT)
+		return message_text(uuid->text);
+	if (!message_guid_read(&id, uuid))
+		return slice("", 0);
+	guid_print(text, &id);
+	return slice(text, GUID_TEXT_LEN);
+}
+
+int64_t
+message_place(uint64_t commit, uint64_t prepare)
+{
+	if (commit > INT64_MAX)
+		commit = INT64_MAX;
+	return (int64_t)commit - (commit > 0 && prepare <= commit);
+}

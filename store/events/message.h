@@ -1,0 +1,70 @@
+/*
+ * message - protobuf, as gRPC sends it: see protocol/.
+ */
+#ifndef STORE_EVENTS_MESSAGE_H
+#define STORE_EVENTS_MESSAGE_H
+
+#include <protobuf-c/protobuf-c.h>
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "protocol/streams.pb-c.h"
+#include "store/base/guid.h"
+#include "store/base/slice.h"
+
+struct buf;
+struct page;
+
+/* Add a message, with its length in front; or bare, as others contain it. */
+void message_add(struct buf *, const ProtobufCMessage *);
+void message_add_bare(struct buf *, const ProtobufCMessage *);
+
+/* The answer to a call that has nothing to say. */
+void message_add_nothing(struct buf *);
+
+/*
+ * Take one apart that came.  It stands in the page's memory, until that is
+ * reset.  NULL: it is malformed, or has far more parts than such a one needs.
+ */
+void *message_read(
+    const ProtobufCMessageDescriptor *, struct slice, struct page *);
+
+/*
+ * Take the first message off bytes that came, without its length.  False: it
+ * has not come whole, or is compressed; *rest stays as it is.
+ */
+bool message_take(struct slice *rest, struct slice *message);
+
+/* Bytes of a message that is sent, borrowed, and of one that came. */
+ProtobufCBinaryData message_bytes(struct slice);
+struct slice message_text(ProtobufCBinaryData);
+
+/*
+ * A GUID as a client wants to have it; uuid and bits are filled in, and text is
+ * written to if it has to be.
+ */
+struct message_guid {
+	Pb__Uuid uuid;
+	Pb__UuidBits bits;
+	char text[GUID_TEXT_LEN + 1];
+};
+void message_guid_set(struct message_guid *, const struct guid *, bool as_bits);
+
+/* The same of one that came; text is room for it.  Empty: there is none. */
+struct slice message_guid_text(const Pb__Uuid *, char text[GUID_TEXT_LEN + 1]);
+
+/* False: there is none, or its text is no GUID. */
+bool message_guid_read(struct guid *, const Pb__Uuid *);
+
+/*
+ * Clients take position 0 for "nothing yet", so theirs are one more than ours.
+ */
+#define MESSAGE_POSITION(ours) ((uint64_t)(ours) + 1)
+
+/*
+ * Our position of the first event that is not before a client's pair, which may
+ * lie between two events: see fcgi/formats/tcp_read.h.
+ */
+int64_t message_place(uint64_t commit, uint64_t prepare);
+
+#endif

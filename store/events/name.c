@@ -1,0 +1,84 @@
+#include "config.h"
+
+#include <assert.h>
+#include <string.h>
+
+#include "store/base/json.h"
+#include "store/events/name.h"
+
+bool
+name_is_meta(struct slice name)
+{
+	return slice_starts(name, "$$");
+}
+
+bool
+name_is_system(struct slice name)
+{
+	return slice_starts(name, "$");
+}
+
+bool
+name_is_account(struct slice name)
+{
+	return slice_starts(name, NAME_OF_ACCOUNTS);
+}
+
+/* The list of streams that are deleted with a projection. */
+static bool
+is_list_of_emitted(struct slice name)
+{
+	const struct slice end = slice_str("-emittedstreams");
+
+	return slice_starts(name, "$projections-") && name.n > end.n &&
+	       slice_eq(slice_from(name, name.n - end.n), end);
+}
+
+bool
+name_is_trusted(struct slice name)
+{
+	return name_is_account(name) ||
+	       slice_starts(name, NAME_OF_PROJECTIONS) ||
+	       slice_starts(name, NAME_OF_STATES) || is_list_of_emitted(name);
+}
+
+struct slice
+name_base(struct slice meta)
+{
+	assert(name_is_meta(meta));
+	return slice_from(meta, 2);
+}
+
+struct slice
+name_category(struct slice name)
+{
+	const char *dash = memchr(name.p, '-', name.n);
+
+	return slice(name.p, dash == NULL ? 0 : (size_t)(dash - name.p));
+}
+
+struct slice
+name_meta(char *out, struct slice name)
+{
+	assert(name.n <= STREAM_MAX_NAME);
+	memcpy(out, "$$", 2);
+	memcpy(out + 2, name.p, name.n);
+	return slice(out, name.n + 2);
+}
+
+bool
+name_check(struct slice name, const char **why)
+{
+	struct slice rest = name_is_meta(name) ? name_base(name) : name;
+	size_t i;
+
+	*why = "A stream name must be 1 to 1000 bytes long.";
+	if (rest.n == 0 || rest.n > STREAM_MAX_NAME)
+		return false;
+	*why = "A stream name must not contain control characters.";
+	for (i = 0; i < name.n; i++)
+		if ((unsigned char)name.p[i] < 0x20 || name.p[i] == 0x7f)
+			return false;
+	*why = "A stream name must be UTF-8.";
+	return json_utf8_valid(name);
+}

@@ -1,0 +1,57 @@
+/*
+ * name - the names of streams, and of their metastreams.
+ *
+ * The metadata of stream x is the newest event of the metastream $$x.  Names
+ * that begin with $ are the system's.
+ */
+#ifndef STORE_EVENTS_NAME_H
+#define STORE_EVENTS_NAME_H
+
+#include <stdbool.h>
+
+#include "store/base/slice.h"
+
+#define STREAM_MAX_NAME      1000 /* bytes */
+#define STREAM_MAX_META_NAME (STREAM_MAX_NAME + 2)
+
+#define NAME_OF_ACCOUNTS "$user-" /* and a login */
+
+/* Followed by the name of a projection, or the run that states are of. */
+#define NAME_OF_PROJECTIONS "$projection-"
+#define NAME_OF_STATES      "$projected-"
+
+#define NAME_MAX_LOGIN   200 /* bytes */
+#define NAME_MAX_ACCOUNT (sizeof(NAME_OF_ACCOUNTS) - 1 + NAME_MAX_LOGIN)
+
+/*
+ * Whether a stream may be called so: 1 to 1000 bytes (two more for a
+ * metastream) of UTF-8 without control characters.  False: *why is a
+ * sentence for the user.
+ */
+bool name_check(struct slice name, const char **why);
+
+bool name_is_meta(struct slice name);
+bool name_is_system(struct slice name);
+
+/*
+ * Whether it is the stream of an account, which holds the hash of its password.
+ */
+bool name_is_account(struct slice name);
+
+/*
+ * Whether the server does for others what stands there: whoever may write it
+ * has the rights of any account.  That is an account, a projection's definition
+ * or state, or the list of streams that are deleted with it.
+ */
+bool name_is_trusted(struct slice name);
+
+/* The stream whose metadata a metastream holds; points into name. */
+struct slice name_base(struct slice meta);
+
+/* What stands before the first dash; empty: the stream has no category. */
+struct slice name_category(struct slice name);
+
+/* The metastream's name, in out, which has STREAM_MAX_META_NAME bytes. */
+struct slice name_meta(char *out, struct slice name);
+
+#endif

@@ -1,0 +1,93 @@
+/*
+ * page - events that were read together, with the memory they stand in.
+ *
+ * What a page's slices point to stays until page_reset() or page_free(), also
+ * after the transaction that read it.
+ */
+#ifndef STORE_EVENTS_PAGE_H
+#define STORE_EVENTS_PAGE_H
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include "store/events/event.h"
+
+#define PAGE_MAX_EVENTS 4096
+#define PAGE_MAX_BYTES  (128u << 20) /* of records in one page */
+
+enum link_state {
+	LINK_NONE,     /* an ordinary event */
+	LINK_RESOLVED, /* a link event whose target was read */
+	LINK_BROKEN    /* one whose target is not there, or not to be seen */
+};
+
+struct entry {
+	struct slice stream; /* the name of the event's stream */
+	struct event event;
+	enum link_state link;
+	struct slice target_stream; /* unless LINK_NONE: what the link names */
+	int64_t target_number;
+	struct event target; /* if LINK_RESOLVED */
+	/*
+	 * If a stored link event led to the target: that one, and its stream.
+	 * An index has entries that are links without it; then the name is
+	 * empty.
+	 */
+	struct slice via_stream;
+	struct event via;
+	struct guid answer; /* a message: the id that answers for it */
+	uint32_t retries;   /* of it: how often it was given back before */
+};
+
+struct page;
+
+struct page *page_new(void);
+void page_free(struct page **);
+
+/* Forget everything in it. */
+void page_reset(struct page *);
+
+size_t page_count(const struct page *);
+
+/* Of its memory, how much is taken. */
+size_t page_bytes(const struct page *);
+struct entry *page_entry(struct page *, size_t i);
+
+/* Whether what one of its links names was not there, or not to be seen. */
+bool page_has_broken_link(const struct page *);
+
+/* For those who fill it. */
+
+/*
+ * How many bytes it may have, from now on; at first, and at most,
+ * PAGE_MAX_BYTES.
+ */
+void page_limit(struct page *, size_t bytes);
+
+/*
+ * n bytes of the page's memory.  ERR_TOO_LARGE: beyond its limit.
+ * ERR_NO_MEMORY.
+ */
+enum err page_alloc(struct page *, size_t n, void **);
+
+/* Give back the last bytes of the latest page_alloc(). */
+void page_trim(struct page *, size_t unused);
+
+/* A copy in the page's memory.  Fails as page_alloc(). */
+enum err page_copy(struct page *, struct slice, struct slice *copy);
+
+/*
+ * A new, empty entry at the end.  ERR_TOO_LARGE: PAGE_MAX_EVENTS are in.
+ * ERR_NO_MEMORY.
+ */
+enum err page_add(struct page *, struct entry **);
+
+/* Reverse the order of all entries, or of those from index first on. */
+void page_reverse(struct page *);
+void page_reverse_from(struct page *, size_t first);
+
+/* Drop the last n entries. */
+void page_drop_last(struct page *, size_t n);
+
+#endif
