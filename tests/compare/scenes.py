@@ -1,0 +1,152 @@
+"""The states of a node in which builds are compared."""
+
+import collections
+import contextlib
+import os
+import signal
+
+from calls import Client, read_request
+from events import ADMIN, get, started
+from kept import is_alive
+from node import START_SECONDS, Node, program_of, wait_until
+from values import MAX_BODY_BYTES, MAX_EVENT_BYTES, TRUSTED
+
+
+class PinnedNode(Node):
+    """Node n of a run, which has the same folder and ports with either build."""
+
+    values = {}  # in place of those in values.py
+
+    def __init__(self, run, n=0, **settings):
+        super().__init__(run.folder / f"node{n}", run.ports[n], build=run.build, **{
+            "password_cost": 1, "durability": "os", "threads": 256, "stats": "ops",
+            "hosts": ["proxy"], "trusted_auth": ["127.0.0.1"],
+            "max_event_bytes": MAX_EVENT_BYTES,
+            "max_body_bytes": MAX_BODY_BYTES, **settings, **run.settings})
+        self.tcp_port, self.environment, self.master = run.ports[3 + n], run.environment, None
+
+    def command(self):
+        command = super().command()
+        return ["env", *self.environment, *command[:-1], "--tcp", str(self.tcp_port),
+                *["--no-projector"] * (not self.projector), command[-1]]
+
+    def await_document(self, where, claim):
+        def holds():
+            answer = get(self, where, headers=ADMIN)
+            return answer.status == 200 and claim(answer.json())
+        wait_until(holds, START_SECONDS, f"{where} is as expected")
+
+    def catch_up(self):
+        """A replica applies what its master has.  A read that requires the leader waits for that."""
+        if self.master:
+            with contextlib.suppress(Exception):
+                self.master.read("fixed", count=1, headers=[("requires-leader", "true")])
+
+    def settle(self, step):
+        """Wait for what a step has set off, so that the next one meets the same store."""
+        if any("scavenge" in each.operation.lower() for each in step.exchanges):
+            self.await_document("/admin/scavenge", lambda report: not report["running"])
+        if self.projector:
+            self.await_document("/projections/any", lambda found: all(
+                each["status"] != "Running" or (each["progress"] == 100 and each["mode"] == "Continuous")
+                for each in found["projections"]))
+        self.catch_up()
+
+    def restart_worker(self):
+        worker, = self.worker_pids()
+        os.kill(worker, signal.SIGTERM)
+        wait_until(lambda: program_of(worker) is None and self.answers(), START_SECONDS,
+                   "another worker serves")
+        self.await_document("/users/admin", bool)
+
+
+@contextlib.contextmanager
+def alone(run, **settings):
+    with started(PinnedNode(run, **settings)) as node:
+        run.prepare(node)
+        yield node
+
+
+@contextlib.contextmanager
+def with_projector(run):
+    with alone(run, projector=True) as node:
+        wait_until(lambda: "rill-projector: serves" in node.output, START_SECONDS, "it serves")
+        yield node
+
+
+@contextlib.contextmanager
+def full(run):
+    """A feed has taken the only place that there is."""
+    with alone(run, max_feeds=1) as node, Client(f"{node.host}:{node.port}") as client:
+        call = client.call_read(read_request("fixed"))
+        next(call)
+        yield node
+
+
+@contextlib.contextmanager
+def without_agent(run):
+    """run.sh is suspended, since it would stop the rest of the node."""
+    with alone(run) as node:
+        # Each password that the worker has not seen would hold up all others for seconds,
+        # and the gateway keeps an anonymous TCP write until the store is back.
+        admin = ("admin", "changeit")
+        node.values = {"who": ([TRUSTED] * 4 + [None, admin], []), "tcp-writer": ([admin], [])}
+        agent = node.pid_of("rill-agent")
+        node.process.send_signal(signal.SIGSTOP)
+        try:
+            os.kill(agent, signal.SIGTERM)
+            wait_until(lambda: not is_alive(agent) and get(node, "/streams/fixed").status == 503,
+                       START_SECONDS, "the store is closed")
+            yield node
+        finally:
+            node.process.send_signal(signal.SIGCONT)
+
+
+@contextlib.contextmanager
+def replica(run, has_master=True):
+    """Node 2 of three.  Node 0 is the master, by its priority."""
+    secret = run.folder / "secret"
+    secret.touch(0o600)
+    secret.write_text("s" * 64)
+    members = [{"listen": f"127.0.0.1:{run.ports[6 + n]}", "tcp_port": run.ports[3 + n],
+                "url": f"http://127.0.0.1:{run.ports[n]}"} for n in range(3)]
+    nodes = [PinnedNode(run, n, cluster={
+        "listen": members[n]["listen"], "secret_file": str(secret), "nodes": members,
+        "heartbeat_ms": 1000, "priority": int(n == 0)}) for n in range(3)]
+    node = nodes[2]
+    with contextlib.ExitStack() as stack:
+        for each in nodes:
+            stack.callback(each.stop)
+            each.launch()
+        for each in nodes:
+            wait_until(each.answers, START_SECONDS, "the node serves")
+        node.await_document("/gossip", lambda gossip: [
+            each["state"] for each in gossip["members"]] == ["Master", "Slave", "Slave"])
+        node.await_document("/users/admin", bool)
+        node.master = stack.enter_context(Client(f"{node.host}:{node.port}"))
+        run.prepare(node)
+        if not has_master:
+            # A subscriber beyond the end would wait for a master.
+            node.values = {"number": ([0], []), "position": ([0, 5], [])}
+            node.master = None
+            nodes[1].stop()
+            nodes[0].stop()
+            node.await_document("/gossip", lambda gossip: sum(
+                each["isAlive"] for each in gossip["members"]) == 1)
+            node.await_document("/info", lambda info: info["state"] != "slave")
+        yield node
+
+
+# share: of all requests.  is_static: nothing can be written, so steps run side by side,
+# as many of them wait for seconds.
+Scene = collections.namedtuple("Scene", "start share topics is_static")
+STORE = ["streams", "groups", "accounts", "node"]
+SCENES = {
+    "node": Scene(alone, 0.6, STORE + ["live"], False),
+    "projector": Scene(with_projector, 0.05, ["projections"], False),
+    "timeouts": Scene(alone, 0.04, ["projections", "timeouts"], True),
+    "full": Scene(full, 0.04, ["streams"], False),
+    "replica": Scene(replica, 0.15, STORE + ["live"], False),
+    "no-master": Scene(lambda run: replica(run, False), 0.06, STORE + ["projections"], True),
+    "no-agent": Scene(without_agent, 0.06, STORE + ["projections"], True),
+}
