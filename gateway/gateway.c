@@ -33,7 +33,7 @@
  * For connections that were handed on: lighttpd, which stops at the same time,
  * gives those that it has 5 s.
  */
-#define STOP_PASSAGES_MS 6000
+#define STOP_PROXIES_MS 6000
 
 void
 gateway_give_room(uv_handle_t *h, size_t n, uv_buf_t *b)
@@ -99,10 +99,10 @@ free_handle(uv_handle_t *h)
 static bool
 has_room(const struct gateway *g)
 {
-	uint64_t n = g->counts.connections + g->counts.passages;
+	uint64_t n = g->metrics.connections + g->metrics.proxies;
 
 	return n < g->options->max_connections &&
-	       2 * n + g->counts.calls + OTHER_FILES < g->max_files;
+	       2 * n + g->metrics.calls + OTHER_FILES < g->max_files;
 }
 
 /* The next that waits at a listener, if one does; the listener then goes on. */
@@ -193,15 +193,15 @@ on_stop_timer(uv_timer_t *stop)
 {
 	struct gateway *g = stop->loop->data;
 	int64_t now = (int64_t)uv_now(stop->loop);
-	struct passage *p;
+	struct http1_proxy *p;
 	struct tcp_session *t;
 	struct session *s;
 
 	while ((t = LIST_FIRST(&g->tcp_sessions)) != NULL)
 		tcp_session_close(t);
-	for (p = LIST_FIRST(&g->passages); p != NULL; p = LIST_NEXT(p, link))
-		if (now - g->stopping_ms >= STOP_PASSAGES_MS)
-			passage_close(p);
+	for (p = LIST_FIRST(&g->proxies); p != NULL; p = LIST_NEXT(p, link))
+		if (now - g->stopping_ms >= STOP_PROXIES_MS)
+			http1_proxy_close(p);
 	for (s = LIST_FIRST(&g->sessions); s != NULL; s = LIST_NEXT(s, link))
 		if (g->has_ended_calls)
 			session_close(s);
@@ -223,7 +223,7 @@ on_signal(uv_signal_t *signal, int number)
 	(void)number;
 	if (uv_is_active((uv_handle_t *)&g->stop))
 		return;
-	log_info("stop", "calls=%" PRIu64, g->counts.calls);
+	log_info("stop", "calls=%" PRIu64, g->metrics.calls);
 	uv_prepare_stop(&g->full);
 	for (i = 0; i < g->options->nports; i++)
 		uv_close((uv_handle_t *)&g->listeners[i], NULL);
@@ -244,10 +244,10 @@ on_moment(uv_timer_t *each_moment)
 	struct gateway *g = each_moment->loop->data;
 	int64_t now = (int64_t)uv_now(&g->loop);
 	struct tcp_session *t;
-	struct passage *p;
+	struct http1_proxy *p;
 
-	for (p = LIST_FIRST(&g->passages); p != NULL; p = LIST_NEXT(p, link))
-		passage_check(p, now);
+	for (p = LIST_FIRST(&g->proxies); p != NULL; p = LIST_NEXT(p, link))
+		http1_proxy_check(p, now);
 	for (t = LIST_FIRST(&g->tcp_sessions); t != NULL;
 	     t = LIST_NEXT(t, link))
 		tcp_session_check(t, now);
@@ -267,7 +267,7 @@ on_second(uv_timer_t *each_second)
 	}
 	for (s = LIST_FIRST(&g->sessions); s != NULL; s = LIST_NEXT(s, link))
 		session_check(s, now);
-	workers_check(&g->workers, now);
+	worker_pool_check(&g->workers, now);
 	log_burst_settle(&g->failures, clock_mono_ms());
 	log_burst_settle(&g->limits, clock_mono_ms());
 }
@@ -275,9 +275,9 @@ on_second(uv_timer_t *each_second)
 void
 gateway_note_limit(struct gateway *g, enum limit limit)
 {
-	g->counts.refused[limit]++;
+	g->metrics.refused[limit]++;
 	if (log_burst_admit(&g->limits, clock_mono_ms()))
-		log_warn("limit", "reached: %s", counts_limit_name(limit));
+		log_warn("limit", "reached: %s", metrics_limit_name(limit));
 }
 
 bool
@@ -286,7 +286,7 @@ gateway_has_room(struct gateway *g, size_t held, size_t more)
 	bool is_modest = held <= g->max_unread / MODEST_SHARE;
 	size_t most = is_modest ? g->max_unread : g->max_unread / 2;
 
-	if (g->counts.unread_bytes + more <= most)
+	if (g->metrics.unread_bytes + more <= most)
 		return true;
 	gateway_note_limit(g, LIMIT_BYTES);
 	return false;
@@ -321,7 +321,7 @@ start_in_background(struct gateway *g)
 	uv_timer_start(&g->each_second, on_second, 1000, 1000);
 	uv_timer_init(&g->loop, &g->each_moment);
 	uv_timer_start(
-	    &g->each_moment, on_moment, PASSAGE_CHECK_MS, PASSAGE_CHECK_MS);
+	    &g->each_moment, on_moment, PROXY_CHECK_MS, PROXY_CHECK_MS);
 	uv_signal_init(&g->loop, &g->signals[0]);
 	uv_signal_start(&g->signals[0], on_signal, SIGTERM);
 	uv_signal_init(&g->loop, &g->signals[1]);
@@ -358,8 +358,8 @@ make_gateway(const struct options *o)
 	g->listeners = xcalloc(o->nports, sizeof(*g->listeners));
 	uv_loop_init(&g->loop);
 	g->loop.data = g;
-	outlets_init(&g->outlets, &g->loop);
-	workers_init(&g->workers, g, o->workers, o->nworkers);
+	output_queue_init(&g->outputs, &g->loop);
+	worker_pool_init(&g->workers, g, o->workers, o->nworkers);
 	start_in_background(g);
 	return g;
 }
@@ -381,11 +381,11 @@ free_gateway(struct gateway *g)
 	 */
 	sigfillset(&all);
 	pthread_sigmask(SIG_BLOCK, &all, NULL);
-	workers_close(&g->workers);
+	worker_pool_close(&g->workers);
 	uv_walk(&g->loop, close_handle, NULL);
 	uv_run(&g->loop, UV_RUN_DEFAULT);
 	uv_loop_close(&g->loop);
-	workers_fini(&g->workers);
+	worker_pool_fini(&g->workers);
 	buf_fini(&g->message);
 	free(g->listeners);
 	free(g);

@@ -18,7 +18,7 @@
 #define GATEWAY_ROOM 65536
 
 struct door;
-struct passage;
+struct http1_proxy;
 struct session;
 struct tcp_session;
 
@@ -32,13 +32,13 @@ struct gateway {
 	uv_timer_t stop;     /* active: the gateway is stopping */
 	int64_t stopping_ms; /* since then */
 	bool has_ended_calls;
-	struct outlets outlets;
-	struct workers workers;
-	struct counts counts;
+	struct output_queue outputs;
+	struct worker_pool workers;
+	struct metrics metrics;
 	uint64_t max_unread;               /* bytes */
 	uint64_t max_files;                /* that may be open */
 	TAILQ_HEAD(door_list, door) doors; /* the oldest first */
-	LIST_HEAD(passage_list, passage) passages;
+	LIST_HEAD(passage_list, http1_proxy) proxies;
 	LIST_HEAD(session_list, session) sessions;
 	LIST_HEAD(tcp_session_list, tcp_session) tcp_sessions;
 	struct log_burst failures;  /* that clients were told of */

@@ -22,10 +22,10 @@
 static void
 on_closed(uv_handle_t *h)
 {
-	struct passage_side *side = h->data;
-	struct passage *p = side->passage;
+	struct proxy_side *side = h->data;
+	struct http1_proxy *p = side->proxy;
 
-	outlet_fini(&side->outlet);
+	output_buffer_fini(&side->output);
 	if (--p->nopen > 0)
 		return;
 	free(p->client.stream);
@@ -33,12 +33,12 @@ on_closed(uv_handle_t *h)
 }
 
 void
-passage_close(struct passage *p)
+http1_proxy_close(struct http1_proxy *p)
 {
 	if (uv_is_closing((uv_handle_t *)&p->pipe))
 		return;
 	LIST_REMOVE(p, link);
-	p->gateway->counts.passages--;
+	p->gateway->metrics.proxies--;
 	uv_close((uv_handle_t *)p->client.stream, on_closed);
 	uv_close((uv_handle_t *)&p->pipe, on_closed);
 }
@@ -46,10 +46,10 @@ passage_close(struct passage *p)
 static void
 on_end_told(uv_shutdown_t *end, int status)
 {
-	struct passage_side *side = end->data;
+	struct proxy_side *side = end->data;
 
 	if (status != 0 || (side->has_ended && side->other->is_told))
-		passage_close(side->passage);
+		http1_proxy_close(side->proxy);
 }
 
 /*
@@ -60,27 +60,28 @@ on_end_told(uv_shutdown_t *end, int status)
  * ends.
  */
 static bool
-may_hear_of_end(const struct passage_side *side)
+may_hear_of_end(const struct proxy_side *side)
 {
-	const struct passage *p = side->passage;
+	const struct http1_proxy *p = side->proxy;
 	unsigned int checks = p->has_answer ? QUIET_CHECKS : SILENT_CHECKS;
 
 	return side == &p->client || p->server.has_ended ||
-	       (outlet_left(&p->client.outlet) == 0 && p->nquiet >= checks);
+	       (output_buffer_left(&p->client.output) == 0 &&
+		   p->nquiet >= checks);
 }
 
 /* Once a side has all that the other has said, and it has ended, it is told. */
 static void
-pass_on_end(struct passage_side *side)
+pass_on_end(struct proxy_side *side)
 {
 	if (!side->other->has_ended || side->is_told ||
-	    outlet_left(&side->outlet) > 0 || !may_hear_of_end(side))
+	    output_buffer_left(&side->output) > 0 || !may_hear_of_end(side))
 		return;
 	side->is_told = true;
-	side->passage->told_ms = (int64_t)uv_now(side->stream->loop);
+	side->proxy->told_ms = (int64_t)uv_now(side->stream->loop);
 	side->end.data = side;
 	if (uv_shutdown(&side->end, side->stream, on_end_told) != 0)
-		passage_close(side->passage);
+		http1_proxy_close(side->proxy);
 }
 
 /*
@@ -90,37 +91,37 @@ pass_on_end(struct passage_side *side)
 static void
 on_read(uv_stream_t *stream, ssize_t n, const uv_buf_t *b)
 {
-	struct passage_side *side = stream->data, *other = side->other;
+	struct proxy_side *side = stream->data, *other = side->other;
 
-	if (n == UV_EOF || (n < 0 && side == &side->passage->server)) {
+	if (n == UV_EOF || (n < 0 && side == &side->proxy->server)) {
 		side->has_ended = true;
 		uv_read_stop(stream);
 		pass_on_end(other);
 		pass_on_end(side);
 	} else if (n < 0) {
-		passage_close(side->passage);
+		http1_proxy_close(side->proxy);
 	} else if (n > 0 && !other->is_deaf) {
-		side->passage->has_answer = side == &side->passage->server;
-		buf_add(&other->outlet.out, b->base, (size_t)n);
-		outlet_flush(&other->outlet);
-		if (outlet_left(&other->outlet) >= OUTLET_FULL)
+		side->proxy->has_answer = side == &side->proxy->server;
+		buf_add(&other->output.out, b->base, (size_t)n);
+		output_buffer_flush(&other->output);
+		if (output_buffer_left(&other->output) >= OUTPUT_BUFFER_FULL)
 			uv_read_stop(stream);
 	}
 }
 
-static struct passage_side *
-side_of(struct outlet *o)
+static struct proxy_side *
+side_of(struct output_buffer *o)
 {
-	return (struct passage_side *)((char *)o -
-				       offsetof(struct passage_side, outlet));
+	return (struct proxy_side *)((char *)o -
+				     offsetof(struct proxy_side, output));
 }
 
 static void
-on_written(struct outlet *o)
+on_written(struct output_buffer *o)
 {
-	struct passage_side *side = side_of(o);
+	struct proxy_side *side = side_of(o);
 
-	side->passage->nquiet = 0;
+	side->proxy->nquiet = 0;
 	if (side->other->has_ended)
 		pass_on_end(side);
 	else
@@ -128,12 +129,12 @@ on_written(struct outlet *o)
 }
 
 static void
-on_broken(struct outlet *o)
+on_broken(struct output_buffer *o)
 {
-	struct passage_side *side = side_of(o);
+	struct proxy_side *side = side_of(o);
 
-	if (side == &side->passage->client || buf_failed(&o->out)) {
-		passage_close(side->passage);
+	if (side == &side->proxy->client || buf_failed(&o->out)) {
+		http1_proxy_close(side->proxy);
 		return;
 	}
 	/* The web server may have answered before it closed the connection. */
@@ -142,61 +143,61 @@ on_broken(struct outlet *o)
 	uv_read_start(side->other->stream, gateway_give_room, on_read);
 }
 
-static const struct outlet_events outlet_events = {
+static const struct output_events output_events = {
     .written = on_written, .broken = on_broken};
 
 static void
-set_up(struct passage_side *side, struct passage *p, uv_stream_t *stream)
+set_up(struct proxy_side *side, struct http1_proxy *p, uv_stream_t *stream)
 {
-	side->passage = p;
+	side->proxy = p;
 	side->stream = stream;
 	side->other = side == &p->client ? &p->server : &p->client;
 	stream->data = side;
-	outlet_init(
-	    &side->outlet, &p->gateway->outlets, stream, &outlet_events);
+	output_buffer_init(
+	    &side->output, &p->gateway->outputs, stream, &output_events);
 	p->nopen++;
 }
 
 bool
-passage_begin(struct gateway *g, uv_tcp_t *tcp, struct slice first)
+http1_proxy_begin(struct gateway *g, uv_tcp_t *tcp, struct slice first)
 {
 	struct endpoint client = gateway_client(tcp);
 	struct endpoint server = gateway_server(tcp);
-	struct passage *p;
+	struct http1_proxy *p;
 	int fd;
 
 	errno = 0;
-	fd = workers_connect(g->options->http_socket);
+	fd = worker_pool_connect(g->options->http_socket);
 	if (fd < 0 && (errno == EAGAIN || errno == EMFILE))
 		return false;
 	p = xcalloc(1, sizeof(*p));
 	p->gateway = g;
-	LIST_INSERT_HEAD(&g->passages, p, link);
-	g->counts.passages++;
+	LIST_INSERT_HEAD(&g->proxies, p, link);
+	g->metrics.proxies++;
 	uv_pipe_init(&g->loop, &p->pipe, 0);
 	set_up(&p->client, p, (uv_stream_t *)tcp);
 	set_up(&p->server, p, (uv_stream_t *)&p->pipe);
 	if (fd < 0 || uv_pipe_open(&p->pipe, fd) != 0) {
-		passage_close(p);
+		http1_proxy_close(p);
 		return true;
 	}
-	endpoint_add_proxy_line(&p->server.outlet.out, &client, &server);
-	buf_add_slice(&p->server.outlet.out, first);
-	outlet_flush(&p->server.outlet);
+	endpoint_add_proxy_line(&p->server.output.out, &client, &server);
+	buf_add_slice(&p->server.output.out, first);
+	output_buffer_flush(&p->server.output);
 	uv_read_start(p->client.stream, gateway_give_room, on_read);
 	uv_read_start(p->server.stream, gateway_give_room, on_read);
 	return true;
 }
 
 void
-passage_check(struct passage *p, int64_t now)
+http1_proxy_check(struct http1_proxy *p, int64_t now)
 {
 	bool is_stopping = uv_is_active((uv_handle_t *)&p->gateway->stop);
 	int64_t linger_ms = is_stopping ? STOP_LINGER_MS : LINGER_MS;
 
 	p->nquiet++;
 	if (p->client.is_told && now - p->told_ms >= linger_ms)
-		passage_close(p);
+		http1_proxy_close(p);
 	else
 		pass_on_end(&p->server);
 }

@@ -1,5 +1,5 @@
 /*
- * passage - a connection that is handed on to the web server.
+ * http1_proxy - a connection that is handed on to the web server.
  *
  * The web server is told the client's address by a line of the PROXY protocol;
  * then bytes go both ways as they come, and as fast as they are read.
@@ -16,41 +16,42 @@
 struct gateway;
 
 /* One of its two connections. */
-struct passage_side {
+struct proxy_side {
 	uv_stream_t *stream;
-	struct outlet outlet; /* what the other has said */
-	struct passage *passage;
-	struct passage_side *other;
+	struct output_buffer output; /* what the other has said */
+	struct http1_proxy *proxy;
+	struct proxy_side *other;
 	bool has_ended; /* it says nothing more */
 	bool is_told;   /* that the other says nothing more */
 	bool is_deaf;   /* it takes nothing more */
 	uv_shutdown_t end;
 };
 
-struct passage {
+struct http1_proxy {
 	struct gateway *gateway;
-	struct passage_side client, server;
+	struct proxy_side client, server;
 	uv_pipe_t pipe; /* to the web server */
 	unsigned int nopen;
-	unsigned int nquiet; /* passage_check()s since a side took something */
-	bool has_answer;     /* the web server was the last to say something */
-	int64_t told_ms;     /* when a side was told of the other's end */
-	LIST_ENTRY(passage) link;
+	unsigned int
+	    nquiet;      /* http1_proxy_check()s since a side took something */
+	bool has_answer; /* the web server was the last to say something */
+	int64_t told_ms; /* when a side was told of the other's end */
+	LIST_ENTRY(http1_proxy) link;
 };
 
 /*
  * Take a connection, which is freed at its end, and what was read from it.
  * False: the web server has no room for it yet, and nothing was taken.
  */
-bool passage_begin(struct gateway *, uv_tcp_t *, struct slice first);
+bool http1_proxy_begin(struct gateway *, uv_tcp_t *, struct slice first);
 
 /*
- * To be called each PASSAGE_CHECK_MS, with uv_now(): end it if only one side
+ * To be called each PROXY_CHECK_MS, with uv_now(): end it if only one side
  * has, and the other has nothing to add.
  */
-#define PASSAGE_CHECK_MS 250
-void passage_check(struct passage *, int64_t now);
+#define PROXY_CHECK_MS 250
+void http1_proxy_check(struct http1_proxy *, int64_t now);
 
-void passage_close(struct passage *);
+void http1_proxy_close(struct http1_proxy *);
 
 #endif

@@ -22,7 +22,7 @@ print_total(struct buf *b, const char *name, const char *help)
 }
 
 const char *
-counts_limit_name(enum limit limit)
+metrics_limit_name(enum limit limit)
 {
 	static const char *const names[LIMITS] = {
 	    "connections", "bytes", "head", "silence", "request_time"};
@@ -31,7 +31,7 @@ counts_limit_name(enum limit limit)
 }
 
 void
-counts_print(struct buf *b, const struct counts *c)
+metrics_print(struct buf *b, const struct metrics *c)
 {
 	static const char *const outcomes[OUTCOMES] = {
 	    "answered", "cancelled", "refused", "failed"};
@@ -43,7 +43,7 @@ counts_print(struct buf *b, const struct counts *c)
 	print_gauge(b, "tcp_connections",
 	    "Open connections that use the TCP protocol.", c->tcp_connections);
 	print_gauge(b, "handed_on_connections",
-	    "Open connections passed to the web server.", c->passages);
+	    "Open connections passed to the web server.", c->proxies);
 	print_gauge(b, "calls", "Calls in progress.", c->calls);
 	print_gauge(b, "unread_bytes",
 	    "Bytes that workers and clients have not read yet.",
@@ -63,5 +63,5 @@ counts_print(struct buf *b, const struct counts *c)
 	for (i = 0; i < LIMITS; i++)
 		buf_printf(b,
 		    "rill_gateway_limited_total{limit=\"%s\"} %" PRIu64 "\n",
-		    counts_limit_name((enum limit)i), c->refused[i]);
+		    metrics_limit_name((enum limit)i), c->refused[i]);
 }

@@ -1,5 +1,5 @@
 /*
- * counts - what /gateway/metrics tells.
+ * metrics - what /gateway/metrics tells.
  */
 #ifndef GATEWAY_METRICS_H
 #define GATEWAY_METRICS_H
@@ -26,12 +26,12 @@ enum limit {
 	LIMITS
 };
 
-struct counts {
-	uint64_t connections; /* but for the passages */
+struct metrics {
+	uint64_t connections; /* but for the proxied ones */
 	uint64_t
 	    tcp_connections;   /* those of them that speak the TCP protocol */
 	uint64_t tcp_answers;  /* packages that workers have sent to these */
-	uint64_t passages;     /* handed on to the web server */
+	uint64_t proxies;      /* handed on to the web server */
 	uint64_t calls;        /* under way */
 	uint64_t unread_bytes; /* of requests and answers, in the gateway */
 	uint64_t ended[OUTCOMES];
@@ -39,10 +39,10 @@ struct counts {
 };
 
 /* One word, static. */
-const char *counts_limit_name(enum limit);
+const char *metrics_limit_name(enum limit);
 
 /* In the text format of Prometheus, which has this media type. */
-#define COUNTS_TYPE "text/plain; version=0.0.4"
-void counts_print(struct buf *, const struct counts *);
+#define METRICS_TYPE "text/plain; version=0.0.4"
+void metrics_print(struct buf *, const struct metrics *);
 
 #endif

@@ -2,10 +2,10 @@
 
 #include "gateway/output_buffer.h"
 
-#define KEPT_SIZE 4096 /* memory that an outlet keeps while it has nothing */
+#define KEPT_SIZE 4096 /* memory that a buffer keeps while it has nothing */
 
 void
-outlet_flush(struct outlet *o)
+output_buffer_flush(struct output_buffer *o)
 {
 	if (!o->is_due)
 		TAILQ_INSERT_TAIL(&o->all->due, o, link);
@@ -13,7 +13,7 @@ outlet_flush(struct outlet *o)
 }
 
 static void
-take_off_due(struct outlet *o)
+take_off_due(struct output_buffer *o)
 {
 	if (o->is_due)
 		TAILQ_REMOVE(&o->all->due, o, link);
@@ -21,7 +21,7 @@ take_off_due(struct outlet *o)
 }
 
 static void
-call_back(struct outlet *o, void (*event)(struct outlet *))
+call_back(struct output_buffer *o, void (*event)(struct output_buffer *))
 {
 	if (event != NULL)
 		event(o);
@@ -39,7 +39,7 @@ forget_bytes(struct buf *b)
 static void
 on_written(uv_write_t *request, int status)
 {
-	struct outlet *o = request->data;
+	struct output_buffer *o = request->data;
 
 	forget_bytes(&o->going);
 	if (uv_is_closing((uv_handle_t *)o->to))
@@ -48,14 +48,14 @@ on_written(uv_write_t *request, int status)
 		call_back(o, o->events->broken);
 		return;
 	}
-	outlet_flush(o);
+	output_buffer_flush(o);
 	if (o->out.n == 0)
 		call_back(o, o->events->written);
 }
 
 /* The system has taken n bytes of out, and takes the others when it can. */
 static int
-leave_rest(struct outlet *o, size_t n)
+leave_rest(struct output_buffer *o, size_t n)
 {
 	struct buf out = o->out;
 	uv_buf_t rest;
@@ -68,7 +68,7 @@ leave_rest(struct outlet *o, size_t n)
 }
 
 static void
-write_out(struct outlet *o)
+write_out(struct output_buffer *o)
 {
 	uv_buf_t all;
 	int n;
@@ -86,7 +86,7 @@ write_out(struct outlet *o)
 		n = leave_rest(o, (size_t)n);
 	else if (n >= 0) {
 		forget_bytes(&o->out);
-		outlet_flush(o); /* there may be more to fill in */
+		output_buffer_flush(o); /* there may be more to fill in */
 		call_back(o, o->events->written);
 	}
 	if (n < 0)
@@ -96,8 +96,8 @@ write_out(struct outlet *o)
 static void
 write_all(uv_prepare_t *before_waiting)
 {
-	struct outlets *all = before_waiting->data;
-	struct outlet *o;
+	struct output_queue *all = before_waiting->data;
+	struct output_buffer *o;
 
 	while ((o = TAILQ_FIRST(&all->due)) != NULL) {
 		take_off_due(o);
@@ -106,7 +106,7 @@ write_all(uv_prepare_t *before_waiting)
 }
 
 void
-outlets_init(struct outlets *all, uv_loop_t *loop)
+output_queue_init(struct output_queue *all, uv_loop_t *loop)
 {
 	TAILQ_INIT(&all->due);
 	uv_prepare_init(loop, &all->before_waiting);
@@ -116,14 +116,14 @@ outlets_init(struct outlets *all, uv_loop_t *loop)
 }
 
 void
-outlet_init(struct outlet *o, struct outlets *all, uv_stream_t *to,
-    const struct outlet_events *events)
+output_buffer_init(struct output_buffer *o, struct output_queue *all,
+    uv_stream_t *to, const struct output_events *events)
 {
-	*o = (struct outlet){.events = events, .to = to, .all = all};
+	*o = (struct output_buffer){.events = events, .to = to, .all = all};
 }
 
 void
-outlet_fini(struct outlet *o)
+output_buffer_fini(struct output_buffer *o)
 {
 	take_off_due(o);
 	buf_fini(&o->out);
@@ -131,7 +131,7 @@ outlet_fini(struct outlet *o)
 }
 
 void
-outlet_write_last(struct outlet *o)
+output_buffer_write_last(struct output_buffer *o)
 {
 	uv_buf_t all = uv_buf_init(o->out.p, (unsigned int)o->out.n);
 
@@ -140,7 +140,7 @@ outlet_write_last(struct outlet *o)
 }
 
 size_t
-outlet_left(const struct outlet *o)
+output_buffer_left(const struct output_buffer *o)
 {
 	return o->out.n + o->going.n;
 }

@@ -1,5 +1,5 @@
 /*
- * outlet - what is to be written to a connection.
+ * output_buffer - what is to be written to a connection.
  *
  * Bytes are gathered while events are dealt with, and written before the loop
  * waits again: with one system call, if the other side has room.
@@ -14,52 +14,52 @@
 #include "store/base/buf.h"
 
 /* So many bytes may wait; who has more to write had better wait, too. */
-#define OUTLET_FULL 65536
+#define OUTPUT_BUFFER_FULL 65536
 
-struct outlet;
+struct output_buffer;
 
 /* Those that have something to write. */
-struct outlets {
+struct output_queue {
 	uv_prepare_t before_waiting;
-	TAILQ_HEAD(outlets_waiting, outlet) due;
+	TAILQ_HEAD(, output_buffer) due;
 };
 
-/* Called back for an outlet; NULL where there is nothing to do. */
-struct outlet_events {
+/* Called back for a buffer; NULL where there is nothing to do. */
+struct output_events {
 	/* Add to out what is to be written. */
-	void (*fill)(struct outlet *);
+	void (*fill)(struct output_buffer *);
 	/* All has been written. */
-	void (*written)(struct outlet *);
+	void (*written)(struct output_buffer *);
 	/* The other side takes nothing more, or memory has run out. */
-	void (*broken)(struct outlet *);
+	void (*broken)(struct output_buffer *);
 };
 
-struct outlet {
-	struct buf out; /* add to it, then call outlet_flush() */
-	const struct outlet_events *events;
+struct output_buffer {
+	struct buf out; /* add to it, then call output_buffer_flush() */
+	const struct output_events *events;
 	uv_stream_t *to;
 	struct buf going; /* the system takes it when it has room */
 	uv_write_t request;
-	struct outlets *all;
+	struct output_queue *all;
 	bool is_due;
-	TAILQ_ENTRY(outlet) link;
+	TAILQ_ENTRY(output_buffer) link;
 };
 
-void outlets_init(struct outlets *, uv_loop_t *);
+void output_queue_init(struct output_queue *, uv_loop_t *);
 
-void outlet_init(struct outlet *, struct outlets *, uv_stream_t *to,
-    const struct outlet_events *);
+void output_buffer_init(struct output_buffer *, struct output_queue *,
+    uv_stream_t *to, const struct output_events *);
 
 /* In the callback of uv_close(), by which its connection was closed. */
-void outlet_fini(struct outlet *);
+void output_buffer_fini(struct output_buffer *);
 
 /* Have fill called, and all written, before the loop waits again. */
-void outlet_flush(struct outlet *);
+void output_buffer_flush(struct output_buffer *);
 
 /* Write what there is room for now: the connection is about to be closed. */
-void outlet_write_last(struct outlet *);
+void output_buffer_write_last(struct output_buffer *);
 
 /* How many bytes the other side has not taken. */
-size_t outlet_left(const struct outlet *);
+size_t output_buffer_left(const struct output_buffer *);
 
 #endif

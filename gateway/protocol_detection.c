@@ -29,8 +29,8 @@ static void
 free_door(struct door *d)
 {
 	TAILQ_REMOVE(&d->gateway->doors, d, link);
-	d->gateway->counts.connections--;
-	outlet_fini(&d->outlet);
+	d->gateway->metrics.connections--;
+	output_buffer_fini(&d->output);
 	buf_fini(&d->said);
 	free(d);
 }
@@ -59,21 +59,21 @@ on_rest(uv_stream_t *tcp, ssize_t n, const uv_buf_t *b)
 }
 
 static void
-on_written(struct outlet *o)
+on_written(struct output_buffer *o)
 {
 	struct door *d =
-	    (struct door *)((char *)o - offsetof(struct door, outlet));
+	    (struct door *)((char *)o - offsetof(struct door, output));
 
 	uv_shutdown(&d->end, (uv_stream_t *)d->tcp, NULL);
 }
 
 static void
-on_broken(struct outlet *o)
+on_broken(struct output_buffer *o)
 {
-	door_close((struct door *)((char *)o - offsetof(struct door, outlet)));
+	door_close((struct door *)((char *)o - offsetof(struct door, output)));
 }
 
-static const struct outlet_events outlet_events = {
+static const struct output_events output_events = {
     .written = on_written, .broken = on_broken};
 
 /* The only answer on this connection. */
@@ -81,17 +81,17 @@ static void
 answer_http1(
     struct door *d, const char *status, const char *type, struct slice text)
 {
-	struct buf *out = &d->outlet.out;
+	struct buf *out = &d->output.out;
 
-	outlet_init(&d->outlet, &d->gateway->outlets, (uv_stream_t *)d->tcp,
-	    &outlet_events);
+	output_buffer_init(&d->output, &d->gateway->outputs,
+	    (uv_stream_t *)d->tcp, &output_events);
 	buf_printf(out,
 	    "HTTP/1.1 %s\r\nContent-Type: %s\r\n"
 	    "Content-Length: %zu\r\nConnection: close\r\n\r\n",
 	    status, type, text.n);
 	buf_add_slice(out, text);
 	d->is_answered = true;
-	outlet_flush(&d->outlet);
+	output_buffer_flush(&d->output);
 	uv_read_stop((uv_stream_t *)d->tcp);
 	uv_read_start((uv_stream_t *)d->tcp, gateway_give_room, on_rest);
 }
@@ -101,9 +101,9 @@ tell_metrics(struct door *d)
 {
 	struct buf text = {0};
 
-	counts_print(&text, &d->gateway->counts);
-	answer_http1(d, "200 OK", COUNTS_TYPE, buf_slice(&text));
-	buf_fini_part(&text, &d->outlet.out);
+	metrics_print(&text, &d->gateway->metrics);
+	answer_http1(d, "200 OK", METRICS_TYPE, buf_slice(&text));
+	buf_fini_part(&text, &d->output.out);
 }
 
 static void
@@ -120,14 +120,14 @@ tell_where_to_go(struct door *d)
 		    url);
 	answer_http1(
 	    d, "421 Misdirected Request", "text/plain", buf_slice(&text));
-	buf_fini_part(&text, &d->outlet.out);
+	buf_fini_part(&text, &d->output.out);
 }
 
 static void
 begin_session(struct door *d)
 {
 	uv_read_stop((uv_stream_t *)d->tcp);
-	session_begin(d->gateway, d->tcp, buf_slice(&d->said));
+	http2_session_begin(d->gateway, d->tcp, buf_slice(&d->said));
 	free_door(d);
 }
 
@@ -136,7 +136,8 @@ static void
 hand_on(struct door *d)
 {
 	uv_read_stop((uv_stream_t *)d->tcp);
-	d->is_waiting = !passage_begin(d->gateway, d->tcp, buf_slice(&d->said));
+	d->is_waiting =
+	    !http1_proxy_begin(d->gateway, d->tcp, buf_slice(&d->said));
 	if (!d->is_waiting)
 		free_door(d);
 }
@@ -177,7 +178,7 @@ door_open(struct gateway *g, uv_tcp_t *tcp)
 	d->since_ms = (int64_t)uv_now(&g->loop);
 	tcp->data = d;
 	TAILQ_INSERT_TAIL(&g->doors, d, link);
-	g->counts.connections++;
+	g->metrics.connections++;
 	uv_read_start((uv_stream_t *)tcp, gateway_give_room, on_read);
 }
 

@@ -22,7 +22,7 @@ struct door {
 	uv_tcp_t *tcp;
 	int64_t since_ms;
 	struct buf said; /* not enough to know what it speaks */
-	struct outlet outlet;
+	struct output_buffer output;
 	bool is_answered; /* the client is to close it */
 	bool is_waiting;  /* the web server has no room for it yet */
 	uv_shutdown_t end;

@@ -40,7 +40,7 @@ struct channel {
 	struct asker *asker; /* NULL: it is idle, or being closed */
 	TAILQ_ENTRY(channel) link;
 	int64_t idle_since_ms;
-	struct outlet outlet;
+	struct output_buffer output;
 	struct fastcgi_reader reader;
 	bool may_repeat;   /* its request is whole, and short */
 	bool has_answered; /* something has come for this request */
@@ -48,11 +48,12 @@ struct channel {
 };
 
 void
-workers_init(struct workers *w, struct gateway *g, char *const *paths, size_t n)
+worker_pool_init(
+    struct worker_pool *w, struct gateway *g, char *const *paths, size_t n)
 {
 	size_t i;
 
-	*w = (struct workers){.gateway = g, .n = n};
+	*w = (struct worker_pool){.gateway = g, .n = n};
 	TAILQ_INIT(&w->waiting);
 	w->all = xcalloc(n, sizeof(*w->all));
 	for (i = 0; i < n; i++) {
@@ -68,7 +69,7 @@ on_closed(uv_handle_t *h)
 {
 	struct channel *c = h->data;
 
-	outlet_fini(&c->outlet);
+	output_buffer_fini(&c->output);
 	free(c);
 }
 
@@ -144,7 +145,8 @@ break_off(struct channel *c, enum worker_failure why)
 static void
 end_request(struct channel *c)
 {
-	bool is_done = c->asker->has_said_all && outlet_left(&c->outlet) == 0;
+	bool is_done =
+	    c->asker->has_said_all && output_buffer_left(&c->output) == 0;
 	struct asker *a;
 
 	asker_go_on(
@@ -184,7 +186,7 @@ static bool
 is_surely_unread(const struct channel *c, ssize_t error)
 {
 	return c->may_repeat && !c->has_answered &&
-	       (c->is_deaf || outlet_left(&c->outlet) > 0 ||
+	       (c->is_deaf || output_buffer_left(&c->output) > 0 ||
 		   error == UV_ECONNRESET);
 }
 
@@ -203,13 +205,13 @@ on_read(uv_stream_t *pipe, ssize_t n, const uv_buf_t *b)
 }
 
 static struct channel *
-channel_of(struct outlet *o)
+channel_of(struct output_buffer *o)
 {
-	return (struct channel *)((char *)o - offsetof(struct channel, outlet));
+	return (struct channel *)((char *)o - offsetof(struct channel, output));
 }
 
 static void
-on_written(struct outlet *o)
+on_written(struct output_buffer *o)
 {
 	struct channel *c = channel_of(o);
 
@@ -222,7 +224,7 @@ on_written(struct outlet *o)
  * read behind it.
  */
 static void
-on_deaf(struct outlet *o)
+on_deaf(struct output_buffer *o)
 {
 	struct channel *c = channel_of(o);
 
@@ -231,11 +233,11 @@ on_deaf(struct outlet *o)
 		break_off(c, WORKER_LOST);
 }
 
-static const struct outlet_events outlet_events = {
+static const struct output_events output_events = {
     .written = on_written, .broken = on_deaf};
 
 int
-workers_connect(const char *path)
+worker_pool_connect(const char *path)
 {
 	struct sockaddr_un a = {.sun_family = AF_UNIX};
 	int fd;
@@ -252,9 +254,9 @@ workers_connect(const char *path)
 }
 
 static struct channel *
-open_channel(struct workers *w, struct worker *worker)
+open_channel(struct worker_pool *w, struct worker *worker)
 {
-	int fd = workers_connect(worker->path);
+	int fd = worker_pool_connect(worker->path);
 	struct channel *c;
 
 	if (fd < 0)
@@ -263,8 +265,8 @@ open_channel(struct workers *w, struct worker *worker)
 	c->worker = worker;
 	uv_pipe_init(&w->gateway->loop, &c->pipe, 0);
 	c->pipe.data = c;
-	outlet_init(&c->outlet, &w->gateway->outlets, (uv_stream_t *)&c->pipe,
-	    &outlet_events);
+	output_buffer_init(&c->output, &w->gateway->outputs,
+	    (uv_stream_t *)&c->pipe, &output_events);
 	if (uv_pipe_open(&c->pipe, fd) != 0) {
 		close(fd);
 		close_channel(c);
@@ -276,7 +278,7 @@ open_channel(struct workers *w, struct worker *worker)
 
 /* NULL: no worker can be reached now. */
 static struct worker *
-choose_worker(struct workers *w, bool wants_new)
+choose_worker(struct worker_pool *w, bool wants_new)
 {
 	int64_t now = (int64_t)uv_now(&w->gateway->loop);
 	struct worker *best = NULL, *next;
@@ -294,7 +296,7 @@ choose_worker(struct workers *w, bool wants_new)
 }
 
 static struct channel *
-take_channel(struct workers *w, bool wants_new)
+take_channel(struct worker_pool *w, bool wants_new)
 {
 	struct channel *c = NULL;
 	struct worker *worker;
@@ -321,11 +323,11 @@ begin_request(struct channel *c, struct asker *a)
 	c->has_answered = false;
 	a->events->ready(a);
 	c->may_repeat =
-	    a->has_said_all && c->outlet.out.n <= WORKER_READS_AT_ONCE;
+	    a->has_said_all && c->output.out.n <= WORKER_READS_AT_ONCE;
 }
 
 static void
-take_off_waiting(struct workers *w, struct asker *a)
+take_off_waiting(struct worker_pool *w, struct asker *a)
 {
 	a->is_waiting = false;
 	TAILQ_REMOVE(&w->waiting, a, link);
@@ -336,7 +338,7 @@ take_off_waiting(struct workers *w, struct asker *a)
 static void
 try_again(uv_timer_t *again)
 {
-	struct workers *w = again->data;
+	struct worker_pool *w = again->data;
 	int64_t now = (int64_t)uv_now(again->loop);
 	struct asker *a, *next;
 	struct channel *c;
@@ -355,7 +357,7 @@ try_again(uv_timer_t *again)
 }
 
 void
-workers_ask(struct workers *w, struct asker *a)
+worker_pool_ask(struct worker_pool *w, struct asker *a)
 {
 	struct channel *c = take_channel(w, a->wants_new);
 
@@ -371,7 +373,7 @@ workers_ask(struct workers *w, struct asker *a)
 }
 
 void
-workers_leave(struct workers *w, struct asker *a)
+worker_pool_leave(struct worker_pool *w, struct asker *a)
 {
 	struct channel *c = a->channel;
 
@@ -379,7 +381,7 @@ workers_leave(struct workers *w, struct asker *a)
 		take_off_waiting(w, a);
 	if (c != NULL) {
 		if (a->talks)
-			outlet_write_last(&c->outlet);
+			output_buffer_write_last(&c->output);
 		part_from_asker(c);
 		close_channel(c);
 	}
@@ -395,7 +397,7 @@ is_oldest_unused(const struct worker *worker, int64_t now)
 }
 
 void
-workers_check(struct workers *w, int64_t now)
+worker_pool_check(struct worker_pool *w, int64_t now)
 {
 	struct worker *worker;
 
@@ -405,7 +407,7 @@ workers_check(struct workers *w, int64_t now)
 }
 
 void
-workers_close(struct workers *w)
+worker_pool_close(struct worker_pool *w)
 {
 	size_t i;
 
@@ -414,7 +416,7 @@ workers_close(struct workers *w)
 }
 
 void
-workers_fini(struct workers *w)
+worker_pool_fini(struct worker_pool *w)
 {
 	free(w->all);
 }
@@ -422,8 +424,8 @@ workers_fini(struct workers *w)
 struct buf *
 asker_out(struct asker *a)
 {
-	outlet_flush(&a->channel->outlet);
-	return &a->channel->outlet.out;
+	output_buffer_flush(&a->channel->output);
+	return &a->channel->output.out;
 }
 
 void

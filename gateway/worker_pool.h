@@ -1,5 +1,5 @@
 /*
- * workers - who answers, and the connections to them.
+ * worker_pool - who answers, and the connections to them.
  *
  * A connection carries one request at a time and is used again.  A request goes
  * to the worker that has the fewest.  While none can be reached, as when they
@@ -31,7 +31,7 @@ enum worker_failure {
 	WORKER_UNREAD  /* likewise, but before it read the request: ask again */
 };
 
-/* Called back for who asks; only ready also from within workers_ask(). */
+/* Called back for who asks; only ready also from within worker_pool_ask(). */
 struct asker_events {
 	/* A worker listens: write the request to asker_out(). */
 	void (*ready)(struct asker *);
@@ -59,7 +59,7 @@ struct asker {
 	TAILQ_ENTRY(asker) link;
 };
 
-struct workers {
+struct worker_pool {
 	struct gateway *gateway;
 	struct worker *all;
 	size_t n;
@@ -69,36 +69,36 @@ struct workers {
 };
 
 /* The paths of their sockets are borrowed. */
-void workers_init(
-    struct workers *, struct gateway *, char *const *paths, size_t n);
+void worker_pool_init(
+    struct worker_pool *, struct gateway *, char *const *paths, size_t n);
 
 /* Close connections that were not used for some seconds; now by uv_now(). */
-void workers_check(struct workers *, int64_t now);
+void worker_pool_check(struct worker_pool *, int64_t now);
 
 /*
  * When the loop has ended, since nobody asks any more: close the connections
  * that are left.  They do not keep it going.
  */
-void workers_close(struct workers *);
+void worker_pool_close(struct worker_pool *);
 
 /*
  * Connect to a Unix socket; -1: nobody listens, or there is no room, with errno
  * EAGAIN or EMFILE.  That does not wait.
  */
-int workers_connect(const char *path);
+int worker_pool_connect(const char *path);
 
 /* When it has ended again. */
-void workers_fini(struct workers *);
+void worker_pool_fini(struct worker_pool *);
 
 /* Have a worker answer: ready is called when one can be told the request. */
-void workers_ask(struct workers *, struct asker *);
+void worker_pool_ask(struct worker_pool *, struct asker *);
 
 /*
  * Want no answer any more.  The worker learns it by the end of the connection,
  * behind what an asker that talks has said.
  * Does nothing for who asks nobody.
  */
-void workers_leave(struct workers *, struct asker *);
+void worker_pool_leave(struct worker_pool *, struct asker *);
 
 /* Add to it what the worker is to be told, before the loop waits again. */
 struct buf *asker_out(struct asker *);

@@ -78,7 +78,7 @@ hold(struct call *c, size_t n)
 {
 	c->held += n;
 	c->session->held += n;
-	c->session->gateway->counts.unread_bytes += n;
+	c->session->gateway->metrics.unread_bytes += n;
 }
 
 static void
@@ -86,10 +86,10 @@ let_go(struct call *c, size_t n)
 {
 	c->held -= n;
 	c->session->held -= n;
-	c->session->gateway->counts.unread_bytes -= n;
+	c->session->gateway->metrics.unread_bytes -= n;
 }
 
-static struct workers *
+static struct worker_pool *
 workers_of(const struct call *c)
 {
 	return &c->session->gateway->workers;
@@ -107,7 +107,7 @@ call_new(struct session *s, int32_t id)
 	c->asker.events = &asker_events;
 	c->outcome = OUTCOME_CANCELLED;
 	LIST_INSERT_HEAD(&s->calls, c, link);
-	s->gateway->counts.calls++;
+	s->gateway->metrics.calls++;
 	return c;
 }
 
@@ -129,13 +129,13 @@ drop_deadline(struct call *c)
 void
 call_free(struct call *c)
 {
-	struct counts *counts = &c->session->gateway->counts;
+	struct metrics *metrics = &c->session->gateway->metrics;
 
-	workers_leave(workers_of(c), &c->asker);
+	worker_pool_leave(workers_of(c), &c->asker);
 	drop_deadline(c);
 	let_go(c, c->held);
-	counts->calls--;
-	counts->ended[c->outcome]++;
+	metrics->calls--;
+	metrics->ended[c->outcome]++;
 	LIST_REMOVE(c, link);
 	if (c->is_due)
 		TAILQ_REMOVE(&c->session->due, c, due);
@@ -153,7 +153,7 @@ tell_client(struct call *c)
 	if (!c->is_due)
 		TAILQ_INSERT_TAIL(&c->session->due, c, due);
 	c->is_due = true;
-	outlet_flush(&c->session->outlet);
+	output_buffer_flush(&c->session->output);
 }
 
 static void
@@ -216,7 +216,7 @@ end_call(struct call *c, enum cause cause)
 	if (c->is_answered)
 		return;
 	log_failure(c, slice_str(f->sentence));
-	workers_leave(workers_of(c), &c->asker);
+	worker_pool_leave(workers_of(c), &c->asker);
 	drop_deadline(c);
 	forget_request(c);
 	c->outcome = f->outcome;
@@ -312,15 +312,15 @@ pass_on_request(struct call *c)
 	if (buf_failed(&c->request.parameters) || buf_failed(&c->body))
 		end_call(c, NO_ROOM);
 	else
-		workers_ask(workers_of(c), &c->asker);
+		worker_pool_ask(workers_of(c), &c->asker);
 }
 
 static void
 tell_metrics(struct call *c)
 {
 	c->answer = (struct answer){.part = ANSWER_BODY, .status = 200};
-	buf_add_str(&c->answer.head, "content-type: " COUNTS_TYPE "\n");
-	counts_print(&c->out, &c->session->gateway->counts);
+	buf_add_str(&c->answer.head, "content-type: " METRICS_TYPE "\n");
+	metrics_print(&c->out, &c->session->gateway->metrics);
 	hold(c, c->out.n);
 	c->is_answered = true;
 	tell_client(c);
@@ -445,7 +445,7 @@ on_written(struct asker *a)
 	if (!c->is_whole) {
 		nghttp2_session_consume_stream(
 		    c->session->h2, c->id, n - ahead);
-		outlet_flush(&c->session->outlet);
+		output_buffer_flush(&c->session->output);
 	}
 }
 
@@ -469,7 +469,7 @@ static bool
 may_read_on(const struct call *c)
 {
 	const struct gateway *g = c->session->gateway;
-	size_t left = c->out.n - c->out_at, all = g->counts.unread_bytes;
+	size_t left = c->out.n - c->out_at, all = g->metrics.unread_bytes;
 
 	if (left == 0)
 		return true;
@@ -531,7 +531,7 @@ on_failed(struct asker *a, enum worker_failure why)
 		if (++c->repeats > MOST_REPEATS)
 			end_call(c, LOST_WORKER);
 		else
-			workers_ask(workers_of(c), a);
+			worker_pool_ask(workers_of(c), a);
 		break;
 	case WORKER_ABSENT:
 		end_call(c, NO_WORKER);

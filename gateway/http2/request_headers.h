@@ -1,5 +1,5 @@
 /*
- * request - the head of a call, as a worker is told it.
+ * request_headers - the head of a call, as a worker is told it.
  *
  * Headers become parameters of CGI: accept-language is HTTP_ACCEPT_LANGUAGE.
  * One with other characters than letters, digits and hyphens in its name is

@@ -169,7 +169,7 @@ on_closed(uv_handle_t *tcp)
 {
 	struct session *s = tcp->data;
 
-	outlet_fini(&s->outlet);
+	output_buffer_fini(&s->output);
 	nghttp2_session_del(s->h2);
 	buf_fini(&s->parameters);
 	free(s);
@@ -188,7 +188,7 @@ session_close(struct session *s)
 		call_free(c);
 	}
 	LIST_REMOVE(s, link);
-	s->gateway->counts.connections--;
+	s->gateway->metrics.connections--;
 	uv_close((uv_handle_t *)s->tcp, on_closed);
 }
 
@@ -201,7 +201,7 @@ take_bytes(struct session *s, struct slice bytes)
 	if (n < 0)
 		session_close(s);
 	else
-		outlet_flush(&s->outlet);
+		output_buffer_flush(&s->output);
 }
 
 static bool
@@ -227,9 +227,9 @@ on_read(uv_stream_t *tcp, ssize_t n, const uv_buf_t *b)
 }
 
 static struct session *
-session_of(struct outlet *o)
+session_of(struct output_buffer *o)
 {
-	return (struct session *)((char *)o - offsetof(struct session, outlet));
+	return (struct session *)((char *)o - offsetof(struct session, output));
 }
 
 /*
@@ -245,7 +245,7 @@ end_session(struct session *s)
 }
 
 static void
-fill_outlet(struct outlet *o)
+fill_output(struct output_buffer *o)
 {
 	struct session *s = session_of(o);
 	const uint8_t *p;
@@ -259,7 +259,7 @@ fill_outlet(struct outlet *o)
 		c->is_due = false;
 		call_answer(c);
 	}
-	while (o->out.n < OUTLET_FULL &&
+	while (o->out.n < OUTPUT_BUFFER_FULL &&
 	       (n = nghttp2_session_mem_send(s->h2, &p)) > 0)
 		buf_add(&o->out, p, (size_t)n);
 	if (n < 0) {
@@ -274,22 +274,22 @@ fill_outlet(struct outlet *o)
 }
 
 static void
-on_written(struct outlet *o)
+on_written(struct output_buffer *o)
 {
 	session_of(o)->alive_ms = (int64_t)uv_now(o->to->loop);
 }
 
 static void
-on_broken(struct outlet *o)
+on_broken(struct output_buffer *o)
 {
 	session_close(session_of(o));
 }
 
-static const struct outlet_events outlet_events = {
-    .fill = fill_outlet, .written = on_written, .broken = on_broken};
+static const struct output_events output_events = {
+    .fill = fill_output, .written = on_written, .broken = on_broken};
 
 void
-session_begin(struct gateway *g, uv_tcp_t *tcp, struct slice first)
+http2_session_begin(struct gateway *g, uv_tcp_t *tcp, struct slice first)
 {
 	struct session *s = xcalloc(1, sizeof(*s));
 
@@ -300,9 +300,9 @@ session_begin(struct gateway *g, uv_tcp_t *tcp, struct slice first)
 	LIST_INIT(&s->calls);
 	TAILQ_INIT(&s->due);
 	LIST_INSERT_HEAD(&g->sessions, s, link);
-	g->counts.connections++;
-	outlet_init(
-	    &s->outlet, &g->outlets, (uv_stream_t *)tcp, &outlet_events);
+	g->metrics.connections++;
+	output_buffer_init(
+	    &s->output, &g->outputs, (uv_stream_t *)tcp, &output_events);
 	gateway_add_parameters(&s->parameters, tcp);
 	s->h2 = make_h2(s);
 	send_settings(s);
@@ -320,7 +320,7 @@ ask_if_alive(struct session *s, int64_t now)
 		s->is_asked = true;
 		s->asked_ms = now;
 		nghttp2_submit_ping(s->h2, NGHTTP2_FLAG_NONE, NULL);
-		outlet_flush(&s->outlet);
+		output_buffer_flush(&s->output);
 	}
 }
 
@@ -340,7 +340,7 @@ session_take_leave(struct session *s)
 	nghttp2_submit_goaway(s->h2, NGHTTP2_FLAG_NONE,
 	    nghttp2_session_get_last_proc_stream_id(s->h2), NGHTTP2_NO_ERROR,
 	    NULL, 0);
-	outlet_flush(&s->outlet);
+	output_buffer_flush(&s->output);
 }
 
 void

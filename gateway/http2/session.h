@@ -17,7 +17,7 @@ struct gateway;
 struct session {
 	struct gateway *gateway;
 	uv_tcp_t *tcp;
-	struct outlet outlet;
+	struct output_buffer output;
 	nghttp2_session *h2;
 	size_t held; /* bytes of all its calls that are counted as unread */
 	struct buf parameters; /* that all its calls have */
@@ -32,7 +32,7 @@ struct session {
 };
 
 /* Take a connection, which is freed at its end, and what was read from it. */
-void session_begin(struct gateway *, uv_tcp_t *, struct slice first);
+void http2_session_begin(struct gateway *, uv_tcp_t *, struct slice first);
 
 /*
  * To be called each second, with uv_now(): end requests that do not come whole

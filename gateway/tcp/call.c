@@ -62,7 +62,7 @@ ask_worker(struct tcp_call *c)
 {
 	c->is_asking = true;
 	c->asker.has_said_all = false;
-	workers_ask(&gateway_of(c)->workers, &c->asker);
+	worker_pool_ask(&gateway_of(c)->workers, &c->asker);
 }
 
 static void
@@ -76,7 +76,7 @@ forget_untaken(struct tcp_call *c)
 static void
 leave_worker(struct tcp_call *c)
 {
-	workers_leave(&gateway_of(c)->workers, &c->asker);
+	worker_pool_leave(&gateway_of(c)->workers, &c->asker);
 	forget_untaken(c);
 	c->session->kept -= c->heard.n;
 	buf_fini(&c->heard);
@@ -99,7 +99,7 @@ tcp_call_new(
 	buf_add_slice(&c->who, q->who);
 	TAILQ_INIT(&c->requests);
 	TAILQ_INSERT_TAIL(&c->requests, q, link);
-	s->gateway->counts.calls++;
+	s->gateway->metrics.calls++;
 	ask_worker(c);
 	return c;
 }
@@ -109,7 +109,7 @@ tcp_call_free(struct tcp_call *c)
 {
 	assert(TAILQ_EMPTY(&c->requests));
 	leave_worker(c);
-	gateway_of(c)->counts.calls--;
+	gateway_of(c)->metrics.calls--;
 	if (c->who.n > 0)
 		explicit_bzero(c->who.p, c->who.n);
 	buf_fini(&c->who);
@@ -249,7 +249,7 @@ on_written(struct asker *a)
 	struct tcp_call *c = call_of(a);
 
 	if (c->untaken > 0)
-		outlet_flush(&c->session->outlet); /* it may read on */
+		output_buffer_flush(&c->session->output); /* it may read on */
 	forget_untaken(c);
 }
 
@@ -297,7 +297,7 @@ take_messages(struct tcp_call *c, struct slice *rest)
 		*rest = slice_from(*rest, RELAY_PREFIX + n);
 		c->repeats = 0;
 		c->since_ms = (int64_t)uv_now(&gateway_of(c)->loop);
-		gateway_of(c)->counts.tcp_answers += m.command != TCP_NOTHING;
+		gateway_of(c)->metrics.tcp_answers += m.command != TCP_NOTHING;
 		answer_request(c, q, &m);
 	}
 	return true;

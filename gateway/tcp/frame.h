@@ -1,5 +1,5 @@
 /*
- * package - what clients of Event Store's TCP protocol send, and are sent.
+ * frame - what clients of Event Store's TCP protocol send, and are sent.
  *
  *   length 4 | command 1 | flags 1 | correlation id 16 | credentials | payload
  *

@@ -155,7 +155,8 @@ void
 tcp_requests_end_call(struct tcp_requests *all, struct tcp_call *c)
 {
 	free_call(all, c);
-	outlet_flush(&all->session->outlet); /* others may have their turn */
+	output_buffer_flush(
+	    &all->session->output); /* others may have their turn */
 }
 
 void
@@ -282,7 +283,7 @@ answer_for_transaction(struct tcp_requests *all, const struct package *p,
 		package_add_number(&m, TAG_LAST, UINT64_MAX);
 	}
 	tcp_session_send(all->session, p->command + 1, &p->id, buf_slice(&m));
-	buf_fini_part(&m, &all->session->outlet.out);
+	buf_fini_part(&m, &all->session->output.out);
 }
 
 static void

@@ -43,14 +43,14 @@ now_ms(const struct tcp_session *s)
 static void
 count_unread(struct tcp_session *s, size_t n)
 {
-	s->gateway->counts.unread_bytes += n - s->counted; /* or less */
+	s->gateway->metrics.unread_bytes += n - s->counted; /* or less */
 	s->counted = n;
 }
 
 static size_t
 held_bytes(const struct tcp_session *s)
 {
-	return s->in.n + s->kept + outlet_left(&s->outlet);
+	return s->in.n + s->kept + output_buffer_left(&s->output);
 }
 
 bool
@@ -64,7 +64,7 @@ tcp_session_has_room(struct tcp_session *s)
 bool
 tcp_session_is_full(const struct tcp_session *s)
 {
-	return outlet_left(&s->outlet) >= OUTLET_FULL;
+	return output_buffer_left(&s->output) >= OUTPUT_BUFFER_FULL;
 }
 
 static void
@@ -72,7 +72,7 @@ on_closed(uv_handle_t *tcp)
 {
 	struct tcp_session *s = tcp->data;
 
-	outlet_fini(&s->outlet);
+	output_buffer_fini(&s->output);
 	buf_fini(&s->in);
 	buf_fini(&s->parameters);
 	buf_fini(&s->name);
@@ -89,8 +89,8 @@ tcp_session_close(struct tcp_session *s)
 	tcp_requests_fini(&s->requests);
 	count_unread(s, 0);
 	LIST_REMOVE(s, link);
-	s->gateway->counts.connections--;
-	s->gateway->counts.tcp_connections--;
+	s->gateway->metrics.connections--;
+	s->gateway->metrics.tcp_connections--;
 	uv_close((uv_handle_t *)s->tcp, on_closed);
 }
 
@@ -98,10 +98,10 @@ void
 tcp_session_send(struct tcp_session *s, unsigned int command,
     const struct correlation *id, struct slice payload)
 {
-	package_add(&s->outlet.out, command, id, payload);
+	package_add(&s->output.out, command, id, payload);
 	s->sent_ms = now_ms(s);
 	s->untaken++;
-	outlet_flush(&s->outlet);
+	output_buffer_flush(&s->output);
 }
 
 void
@@ -124,7 +124,7 @@ begin_ending(struct tcp_session *s)
 	tcp_requests_fini(&s->requests);
 	s->state = TCP_SESSION_ENDING;
 	s->ending_ms = now_ms(s);
-	outlet_flush(&s->outlet);
+	output_buffer_flush(&s->output);
 }
 
 static void
@@ -141,7 +141,7 @@ tcp_session_take_leave(struct tcp_session *s)
 		return;
 	s->state = TCP_SESSION_LEAVING;
 	tcp_requests_unsubscribe_all(&s->requests);
-	outlet_flush(&s->outlet);
+	output_buffer_flush(&s->output);
 }
 
 /* The name becomes a header's value, in which a NUL cannot stand. */
@@ -285,7 +285,7 @@ read_if_there_is_room(struct tcp_session *s)
 	bool reads =
 	    s->state == TCP_SESSION_ENDING ||
 	    (s->requests.backlog <= MOST_BACKLOG && s->untaken < MOST_UNTAKEN &&
-		outlet_left(&s->outlet) < MOST_UNREAD);
+		output_buffer_left(&s->output) < MOST_UNREAD);
 
 	if (s->has_heard_all || reads == s->is_reading)
 		return;
@@ -323,10 +323,10 @@ on_read(uv_stream_t *tcp, ssize_t n, const uv_buf_t *b)
 }
 
 static struct tcp_session *
-session_of(struct outlet *o)
+session_of(struct output_buffer *o)
 {
 	return (struct tcp_session *)((char *)o -
-				      offsetof(struct tcp_session, outlet));
+				      offsetof(struct tcp_session, output));
 }
 
 /*
@@ -344,7 +344,7 @@ shut_connection(struct tcp_session *s)
 
 /* Before anything is written, and again when all has been. */
 static void
-go_on(struct outlet *o)
+go_on(struct output_buffer *o)
 {
 	struct tcp_session *s = session_of(o);
 
@@ -359,7 +359,7 @@ go_on(struct outlet *o)
 
 /* That a heartbeat was written is no sign of life. */
 static void
-on_written(struct outlet *o)
+on_written(struct output_buffer *o)
 {
 	struct tcp_session *s = session_of(o);
 
@@ -369,12 +369,12 @@ on_written(struct outlet *o)
 }
 
 static void
-on_broken(struct outlet *o)
+on_broken(struct output_buffer *o)
 {
 	tcp_session_close(session_of(o));
 }
 
-static const struct outlet_events outlet_events = {
+static const struct output_events output_events = {
     .fill = go_on, .written = on_written, .broken = on_broken};
 
 void
@@ -391,10 +391,10 @@ tcp_session_begin(struct gateway *g, uv_tcp_t *tcp)
 	s->alive_ms = s->sent_ms = now_ms(s);
 	tcp->data = s;
 	LIST_INSERT_HEAD(&g->tcp_sessions, s, link);
-	g->counts.connections++;
-	g->counts.tcp_connections++;
-	outlet_init(
-	    &s->outlet, &g->outlets, (uv_stream_t *)tcp, &outlet_events);
+	g->metrics.connections++;
+	g->metrics.tcp_connections++;
+	output_buffer_init(
+	    &s->output, &g->outputs, (uv_stream_t *)tcp, &output_events);
 	tcp_requests_init(&s->requests, s);
 	gateway_add_parameters(&s->parameters, tcp);
 	endpoint_print(host, &server);

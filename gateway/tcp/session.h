@@ -32,7 +32,7 @@ struct tcp_session {
 	struct endpoint client; /* for the log, also when it has gone */
 	enum tcp_session_state state;
 	struct buf in; /* a package that has not come whole */
-	struct outlet outlet;
+	struct output_buffer output;
 	struct tcp_requests requests;
 
 	struct buf parameters; /* that all its calls have */
