@@ -24,6 +24,12 @@ void fastcgi_add_end(struct buf *, enum fastcgi_stream);
 /* Parameters, from which the content of FASTCGI_PARAMS is made. */
 void fastcgi_add_pair(struct buf *, struct slice name, struct slice value);
 
+static inline void
+fastcgi_add_string(struct buf *b, const char *name, const char *value)
+{
+	fastcgi_add_pair(b, slice_str(name), slice_str(value));
+}
+
 /* For tests: take one off what fastcgi_add_pair() has made.  False: none. */
 bool fastcgi_take_pair(
     struct slice *rest, struct slice *name, struct slice *value);

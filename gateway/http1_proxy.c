@@ -4,7 +4,6 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-#include "gateway/gateway.h"
 #include "gateway/http1_proxy.h"
 #include "store/base/alloc.h"
 
@@ -18,6 +17,31 @@
 /* For a client to close what the web server has closed. */
 #define LINGER_MS      10000
 #define STOP_LINGER_MS 1000 /* when the gateway stops */
+/* lighttpd stops together with the gateway, and gives its connections 5 s. */
+#define STOP_MS 6000
+
+/* One of the two connections of a proxy. */
+struct proxy_side {
+	uv_stream_t *stream;
+	struct output_buffer output; /* what the other has said */
+	struct http1_proxy *proxy;
+	struct proxy_side *other;
+	bool has_ended; /* it says nothing more */
+	bool is_told;   /* that the other says nothing more */
+	bool is_deaf;   /* it takes nothing more */
+	uv_shutdown_t end;
+};
+
+struct http1_proxy {
+	struct connection connection;
+	struct gateway *gateway;
+	struct proxy_side client, server;
+	uv_pipe_t pipe; /* to the web server */
+	unsigned int nopen;
+	unsigned int nquiet; /* checks since a side took something */
+	bool has_answer;     /* the web server was the last to say something */
+	int64_t told_ms;     /* when a side was told of the other's end */
+};
 
 static void
 on_closed(uv_handle_t *h)
@@ -32,12 +56,12 @@ on_closed(uv_handle_t *h)
 	free(p);
 }
 
-void
-http1_proxy_close(struct http1_proxy *p)
+static void
+close_proxy(struct http1_proxy *p)
 {
 	if (uv_is_closing((uv_handle_t *)&p->pipe))
 		return;
-	LIST_REMOVE(p, link);
+	TAILQ_REMOVE(&p->gateway->connections, &p->connection, link);
 	p->gateway->metrics.proxies--;
 	uv_close((uv_handle_t *)p->client.stream, on_closed);
 	uv_close((uv_handle_t *)&p->pipe, on_closed);
@@ -49,7 +73,7 @@ on_end_told(uv_shutdown_t *end, int status)
 	struct proxy_side *side = end->data;
 
 	if (status != 0 || (side->has_ended && side->other->is_told))
-		http1_proxy_close(side->proxy);
+		close_proxy(side->proxy);
 }
 
 /*
@@ -81,7 +105,7 @@ pass_on_end(struct proxy_side *side)
 	side->proxy->told_ms = (int64_t)uv_now(side->stream->loop);
 	side->end.data = side;
 	if (uv_shutdown(&side->end, side->stream, on_end_told) != 0)
-		http1_proxy_close(side->proxy);
+		close_proxy(side->proxy);
 }
 
 /*
@@ -99,52 +123,71 @@ on_read(uv_stream_t *stream, ssize_t n, const uv_buf_t *b)
 		pass_on_end(other);
 		pass_on_end(side);
 	} else if (n < 0) {
-		http1_proxy_close(side->proxy);
+		close_proxy(side->proxy);
 	} else if (n > 0 && !other->is_deaf) {
 		side->proxy->has_answer = side == &side->proxy->server;
 		buf_add(&other->output.out, b->base, (size_t)n);
 		output_buffer_flush(&other->output);
-		if (output_buffer_left(&other->output) >= OUTPUT_BUFFER_FULL)
+		if (output_buffer_is_full(&other->output))
 			uv_read_stop(stream);
 	}
 }
 
-static struct proxy_side *
-side_of(struct output_buffer *o)
-{
-	return (struct proxy_side *)((char *)o -
-				     offsetof(struct proxy_side, output));
-}
-
 static void
-on_written(struct output_buffer *o)
+on_written(void *owner)
 {
-	struct proxy_side *side = side_of(o);
+	struct proxy_side *side = owner;
 
 	side->proxy->nquiet = 0;
 	if (side->other->has_ended)
 		pass_on_end(side);
 	else
-		uv_read_start(side->other->stream, gateway_give_room, on_read);
+		uv_read_start(
+		    side->other->stream, connection_read_buffer, on_read);
 }
 
 static void
-on_broken(struct output_buffer *o)
+on_broken(void *owner)
 {
-	struct proxy_side *side = side_of(o);
+	struct proxy_side *side = owner;
 
-	if (side == &side->proxy->client || buf_failed(&o->out)) {
-		http1_proxy_close(side->proxy);
+	if (side == &side->proxy->client || buf_failed(&side->output.out)) {
+		close_proxy(side->proxy);
 		return;
 	}
 	/* The web server may have answered before it closed the connection. */
 	side->is_deaf = true;
-	buf_reset(&o->out);
-	uv_read_start(side->other->stream, gateway_give_room, on_read);
+	buf_reset(&side->output.out);
+	uv_read_start(side->other->stream, connection_read_buffer, on_read);
 }
 
 static const struct output_events output_events = {
     .written = on_written, .broken = on_broken};
+
+/* End a connection that one side has closed, once the other is quiet. */
+static void
+on_check(void *owner, int64_t now)
+{
+	struct http1_proxy *p = owner;
+	bool is_stopping = uv_is_active((uv_handle_t *)&p->gateway->stop);
+	int64_t linger_ms = is_stopping ? STOP_LINGER_MS : LINGER_MS;
+
+	p->nquiet++;
+	if (p->client.is_told && now - p->told_ms >= linger_ms)
+		close_proxy(p);
+	else
+		pass_on_end(&p->server);
+}
+
+static void
+on_stop(void *owner, int64_t elapsed_ms)
+{
+	if (elapsed_ms >= STOP_MS)
+		close_proxy(owner);
+}
+
+static const struct connection_ops ops = {
+    CONNECTION_TICK_MS, on_check, on_stop};
 
 static void
 set_up(struct proxy_side *side, struct http1_proxy *p, uv_stream_t *stream)
@@ -161,8 +204,8 @@ set_up(struct proxy_side *side, struct http1_proxy *p, uv_stream_t *stream)
 bool
 http1_proxy_begin(struct gateway *g, uv_tcp_t *tcp, struct slice first)
 {
-	struct endpoint client = gateway_client(tcp);
-	struct endpoint server = gateway_server(tcp);
+	struct endpoint client = connection_client(tcp);
+	struct endpoint server = connection_server(tcp);
 	struct http1_proxy *p;
 	int fd;
 
@@ -172,32 +215,20 @@ http1_proxy_begin(struct gateway *g, uv_tcp_t *tcp, struct slice first)
 		return false;
 	p = xcalloc(1, sizeof(*p));
 	p->gateway = g;
-	LIST_INSERT_HEAD(&g->proxies, p, link);
+	p->connection = (struct connection){.ops = &ops, .owner = p};
+	TAILQ_INSERT_TAIL(&g->connections, &p->connection, link);
 	g->metrics.proxies++;
 	uv_pipe_init(&g->loop, &p->pipe, 0);
 	set_up(&p->client, p, (uv_stream_t *)tcp);
 	set_up(&p->server, p, (uv_stream_t *)&p->pipe);
 	if (fd < 0 || uv_pipe_open(&p->pipe, fd) != 0) {
-		http1_proxy_close(p);
+		close_proxy(p);
 		return true;
 	}
 	endpoint_add_proxy_line(&p->server.output.out, &client, &server);
 	buf_add_slice(&p->server.output.out, first);
 	output_buffer_flush(&p->server.output);
-	uv_read_start(p->client.stream, gateway_give_room, on_read);
-	uv_read_start(p->server.stream, gateway_give_room, on_read);
+	uv_read_start(p->client.stream, connection_read_buffer, on_read);
+	uv_read_start(p->server.stream, connection_read_buffer, on_read);
 	return true;
-}
-
-void
-http1_proxy_check(struct http1_proxy *p, int64_t now)
-{
-	bool is_stopping = uv_is_active((uv_handle_t *)&p->gateway->stop);
-	int64_t linger_ms = is_stopping ? STOP_LINGER_MS : LINGER_MS;
-
-	p->nquiet++;
-	if (p->client.is_told && now - p->told_ms >= linger_ms)
-		http1_proxy_close(p);
-	else
-		pass_on_end(&p->server);
 }

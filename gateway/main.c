@@ -3,7 +3,7 @@
 #include <stdio.h>
 #include <sysexits.h>
 
-#include "gateway/gateway.h"
+#include "gateway/listener.h"
 #include "gateway/options.h"
 #include "store/base/alloc.h"
 #include "store/base/log.h"
@@ -23,7 +23,7 @@ carry_out(enum options_wish wish, const struct options *o)
 	case OPTIONS_RUN:
 		break;
 	}
-	return gateway_run(o);
+	return listener_run(o);
 }
 
 int

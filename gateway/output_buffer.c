@@ -21,10 +21,10 @@ take_off_due(struct output_buffer *o)
 }
 
 static void
-call_back(struct output_buffer *o, void (*event)(struct output_buffer *))
+call_back(struct output_buffer *o, void (*event)(void *))
 {
 	if (event != NULL)
-		event(o);
+		event(o->to->data);
 }
 
 static void
@@ -143,4 +143,10 @@ size_t
 output_buffer_left(const struct output_buffer *o)
 {
 	return o->out.n + o->going.n;
+}
+
+bool
+output_buffer_is_full(const struct output_buffer *o)
+{
+	return output_buffer_left(o) >= OUTPUT_BUFFER_FULL;
 }

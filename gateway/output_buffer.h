@@ -24,14 +24,14 @@ struct output_queue {
 	TAILQ_HEAD(, output_buffer) due;
 };
 
-/* Called back for a buffer; NULL where there is nothing to do. */
+/* Callbacks, which may be NULL.  The owner is the data of the stream. */
 struct output_events {
 	/* Add to out what is to be written. */
-	void (*fill)(struct output_buffer *);
+	void (*fill)(void *owner);
 	/* All has been written. */
-	void (*written)(struct output_buffer *);
+	void (*written)(void *owner);
 	/* The other side takes nothing more, or memory has run out. */
-	void (*broken)(struct output_buffer *);
+	void (*broken)(void *owner);
 };
 
 struct output_buffer {
@@ -61,5 +61,8 @@ void output_buffer_write_last(struct output_buffer *);
 
 /* How many bytes the other side has not taken. */
 size_t output_buffer_left(const struct output_buffer *);
+
+/* Whether so much is left that the owner should stop adding to it. */
+bool output_buffer_is_full(const struct output_buffer *);
 
 #endif

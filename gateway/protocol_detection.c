@@ -3,13 +3,24 @@
 #include <stdlib.h>
 
 #include "gateway/protocol_detection.h"
-#include "gateway/gateway.h"
 #include "gateway/http1_proxy.h"
 #include "gateway/http2/session.h"
 #include "store/base/alloc.h"
 
 #define PREFACE "PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n"
 #define METRICS "GET /gateway/metrics "
+
+struct detector {
+	struct connection connection;
+	struct gateway *gateway;
+	uv_tcp_t *tcp;
+	int64_t since_ms;
+	struct buf said; /* the client's first bytes */
+	struct output_buffer output;
+	bool is_answered; /* the client is expected to close the connection */
+	bool is_waiting;  /* for room in the web server's listen backlog */
+	uv_shutdown_t end;
+};
 
 enum begins { BEGINS_OTHERWISE, BEGINS_SO, MAY_BEGIN_SO };
 
@@ -26,9 +37,9 @@ begins_with(struct slice said, const char *first)
 
 /* Somebody else has the connection now, or nobody. */
 static void
-free_door(struct door *d)
+free_detector(struct detector *d)
 {
-	TAILQ_REMOVE(&d->gateway->doors, d, link);
+	TAILQ_REMOVE(&d->gateway->connections, &d->connection, link);
 	d->gateway->metrics.connections--;
 	output_buffer_fini(&d->output);
 	buf_fini(&d->said);
@@ -38,13 +49,15 @@ free_door(struct door *d)
 static void
 on_closed(uv_handle_t *tcp)
 {
-	free_door(tcp->data);
+	free_detector(tcp->data);
 	free(tcp);
 }
 
-void
-door_close(struct door *d)
+static void
+close_detector(void *owner)
 {
+	struct detector *d = owner;
+
 	if (!uv_is_closing((uv_handle_t *)d->tcp))
 		uv_close((uv_handle_t *)d->tcp, on_closed);
 }
@@ -55,31 +68,24 @@ on_rest(uv_stream_t *tcp, ssize_t n, const uv_buf_t *b)
 {
 	(void)b;
 	if (n < 0)
-		door_close(tcp->data);
+		close_detector(tcp->data);
 }
 
 static void
-on_written(struct output_buffer *o)
+on_written(void *owner)
 {
-	struct door *d =
-	    (struct door *)((char *)o - offsetof(struct door, output));
+	struct detector *d = owner;
 
 	uv_shutdown(&d->end, (uv_stream_t *)d->tcp, NULL);
 }
 
-static void
-on_broken(struct output_buffer *o)
-{
-	door_close((struct door *)((char *)o - offsetof(struct door, output)));
-}
-
 static const struct output_events output_events = {
-    .written = on_written, .broken = on_broken};
+    .written = on_written, .broken = close_detector};
 
 /* The only answer on this connection. */
 static void
 answer_http1(
-    struct door *d, const char *status, const char *type, struct slice text)
+    struct detector *d, const char *status, const char *type, struct slice text)
 {
 	struct buf *out = &d->output.out;
 
@@ -93,11 +99,11 @@ answer_http1(
 	d->is_answered = true;
 	output_buffer_flush(&d->output);
 	uv_read_stop((uv_stream_t *)d->tcp);
-	uv_read_start((uv_stream_t *)d->tcp, gateway_give_room, on_rest);
+	uv_read_start((uv_stream_t *)d->tcp, connection_read_buffer, on_rest);
 }
 
 static void
-tell_metrics(struct door *d)
+tell_metrics(struct detector *d)
 {
 	struct buf text = {0};
 
@@ -107,7 +113,7 @@ tell_metrics(struct door *d)
 }
 
 static void
-tell_where_to_go(struct door *d)
+tell_where_to_go(struct detector *d)
 {
 	const char *url = d->gateway->options->http_url;
 	struct buf text = {0};
@@ -124,34 +130,34 @@ tell_where_to_go(struct door *d)
 }
 
 static void
-begin_session(struct door *d)
+begin_session(struct detector *d)
 {
 	uv_read_stop((uv_stream_t *)d->tcp);
 	http2_session_begin(d->gateway, d->tcp, buf_slice(&d->said));
-	free_door(d);
+	free_detector(d);
 }
 
 /* Nothing more is read until the web server has room. */
 static void
-hand_on(struct door *d)
+hand_on(struct detector *d)
 {
 	uv_read_stop((uv_stream_t *)d->tcp);
 	d->is_waiting =
 	    !http1_proxy_begin(d->gateway, d->tcp, buf_slice(&d->said));
 	if (!d->is_waiting)
-		free_door(d);
+		free_detector(d);
 }
 
 static void
 on_read(uv_stream_t *tcp, ssize_t n, const uv_buf_t *b)
 {
-	struct door *d = tcp->data;
+	struct detector *d = tcp->data;
 	enum begins is_http2, is_metrics;
 
 	if (n > 0)
 		buf_add(&d->said, b->base, (size_t)n);
 	if (n < 0 || buf_failed(&d->said)) {
-		door_close(d);
+		close_detector(d);
 		return;
 	}
 	is_http2 = begins_with(buf_slice(&d->said), PREFACE);
@@ -168,23 +174,11 @@ on_read(uv_stream_t *tcp, ssize_t n, const uv_buf_t *b)
 		tell_where_to_go(d);
 }
 
-void
-door_open(struct gateway *g, uv_tcp_t *tcp)
+static void
+on_check(void *owner, int64_t now)
 {
-	struct door *d = xcalloc(1, sizeof(*d));
+	struct detector *d = owner;
 
-	d->gateway = g;
-	d->tcp = tcp;
-	d->since_ms = (int64_t)uv_now(&g->loop);
-	tcp->data = d;
-	TAILQ_INSERT_TAIL(&g->doors, d, link);
-	g->metrics.connections++;
-	uv_read_start((uv_stream_t *)tcp, gateway_give_room, on_read);
-}
-
-void
-door_check(struct door *d, int64_t now)
-{
 	if (d->is_waiting) {
 		hand_on(d);
 		return;
@@ -193,5 +187,29 @@ door_check(struct door *d, int64_t now)
 		return;
 	if (!d->is_answered)
 		gateway_note_limit(d->gateway, LIMIT_SILENCE);
-	door_close(d);
+	close_detector(d);
+}
+
+static void
+on_stop(void *owner, int64_t elapsed_ms)
+{
+	(void)elapsed_ms;
+	close_detector(owner);
+}
+
+static const struct connection_ops ops = {1000, on_check, on_stop};
+
+void
+protocol_detection_begin(struct gateway *g, uv_tcp_t *tcp)
+{
+	struct detector *d = xcalloc(1, sizeof(*d));
+
+	d->gateway = g;
+	d->tcp = tcp;
+	d->since_ms = (int64_t)uv_now(&g->loop);
+	tcp->data = d;
+	d->connection = (struct connection){.ops = &ops, .owner = d};
+	TAILQ_INSERT_TAIL(&g->connections, &d->connection, link);
+	g->metrics.connections++;
+	uv_read_start((uv_stream_t *)tcp, connection_read_buffer, on_read);
 }

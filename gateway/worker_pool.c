@@ -6,8 +6,8 @@
 #include <sys/un.h>
 #include <unistd.h>
 
+#include "gateway/connection.h"
 #include "gateway/fastcgi.h"
-#include "gateway/gateway.h"
 #include "gateway/worker_pool.h"
 #include "store/base/alloc.h"
 
@@ -48,19 +48,19 @@ struct channel {
 };
 
 void
-worker_pool_init(
-    struct worker_pool *w, struct gateway *g, char *const *paths, size_t n)
+worker_pool_init(struct worker_pool *w, struct output_queue *outputs,
+    char *const *paths, size_t n)
 {
 	size_t i;
 
-	*w = (struct worker_pool){.gateway = g, .n = n};
+	*w = (struct worker_pool){.outputs = outputs, .n = n};
 	TAILQ_INIT(&w->waiting);
 	w->all = xcalloc(n, sizeof(*w->all));
 	for (i = 0; i < n; i++) {
 		w->all[i].path = paths[i];
 		TAILQ_INIT(&w->all[i].idle);
 	}
-	uv_timer_init(&g->loop, &w->again);
+	uv_timer_init(outputs->before_waiting.loop, &w->again);
 	w->again.data = w;
 }
 
@@ -139,7 +139,7 @@ break_off(struct channel *c, enum worker_failure why)
 		close_idle(c->worker, 0);
 		a->wants_new = true;
 	}
-	a->events->failed(a, why);
+	a->events->failed(a->owner, why);
 }
 
 static void
@@ -156,7 +156,7 @@ end_request(struct channel *c)
 		keep_idle(c);
 	else
 		close_channel(c);
-	a->events->ended(a);
+	a->events->ended(a->owner);
 }
 
 static void
@@ -169,7 +169,7 @@ read_records(struct channel *c, struct slice rest)
 	do {
 		event = fastcgi_read(&c->reader, &rest, &content);
 		if (event == FASTCGI_OUTPUT && a != NULL)
-			a->events->output(a, content);
+			a->events->output(a->owner, content);
 		else if (event == FASTCGI_END && a != NULL && rest.n == 0)
 			end_request(c);
 		else if (event != FASTCGI_MORE)
@@ -204,19 +204,13 @@ on_read(uv_stream_t *pipe, ssize_t n, const uv_buf_t *b)
 	}
 }
 
-static struct channel *
-channel_of(struct output_buffer *o)
-{
-	return (struct channel *)((char *)o - offsetof(struct channel, output));
-}
-
 static void
-on_written(struct output_buffer *o)
+on_written(void *owner)
 {
-	struct channel *c = channel_of(o);
+	struct channel *c = owner;
 
 	if (c->asker != NULL)
-		c->asker->events->written(c->asker);
+		c->asker->events->written(c->asker->owner);
 }
 
 /*
@@ -224,12 +218,12 @@ on_written(struct output_buffer *o)
  * read behind it.
  */
 static void
-on_deaf(struct output_buffer *o)
+on_deaf(void *owner)
 {
-	struct channel *c = channel_of(o);
+	struct channel *c = owner;
 
 	c->is_deaf = true;
-	if (buf_failed(&o->out))
+	if (buf_failed(&c->output.out))
 		break_off(c, WORKER_LOST);
 }
 
@@ -263,16 +257,16 @@ open_channel(struct worker_pool *w, struct worker *worker)
 		return NULL;
 	c = xcalloc(1, sizeof(*c));
 	c->worker = worker;
-	uv_pipe_init(&w->gateway->loop, &c->pipe, 0);
+	uv_pipe_init(w->again.loop, &c->pipe, 0);
 	c->pipe.data = c;
-	output_buffer_init(&c->output, &w->gateway->outputs,
-	    (uv_stream_t *)&c->pipe, &output_events);
+	output_buffer_init(
+	    &c->output, w->outputs, (uv_stream_t *)&c->pipe, &output_events);
 	if (uv_pipe_open(&c->pipe, fd) != 0) {
 		close(fd);
 		close_channel(c);
 		return NULL;
 	}
-	uv_read_start((uv_stream_t *)&c->pipe, gateway_give_room, on_read);
+	uv_read_start((uv_stream_t *)&c->pipe, connection_read_buffer, on_read);
 	return c;
 }
 
@@ -280,7 +274,7 @@ open_channel(struct worker_pool *w, struct worker *worker)
 static struct worker *
 choose_worker(struct worker_pool *w, bool wants_new)
 {
-	int64_t now = (int64_t)uv_now(&w->gateway->loop);
+	int64_t now = (int64_t)uv_now(w->again.loop);
 	struct worker *best = NULL, *next;
 	size_t i;
 
@@ -307,7 +301,7 @@ take_channel(struct worker_pool *w, bool wants_new)
 			take_off_idle(c);
 		} else if ((c = open_channel(w, worker)) == NULL) {
 			worker->again_ms =
-			    (int64_t)uv_now(&w->gateway->loop) + AGAIN_MS;
+			    (int64_t)uv_now(w->again.loop) + AGAIN_MS;
 		}
 	}
 	return c;
@@ -321,7 +315,7 @@ begin_request(struct channel *c, struct asker *a)
 	c->asker = a;
 	a->channel = c;
 	c->has_answered = false;
-	a->events->ready(a);
+	a->events->ready(a->owner);
 	c->may_repeat =
 	    a->has_said_all && c->output.out.n <= WORKER_READS_AT_ONCE;
 }
@@ -352,7 +346,7 @@ try_again(uv_timer_t *again)
 		if (c != NULL)
 			begin_request(c, a);
 		else
-			a->events->failed(a, WORKER_ABSENT);
+			a->events->failed(a->owner, WORKER_ABSENT);
 	}
 }
 
@@ -368,7 +362,7 @@ worker_pool_ask(struct worker_pool *w, struct asker *a)
 	if (TAILQ_EMPTY(&w->waiting))
 		uv_timer_start(&w->again, try_again, AGAIN_MS, AGAIN_MS);
 	a->is_waiting = true;
-	a->until_ms = (int64_t)uv_now(&w->gateway->loop) + PATIENCE_MS;
+	a->until_ms = (int64_t)uv_now(w->again.loop) + PATIENCE_MS;
 	TAILQ_INSERT_TAIL(&w->waiting, a, link);
 }
 
@@ -438,5 +432,5 @@ void
 asker_go_on(struct asker *a)
 {
 	uv_read_start(
-	    (uv_stream_t *)&a->channel->pipe, gateway_give_room, on_read);
+	    (uv_stream_t *)&a->channel->pipe, connection_read_buffer, on_read);
 }

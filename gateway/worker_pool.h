@@ -12,6 +12,7 @@
 #include <sys/queue.h>
 #include <uv.h>
 
+#include "gateway/output_buffer.h"
 #include "store/base/slice.h"
 
 /*
@@ -20,9 +21,7 @@
  */
 #define WORKER_READS_AT_ONCE 8192
 
-struct asker;
 struct channel;
-struct gateway;
 struct worker;
 
 enum worker_failure {
@@ -34,18 +33,19 @@ enum worker_failure {
 /* Called back for who asks; only ready also from within worker_pool_ask(). */
 struct asker_events {
 	/* A worker listens: write the request to asker_out(). */
-	void (*ready)(struct asker *);
+	void (*ready)(void *owner);
 	/* A part of the answer has come. */
-	void (*output)(struct asker *, struct slice);
+	void (*output)(void *owner, struct slice);
 	/* The worker has taken all that was written. */
-	void (*written)(struct asker *);
+	void (*written)(void *owner);
 	/* It has answered, or will not.  The asker asks nobody now. */
-	void (*ended)(struct asker *);
-	void (*failed)(struct asker *, enum worker_failure);
+	void (*ended)(void *owner);
+	void (*failed)(void *owner, enum worker_failure);
 };
 
 struct asker {
 	const struct asker_events *events;
+	void *owner;
 	/*
 	 * A connection that was used before will not do: the worker may just be
 	 * closing it, and the request cannot be told again.
@@ -60,7 +60,7 @@ struct asker {
 };
 
 struct worker_pool {
-	struct gateway *gateway;
+	struct output_queue *outputs;
 	struct worker *all;
 	size_t n;
 	size_t first; /* that is looked at: so all have their turn */
@@ -70,7 +70,7 @@ struct worker_pool {
 
 /* The paths of their sockets are borrowed. */
 void worker_pool_init(
-    struct worker_pool *, struct gateway *, char *const *paths, size_t n);
+    struct worker_pool *, struct output_queue *, char *const *paths, size_t n);
 
 /* Close connections that were not used for some seconds; now by uv_now(). */
 void worker_pool_check(struct worker_pool *, int64_t now);

@@ -4,7 +4,6 @@
 
 #include "gateway/http2/call.h"
 #include "gateway/fastcgi.h"
-#include "gateway/gateway.h"
 #include "gateway/http2/session.h"
 #include "store/base/alloc.h"
 #include "store/base/be.h"
@@ -104,7 +103,7 @@ call_new(struct session *s, int32_t id)
 	c->id = id;
 	c->since_ms = (int64_t)uv_now(&s->gateway->loop);
 	c->request = request_empty;
-	c->asker.events = &asker_events;
+	c->asker = (struct asker){.events = &asker_events, .owner = c};
 	c->outcome = OUTCOME_CANCELLED;
 	LIST_INSERT_HEAD(&s->calls, c, link);
 	s->gateway->metrics.calls++;
@@ -264,15 +263,14 @@ add_last_parameters(struct call *c)
 	char text[BUF_INT_SIZE];
 	size_t before = b->n;
 
-	fastcgi_add_pair(
-	    b, slice_str("HTTP_X_REQUEST_ID"), slice_str(c->request.id));
+	fastcgi_add_string(b, "HTTP_X_REQUEST_ID", c->request.id);
 	if (length >= 0)
 		fastcgi_add_pair(b, slice_str("CONTENT_LENGTH"),
 		    slice(text, buf_print_int(text, length)));
 	if (c->request.is_two_way)
-		fastcgi_add_pair(b, slice_str("RILL_TWO_WAY"), slice_str("1"));
+		fastcgi_add_string(b, "RILL_TWO_WAY", "1");
 	if (g->options->is_insecure && !c->request.may_be_others)
-		fastcgi_add_pair(b, slice_str("RILL_INSECURE"), slice_str("1"));
+		fastcgi_add_string(b, "RILL_INSECURE", "1");
 	hold(c, b->n - before);
 }
 
@@ -395,12 +393,6 @@ call_take_end(struct call *c)
 	}
 }
 
-static struct call *
-call_of(struct asker *a)
-{
-	return (struct call *)((char *)a - offsetof(struct call, asker));
-}
-
 static void
 tell_body(struct call *c)
 {
@@ -416,10 +408,10 @@ tell_body(struct call *c)
 }
 
 static void
-on_ready(struct asker *a)
+on_ready(void *owner)
 {
-	struct call *c = call_of(a);
-	struct buf *out = asker_out(a);
+	struct call *c = owner;
+	struct buf *out = asker_out(&c->asker);
 
 	fastcgi_add_begin(out);
 	fastcgi_add_content(
@@ -433,9 +425,9 @@ on_ready(struct asker *a)
 
 /* The client may send as much again as the worker has taken. */
 static void
-on_written(struct asker *a)
+on_written(void *owner)
 {
-	struct call *c = call_of(a);
+	struct call *c = owner;
 	size_t n = c->unconsumed, ahead = c->ahead;
 
 	if (n == 0 || c->holds_back)
@@ -479,9 +471,9 @@ may_read_on(const struct call *c)
 }
 
 static void
-on_output(struct asker *a, struct slice rest)
+on_output(void *owner, struct slice rest)
 {
-	struct call *c = call_of(a);
+	struct call *c = owner;
 	enum answer_event event;
 	struct slice piece = {0};
 
@@ -499,7 +491,7 @@ on_output(struct asker *a, struct slice rest)
 		return;
 	}
 	if (!may_read_on(c))
-		asker_pause(a);
+		asker_pause(&c->asker);
 	if (c->holds_back && c->answer.is_chunked) {
 		c->holds_back = false;
 		tell_body(c);
@@ -508,9 +500,9 @@ on_output(struct asker *a, struct slice rest)
 }
 
 static void
-on_ended(struct asker *a)
+on_ended(void *owner)
 {
-	struct call *c = call_of(a);
+	struct call *c = owner;
 
 	if (!answer_may_end(&c->answer)) {
 		end_call(c, LOST_WORKER);
@@ -522,23 +514,23 @@ on_ended(struct asker *a)
 }
 
 static void
-on_failed(struct asker *a, enum worker_failure why)
+on_failed(void *owner, enum worker_failure why)
 {
-	struct call *c = call_of(a);
+	struct call *c = owner;
 
 	switch (why) {
 	case WORKER_UNREAD:
 		if (++c->repeats > MOST_REPEATS)
 			end_call(c, LOST_WORKER);
 		else
-			worker_pool_ask(workers_of(c), a);
+			worker_pool_ask(workers_of(c), &c->asker);
 		break;
 	case WORKER_ABSENT:
 		end_call(c, NO_WORKER);
 		break;
 	case WORKER_LOST:
 		if (c->answer.part == ANSWER_DONE)
-			on_ended(a);
+			on_ended(c);
 		else
 			end_call(c, LOST_WORKER);
 		break;

@@ -3,7 +3,6 @@
 #include <stdlib.h>
 
 #include "gateway/http2/call.h"
-#include "gateway/gateway.h"
 #include "gateway/http2/session.h"
 #include "store/base/alloc.h"
 
@@ -176,9 +175,10 @@ on_closed(uv_handle_t *tcp)
 	free(tcp);
 }
 
-void
-session_close(struct session *s)
+static void
+close_session(void *owner)
 {
+	struct session *s = owner;
 	struct call *c;
 
 	if (uv_is_closing((uv_handle_t *)s->tcp))
@@ -187,7 +187,7 @@ session_close(struct session *s)
 		nghttp2_session_set_stream_user_data(s->h2, c->id, NULL);
 		call_free(c);
 	}
-	LIST_REMOVE(s, link);
+	TAILQ_REMOVE(&s->gateway->connections, &s->connection, link);
 	s->gateway->metrics.connections--;
 	uv_close((uv_handle_t *)s->tcp, on_closed);
 }
@@ -199,7 +199,7 @@ take_bytes(struct session *s, struct slice bytes)
 	    nghttp2_session_mem_recv(s->h2, (const uint8_t *)bytes.p, bytes.n);
 
 	if (n < 0)
-		session_close(s);
+		close_session(s);
 	else
 		output_buffer_flush(&s->output);
 }
@@ -216,7 +216,7 @@ on_read(uv_stream_t *tcp, ssize_t n, const uv_buf_t *b)
 	struct session *s = tcp->data;
 
 	if (n < 0) {
-		session_close(s);
+		close_session(s);
 	} else if (n > 0) {
 		s->alive_ms = (int64_t)uv_now(tcp->loop);
 		s->is_asked = false;
@@ -224,12 +224,6 @@ on_read(uv_stream_t *tcp, ssize_t n, const uv_buf_t *b)
 		if (has_much_to_say(s))
 			uv_read_stop(tcp);
 	}
-}
-
-static struct session *
-session_of(struct output_buffer *o)
-{
-	return (struct session *)((char *)o - offsetof(struct session, output));
 }
 
 /*
@@ -241,13 +235,14 @@ end_session(struct session *s)
 {
 	s->has_ended = true;
 	if (uv_shutdown(&s->end, (uv_stream_t *)s->tcp, NULL) != 0)
-		session_close(s);
+		close_session(s);
 }
 
 static void
-fill_output(struct output_buffer *o)
+fill_output(void *owner)
 {
-	struct session *s = session_of(o);
+	struct session *s = owner;
+	struct output_buffer *o = &s->output;
 	const uint8_t *p;
 	struct call *c;
 	ssize_t n = 0;
@@ -263,30 +258,78 @@ fill_output(struct output_buffer *o)
 	       (n = nghttp2_session_mem_send(s->h2, &p)) > 0)
 		buf_add(&o->out, p, (size_t)n);
 	if (n < 0) {
-		session_close(s);
+		close_session(s);
 		return;
 	}
 	if (!has_much_to_say(s))
-		uv_read_start(o->to, gateway_give_room, on_read);
+		uv_read_start(o->to, connection_read_buffer, on_read);
 	if (o->out.n == 0 && !nghttp2_session_want_read(s->h2) &&
 	    !nghttp2_session_want_write(s->h2))
 		end_session(s);
 }
 
 static void
-on_written(struct output_buffer *o)
+on_written(void *owner)
 {
-	session_of(o)->alive_ms = (int64_t)uv_now(o->to->loop);
-}
+	struct session *s = owner;
 
-static void
-on_broken(struct output_buffer *o)
-{
-	session_close(session_of(o));
+	s->alive_ms = (int64_t)uv_now(&s->gateway->loop);
 }
 
 static const struct output_events output_events = {
-    .fill = fill_output, .written = on_written, .broken = on_broken};
+    .fill = fill_output, .written = on_written, .broken = close_session};
+
+/* That the question itself was written is no sign of life. */
+static void
+ask_if_alive(struct session *s, int64_t now)
+{
+	if (s->is_asked && now - s->asked_ms >= ANSWER_MS) {
+		close_session(s);
+	} else if (!s->is_asked && now - s->alive_ms >= SILENCE_MS) {
+		s->is_asked = true;
+		s->asked_ms = now;
+		nghttp2_submit_ping(s->h2, NGHTTP2_FLAG_NONE, NULL);
+		output_buffer_flush(&s->output);
+	}
+}
+
+static void
+on_check(void *owner, int64_t now)
+{
+	struct session *s = owner;
+	struct call *c;
+
+	for (c = LIST_FIRST(&s->calls); c != NULL; c = LIST_NEXT(c, link))
+		call_check(c, now);
+	ask_if_alive(s, now);
+}
+
+/*
+ * Shutdown has three steps: GOAWAY keeps new calls away, calls that outlast the
+ * grace period get an error, and a second later the connection is closed.
+ */
+static void
+on_stop(void *owner, int64_t elapsed_ms)
+{
+	struct session *s = owner;
+	struct call *c;
+
+	if (elapsed_ms == 0) {
+		nghttp2_submit_goaway(s->h2, NGHTTP2_FLAG_NONE,
+		    nghttp2_session_get_last_proc_stream_id(s->h2),
+		    NGHTTP2_NO_ERROR, NULL, 0);
+		output_buffer_flush(&s->output);
+	} else if (!s->has_ended_calls) {
+		s->has_ended_calls = true;
+		for (c = LIST_FIRST(&s->calls); c != NULL;
+		     c = LIST_NEXT(c, link))
+			call_stop(c);
+	} else {
+		close_session(s);
+	}
+}
+
+static const struct connection_ops ops = {1000, on_check, on_stop};
 
 void
 http2_session_begin(struct gateway *g, uv_tcp_t *tcp, struct slice first)
@@ -299,55 +342,14 @@ http2_session_begin(struct gateway *g, uv_tcp_t *tcp, struct slice first)
 	tcp->data = s;
 	LIST_INIT(&s->calls);
 	TAILQ_INIT(&s->due);
-	LIST_INSERT_HEAD(&g->sessions, s, link);
+	s->connection = (struct connection){.ops = &ops, .owner = s};
+	TAILQ_INSERT_TAIL(&g->connections, &s->connection, link);
 	g->metrics.connections++;
 	output_buffer_init(
 	    &s->output, &g->outputs, (uv_stream_t *)tcp, &output_events);
-	gateway_add_parameters(&s->parameters, tcp);
+	connection_add_parameters(&s->parameters, tcp);
 	s->h2 = make_h2(s);
 	send_settings(s);
-	uv_read_start((uv_stream_t *)tcp, gateway_give_room, on_read);
+	uv_read_start((uv_stream_t *)tcp, connection_read_buffer, on_read);
 	take_bytes(s, first);
-}
-
-/* That the question itself was written is no sign of life. */
-static void
-ask_if_alive(struct session *s, int64_t now)
-{
-	if (s->is_asked && now - s->asked_ms >= ANSWER_MS) {
-		session_close(s);
-	} else if (!s->is_asked && now - s->alive_ms >= SILENCE_MS) {
-		s->is_asked = true;
-		s->asked_ms = now;
-		nghttp2_submit_ping(s->h2, NGHTTP2_FLAG_NONE, NULL);
-		output_buffer_flush(&s->output);
-	}
-}
-
-void
-session_check(struct session *s, int64_t now)
-{
-	struct call *c;
-
-	for (c = LIST_FIRST(&s->calls); c != NULL; c = LIST_NEXT(c, link))
-		call_check(c, now);
-	ask_if_alive(s, now);
-}
-
-void
-session_take_leave(struct session *s)
-{
-	nghttp2_submit_goaway(s->h2, NGHTTP2_FLAG_NONE,
-	    nghttp2_session_get_last_proc_stream_id(s->h2), NGHTTP2_NO_ERROR,
-	    NULL, 0);
-	output_buffer_flush(&s->output);
-}
-
-void
-session_end_calls(struct session *s)
-{
-	struct call *c;
-
-	for (c = LIST_FIRST(&s->calls); c != NULL; c = LIST_NEXT(c, link))
-		call_stop(c);
 }

@@ -3,10 +3,9 @@
 #include <nettle/base64.h>
 #include <stdlib.h>
 
+#include "gateway/tcp/send.h"
 #include "gateway/fastcgi.h"
-#include "gateway/gateway.h"
 #include "gateway/tcp/call.h"
-#include "gateway/tcp/session.h"
 #include "protocol/relay.h"
 #include "store/base/alloc.h"
 #include "store/base/clock.h"
@@ -49,12 +48,43 @@ subscribes(const struct tcp_call *c)
 	return c->kind == TCP_CALL_FOLLOW || c->kind == TCP_CALL_CONSUME;
 }
 
+const struct tcp_request *
+tcp_call_subscription(const struct tcp_call *c)
+{
+	return subscribes(c) ? TAILQ_FIRST(&c->requests) : NULL;
+}
+
 /* Whether it is a subscription, and its client knows that. */
 static bool
 is_confirmed(const struct tcp_call *c)
 {
-	return subscribes(c) && !TAILQ_EMPTY(&c->requests) &&
-	       TAILQ_FIRST(&c->requests)->note != 0;
+	const struct tcp_request *q = tcp_call_subscription(c);
+
+	return q != NULL && q->note != 0;
+}
+
+/* Subscriptions last, so they do not count as backlog. */
+static void
+free_request(struct tcp_session *s, struct tcp_request *q)
+{
+	s->kept -= q->cost;
+	if (q->command != TCP_SUBSCRIBE &&
+	    q->command != TCP_SUBSCRIBE_FILTERED && q->command != TCP_CONSUME)
+		s->requests.backlog -= q->cost;
+	explicit_bzero(q->bytes, q->who.n);
+	free(q);
+}
+
+void
+tcp_request_list_free(struct tcp_session *s, struct tcp_request_list *list)
+{
+	struct tcp_request *q, *next;
+
+	for (q = TAILQ_FIRST(list); q != NULL; q = next) {
+		next = TAILQ_NEXT(q, link);
+		free_request(s, q);
+	}
+	TAILQ_INIT(list);
 }
 
 static void
@@ -85,7 +115,7 @@ leave_worker(struct tcp_call *c)
 	c->is_asking = c->is_heard = c->is_paused = false;
 }
 
-struct tcp_call *
+void
 tcp_call_new(
     struct tcp_session *s, enum tcp_call_kind kind, struct tcp_request *q)
 {
@@ -94,26 +124,45 @@ tcp_call_new(
 	c->session = s;
 	c->kind = kind;
 	c->since_ms = (int64_t)uv_now(&s->gateway->loop);
-	c->asker.events = &asker_events;
+	c->asker = (struct asker){.events = &asker_events, .owner = c};
 	c->asker.talks = kind == TCP_CALL_CONSUME;
 	buf_add_slice(&c->who, q->who);
 	TAILQ_INIT(&c->requests);
 	TAILQ_INSERT_TAIL(&c->requests, q, link);
 	s->gateway->metrics.calls++;
+	LIST_INSERT_HEAD(&s->requests.calls, c, link);
+	if (kind == TCP_CALL_WRITE)
+		s->requests.writing = c;
+	s->requests.nasking += kind == TCP_CALL_ASK;
+	s->requests.nsubscriptions += subscribes(c);
 	ask_worker(c);
-	return c;
 }
 
 void
 tcp_call_free(struct tcp_call *c)
 {
-	assert(TAILQ_EMPTY(&c->requests));
+	struct tcp_requests *all = &c->session->requests;
+
+	LIST_REMOVE(c, link);
+	if (c->kind == TCP_CALL_WRITE)
+		all->writing = NULL;
+	all->nasking -= c->kind == TCP_CALL_ASK;
+	all->nsubscriptions -= subscribes(c);
+	tcp_request_list_free(c->session, &c->requests);
 	leave_worker(c);
 	gateway_of(c)->metrics.calls--;
 	if (c->who.n > 0)
 		explicit_bzero(c->who.p, c->who.n);
 	buf_fini(&c->who);
 	free(c);
+}
+
+/* The flush has the session start requests that waited for this call. */
+static void
+end_call(struct tcp_call *c)
+{
+	output_buffer_flush(&c->session->output);
+	tcp_call_free(c);
 }
 
 static void
@@ -172,19 +221,6 @@ tcp_call_tell(struct tcp_call *c, const struct package *p)
 	c->session->requests.backlog += n;
 }
 
-static struct tcp_call *
-call_of(struct asker *a)
-{
-	return (
-	    struct tcp_call *)((char *)a - offsetof(struct tcp_call, asker));
-}
-
-static void
-add_pair(struct buf *b, const char *name, const char *value)
-{
-	fastcgi_add_pair(b, slice_str(name), slice_str(value));
-}
-
 static void
 add_credentials(struct buf *b, struct slice who)
 {
@@ -193,7 +229,7 @@ add_credentials(struct buf *b, struct slice who)
 
 	assert(who.n <= TCP_WHO_MOST);
 	base64_encode_raw(value + strlen(value), who.n, (const uint8_t *)who.p);
-	add_pair(b, "HTTP_AUTHORIZATION", value);
+	fastcgi_add_string(b, "HTTP_AUTHORIZATION", value);
 	explicit_bzero(value, sizeof(value));
 }
 
@@ -209,14 +245,14 @@ add_parameters(struct buf *b, const struct tcp_call *c)
 	buf_add_slice(b, buf_slice(&s->parameters));
 	buf_fail_with(b, &s->parameters);
 	buf_fail_with(b, &c->who);
-	add_pair(b, "REQUEST_METHOD", "POST");
-	add_pair(b, "REQUEST_URI", paths[c->kind]);
-	add_pair(b, "REQUEST_SCHEME", "http");
-	add_pair(b, "CONTENT_TYPE", "application/grpc");
+	fastcgi_add_string(b, "REQUEST_METHOD", "POST");
+	fastcgi_add_string(b, "REQUEST_URI", paths[c->kind]);
+	fastcgi_add_string(b, "REQUEST_SCHEME", "http");
+	fastcgi_add_string(b, "CONTENT_TYPE", "application/grpc");
 	if (is_two_way(c))
-		add_pair(b, "RILL_TWO_WAY", "1");
+		fastcgi_add_string(b, "RILL_TWO_WAY", "1");
 	if (s->gateway->options->is_insecure && !s->is_proxied)
-		add_pair(b, "RILL_INSECURE", "1");
+		fastcgi_add_string(b, "RILL_INSECURE", "1");
 	if (s->name.n > 0)
 		fastcgi_add_pair(
 		    b, slice_str("HTTP_CONNECTION_NAME"), buf_slice(&s->name));
@@ -226,10 +262,10 @@ add_parameters(struct buf *b, const struct tcp_call *c)
 
 /* A worker hears a call of two ways once it has answered: see http2/call.h. */
 static void
-on_ready(struct asker *a)
+on_ready(void *owner)
 {
-	struct tcp_call *c = call_of(a);
-	struct buf *out = asker_out(a), parameters = {0};
+	struct tcp_call *c = owner;
+	struct buf *out = asker_out(&c->asker), parameters = {0};
 
 	add_parameters(&parameters, c);
 	fastcgi_add_begin(out);
@@ -240,13 +276,13 @@ on_ready(struct asker *a)
 		return;
 	say_all(c);
 	fastcgi_add_end(out, FASTCGI_STDIN);
-	a->has_said_all = true;
+	c->asker.has_said_all = true;
 }
 
 static void
-on_written(struct asker *a)
+on_written(void *owner)
 {
-	struct tcp_call *c = call_of(a);
+	struct tcp_call *c = owner;
 
 	if (c->untaken > 0)
 		output_buffer_flush(&c->session->output); /* it may read on */
@@ -267,17 +303,23 @@ find_request(const struct tcp_call *c, const struct relay *m)
 static void
 answer_request(struct tcp_call *c, struct tcp_request *q, const struct relay *m)
 {
+	struct tcp_transactions *open = &c->session->requests.transactions;
+	bool stays_open = (m->flags & RELAY_OPEN) != 0;
+
 	if (m->command == TCP_BAD_REQUEST)
-		tcp_session_refuse(c->session, &q->id, m->payload);
+		tcp_send_bad_request(c->session, &q->id, m->payload);
 	else if (m->command != TCP_NOTHING)
-		tcp_session_send(c->session, m->command, &q->id, m->payload);
+		tcp_send(c->session, m->command, &q->id, m->payload);
 	if ((m->flags & RELAY_MORE) != 0) {
 		q->note = m->note;
 		return;
 	}
 	TAILQ_REMOVE(&c->requests, q, link);
-	tcp_requests_answered(
-	    &c->session->requests, q, (m->flags & RELAY_OPEN) != 0);
+	if (q->command == TCP_TRANSACTION_START && stays_open)
+		tcp_transactions_start(open, q->note, q->payload);
+	else if (q->command == TCP_TRANSACTION_COMMIT && !stays_open)
+		tcp_transactions_end(open, q->transaction);
+	free_request(c->session, q);
 }
 
 /* Pass on the messages that are whole.  False: one makes no sense. */
@@ -318,7 +360,7 @@ take_piece(struct tcp_call *c, struct slice rest)
 	package_keep_rest(&c->heard, rest);
 	c->session->kept += c->heard.n - before; /* or less */
 	return is_sound && !buf_failed(&c->heard) &&
-	       (c->heard.n <= GATEWAY_ROOM || tcp_session_has_room(c->session));
+	       (c->heard.n <= CONNECTION_READ_SIZE || tcp_has_room(c->session));
 }
 
 static void
@@ -342,7 +384,7 @@ refuse_requests(struct tcp_call *c, struct relay m, size_t most)
 	}
 	leave_worker(c);
 	if (TAILQ_EMPTY(&c->requests))
-		tcp_requests_end_call(&c->session->requests, c);
+		end_call(c);
 	else
 		ask_worker(c);
 }
@@ -380,7 +422,7 @@ static void
 ask_again(struct tcp_call *c)
 {
 	if (TAILQ_EMPTY(&c->requests)) {
-		tcp_requests_end_call(&c->session->requests, c);
+		end_call(c);
 	} else if (++c->repeats > MOST_REPEATS) {
 		log_failure(
 		    c, "Workers keep ending a request without a response.");
@@ -392,9 +434,9 @@ ask_again(struct tcp_call *c)
 }
 
 static void
-on_output(struct asker *a, struct slice rest)
+on_output(void *owner, struct slice rest)
 {
-	struct tcp_call *c = call_of(a);
+	struct tcp_call *c = owner;
 	enum answer_event event;
 	struct slice piece = {0};
 
@@ -410,9 +452,9 @@ on_output(struct asker *a, struct slice rest)
 	}
 	if (!c->is_heard && c->answer.is_chunked)
 		say_all(c);
-	if (subscribes(c) && tcp_session_is_full(c->session)) {
+	if (subscribes(c) && output_buffer_is_full(&c->session->output)) {
 		c->is_paused = c->session->requests.has_paused = true;
-		asker_pause(a);
+		asker_pause(&c->asker);
 	}
 }
 
@@ -442,9 +484,9 @@ find_field(const struct answer *a, const char *name)
  * invalid is the oldest request that is left.
  */
 static void
-on_ended(struct asker *a)
+on_ended(void *owner)
 {
-	struct tcp_call *c = call_of(a);
+	struct tcp_call *c = owner;
 	struct slice status = find_field(&c->answer, "grpc-status");
 	struct relay m = {.command = TCP_BAD_REQUEST,
 	    .payload = find_field(&c->answer, "grpc-message")};
@@ -461,15 +503,15 @@ on_ended(struct asker *a)
 }
 
 static void
-on_failed(struct asker *a, enum worker_failure why)
+on_failed(void *owner, enum worker_failure why)
 {
-	struct tcp_call *c = call_of(a);
+	struct tcp_call *c = owner;
 
 	if (why == WORKER_ABSENT) {
 		log_failure(c, "No worker can be reached.");
 		give_up(c);
 	} else if (c->answer.part == ANSWER_DONE) {
-		on_ended(a);
+		on_ended(c);
 	} else {
 		ask_again(c);
 	}

@@ -57,15 +57,22 @@ struct tcp_call {
 	int64_t again_ms;     /* while nobody is asked: when to do so */
 };
 
+/* Free requests of the session that no call has taken over. */
+void tcp_request_list_free(struct tcp_session *, struct tcp_request_list *);
+
 /*
- * Make a call of a request, which it takes over.  It tells requests.h when
- * one is answered, and when the call is over and to be freed.
+ * Start a call that takes over the request.  The call enters the session's
+ * struct tcp_requests, and frees itself when it is over.
  */
-struct tcp_call *tcp_call_new(
+void tcp_call_new(
     struct tcp_session *, enum tcp_call_kind, struct tcp_request *);
 
-/* Its worker learns it.  The caller has taken its requests back. */
+/* Cancel it, with its unanswered requests.  Its worker sees the socket close.
+ */
 void tcp_call_free(struct tcp_call *);
+
+/* The request that subscribed.  NULL: the call is no subscription, or over. */
+const struct tcp_request *tcp_call_subscription(const struct tcp_call *);
 
 /* Take over a further request, in a call that writes. */
 void tcp_call_add(struct tcp_call *, struct tcp_request *);

@@ -3,9 +3,8 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "gateway/gateway.h"
+#include "gateway/tcp/send.h"
 #include "gateway/tcp/requests.h"
-#include "gateway/tcp/session.h"
 #include "protocol/relay.h"
 
 /* Questions that workers have at a time: each answer may have megabytes. */
@@ -37,13 +36,6 @@ tcp_requests_init(struct tcp_requests *all, struct tcp_session *s)
 	TAILQ_INIT(&all->writes);
 	LIST_INIT(&all->calls);
 	tcp_transactions_init(&all->transactions, &s->kept);
-}
-
-static bool
-subscribes(unsigned int command)
-{
-	return command == TCP_SUBSCRIBE || command == TCP_SUBSCRIBE_FILTERED ||
-	       command == TCP_CONSUME;
 }
 
 static struct slice
@@ -104,61 +96,6 @@ make_request(
 	return q;
 }
 
-static void
-free_request(struct tcp_requests *all, struct tcp_request *q)
-{
-	all->session->kept -= q->cost;
-	if (!subscribes(q->command))
-		all->backlog -= q->cost;
-	explicit_bzero(q->bytes, q->who.n);
-	free(q);
-}
-
-static void
-free_list(struct tcp_requests *all, struct tcp_request_list *list)
-{
-	struct tcp_request *q, *next;
-
-	for (q = TAILQ_FIRST(list); q != NULL; q = next) {
-		next = TAILQ_NEXT(q, link);
-		free_request(all, q);
-	}
-	TAILQ_INIT(list);
-}
-
-void
-tcp_requests_answered(
-    struct tcp_requests *all, struct tcp_request *q, bool is_open)
-{
-	if (q->command == TCP_TRANSACTION_START && is_open)
-		tcp_transactions_start(&all->transactions, q->note, q->payload);
-	else if (q->command == TCP_TRANSACTION_COMMIT && !is_open)
-		tcp_transactions_end(&all->transactions, q->transaction);
-	free_request(all, q);
-}
-
-static void
-free_call(struct tcp_requests *all, struct tcp_call *c)
-{
-	if (c->kind == TCP_CALL_WRITE)
-		all->writing = NULL;
-	else if (c->kind == TCP_CALL_ASK)
-		all->nasking--;
-	else
-		all->nsubscriptions--;
-	LIST_REMOVE(c, link);
-	free_list(all, &c->requests);
-	tcp_call_free(c);
-}
-
-void
-tcp_requests_end_call(struct tcp_requests *all, struct tcp_call *c)
-{
-	free_call(all, c);
-	output_buffer_flush(
-	    &all->session->output); /* others may have their turn */
-}
-
 void
 tcp_requests_fini(struct tcp_requests *all)
 {
@@ -166,22 +103,12 @@ tcp_requests_fini(struct tcp_requests *all)
 
 	for (c = LIST_FIRST(&all->calls); c != NULL; c = next) {
 		next = LIST_NEXT(c, link);
-		free_call(all, c);
+		tcp_call_free(c);
 	}
-	free_list(all, &all->questions);
-	free_list(all, &all->writes);
+	tcp_request_list_free(all->session, &all->questions);
+	tcp_request_list_free(all->session, &all->writes);
 	tcp_transactions_fini(&all->transactions);
 	wipe_who(&all->who);
-}
-
-static struct tcp_call *
-begin_call(
-    struct tcp_requests *all, enum tcp_call_kind kind, struct tcp_request *q)
-{
-	struct tcp_call *c = tcp_call_new(all->session, kind, q);
-
-	LIST_INSERT_HEAD(&all->calls, c, link);
-	return c;
 }
 
 /* A call is one account's: another's writes wait until it is through. */
@@ -196,11 +123,11 @@ pass_on_writes(struct tcp_requests *all)
 		if (c != NULL && !slice_eq(buf_slice(&c->who), q->who)) {
 			if (!TAILQ_EMPTY(&c->requests))
 				return;
-			free_call(all, c);
+			tcp_call_free(c);
 		}
 		TAILQ_REMOVE(&all->writes, q, link);
 		if (all->writing == NULL)
-			all->writing = begin_call(all, TCP_CALL_WRITE, q);
+			tcp_call_new(all->session, TCP_CALL_WRITE, q);
 		else
 			tcp_call_add(all->writing, q);
 	}
@@ -213,13 +140,12 @@ tcp_requests_go_on(struct tcp_requests *all)
 	struct tcp_call *c;
 
 	pass_on_writes(all);
-	if (tcp_session_is_full(all->session))
+	if (output_buffer_is_full(&all->session->output))
 		return;
 	while (all->nasking < MOST_ASKING &&
 	       (q = TAILQ_FIRST(&all->questions)) != NULL) {
 		TAILQ_REMOVE(&all->questions, q, link);
-		all->nasking++;
-		begin_call(all, TCP_CALL_ASK, q);
+		tcp_call_new(all->session, TCP_CALL_ASK, q);
 	}
 	for (c = LIST_FIRST(&all->calls); all->has_paused && c != NULL;
 	     c = LIST_NEXT(c, link))
@@ -258,7 +184,7 @@ static void
 take_sign_in(struct tcp_requests *all, const struct package *p)
 {
 	if (!p->has_credentials) {
-		tcp_session_send(all->session, TCP_NOT_AUTHENTICATED, &p->id,
+		tcp_send(all->session, TCP_NOT_AUTHENTICATED, &p->id,
 		    slice_str("The package has no credentials."));
 		return;
 	}
@@ -282,7 +208,7 @@ answer_for_transaction(struct tcp_requests *all, const struct package *p,
 		package_add_number(&m, TAG_FIRST, UINT64_MAX);
 		package_add_number(&m, TAG_LAST, UINT64_MAX);
 	}
-	tcp_session_send(all->session, p->command + 1, &p->id, buf_slice(&m));
+	tcp_send(all->session, p->command + 1, &p->id, buf_slice(&m));
 	buf_fini_part(&m, &all->session->output.out);
 }
 
@@ -318,8 +244,7 @@ find_subscription(const struct tcp_requests *all, const struct correlation *id)
 	struct tcp_call *c;
 
 	for (c = LIST_FIRST(&all->calls); c != NULL; c = LIST_NEXT(c, link))
-		if ((q = TAILQ_FIRST(&c->requests)) != NULL &&
-		    subscribes(q->command) &&
+		if ((q = tcp_call_subscription(c)) != NULL &&
 		    memcmp(q->id.b, id->b, sizeof(id->b)) == 0)
 			break;
 	return c;
@@ -332,14 +257,13 @@ take_subscription(struct tcp_requests *all, const struct package *p)
 	struct tcp_request *q;
 
 	if (before != NULL)
-		free_call(all, before);
+		tcp_call_free(before);
 	if (all->nsubscriptions >= all->session->gateway->options->max_calls) {
-		tcp_session_refuse(all->session, &p->id,
+		tcp_send_bad_request(all->session, &p->id,
 		    slice_str("The connection has reached the subscription "
 			      "limit set by rill-gateway --max-calls."));
 	} else if ((q = make_request(all, p, slice("", 0))) != NULL) {
-		all->nsubscriptions++;
-		begin_call(all,
+		tcp_call_new(all->session,
 		    p->command == TCP_CONSUME ? TCP_CALL_CONSUME
 					      : TCP_CALL_FOLLOW,
 		    q);
@@ -352,8 +276,8 @@ take_unsubscription(struct tcp_requests *all, const struct package *p)
 	struct tcp_call *c = find_subscription(all, &p->id);
 
 	if (c != NULL)
-		free_call(all, c);
-	tcp_session_send(all->session, TCP_DROPPED, &p->id, UNSUBSCRIBED);
+		tcp_call_free(c);
+	tcp_send(all->session, TCP_DROPPED, &p->id, UNSUBSCRIBED);
 }
 
 /* Those for a subscription that is over come late, and have no answer. */
@@ -408,14 +332,14 @@ tcp_requests_take(struct tcp_requests *all, const struct package *p)
 	if (known == known_commands + n) {
 		snprintf(
 		    why, sizeof(why), "Unknown command 0x%02X.", p->command);
-		tcp_session_refuse(all->session, &p->id, slice_str(why));
+		tcp_send_bad_request(all->session, &p->id, slice_str(why));
 	} else if (p->payload.n > known->most) {
 		snprintf(why, sizeof(why),
 		    "The message has %zu bytes; the limit is %zu.",
 		    p->payload.n, known->most);
-		tcp_session_refuse(all->session, &p->id, slice_str(why));
+		tcp_send_bad_request(all->session, &p->id, slice_str(why));
 	} else if (p->has_token || slice_find(p->login, ':') < p->login.n) {
-		tcp_session_send(all->session, TCP_NOT_AUTHENTICATED, &p->id,
+		tcp_send(all->session, TCP_NOT_AUTHENTICATED, &p->id,
 		    slice_str("Sign in with a login (without a colon) and a "
 			      "password; tokens are not supported."));
 	} else {
@@ -431,15 +355,14 @@ tcp_requests_unsubscribe_all(struct tcp_requests *all)
 
 	for (c = LIST_FIRST(&all->calls); c != NULL; c = next) {
 		next = LIST_NEXT(c, link);
-		q = TAILQ_FIRST(&c->requests);
-		if (q == NULL || !subscribes(q->command))
+		if ((q = tcp_call_subscription(c)) == NULL)
 			continue;
 		/* Its client asks again by itself for one that is unconfirmed.
 		 */
 		if (q->note != 0)
-			tcp_session_send(
+			tcp_send(
 			    all->session, TCP_DROPPED, &q->id, UNSUBSCRIBED);
-		free_call(all, c);
+		tcp_call_free(c);
 	}
 }
 
@@ -450,7 +373,7 @@ tcp_requests_check(struct tcp_requests *all, int64_t now)
 
 	if (c != NULL && TAILQ_EMPTY(&c->requests) &&
 	    now - c->since_ms >= IDLE_MS)
-		free_call(all, c);
+		tcp_call_free(c);
 	for (c = LIST_FIRST(&all->calls); c != NULL; c = LIST_NEXT(c, link))
 		if (!tcp_call_check(c, now))
 			return false;

@@ -47,12 +47,4 @@ void tcp_requests_unsubscribe_all(struct tcp_requests *);
 /* As tcp_call_check(), for all calls; and end one that has nothing to do. */
 bool tcp_requests_check(struct tcp_requests *, int64_t now);
 
-/*
- * For calls.  A request has had its last answer, and is freed; is_open: the
- * transaction that it starts or commits stays.  A call is over, and is freed.
- */
-void tcp_requests_answered(
-    struct tcp_requests *, struct tcp_request *, bool is_open);
-void tcp_requests_end_call(struct tcp_requests *, struct tcp_call *);
-
 #endif

@@ -2,12 +2,11 @@
 
 #include <stdlib.h>
 
+#include "gateway/tcp/send.h"
 #include "gateway/fastcgi.h"
-#include "gateway/gateway.h"
 #include "gateway/tcp/session.h"
 #include "protocol/relay.h"
 #include "store/base/alloc.h"
-#include "store/base/clock.h"
 
 /* Beyond these nothing is read: bytes of requests, and packages not taken. */
 #define MOST_BACKLOG ((size_t)4 << 20)
@@ -19,9 +18,6 @@
  * While theirs cannot be read, they are sent one after so long.
  */
 #define QUIET_MS 500
-
-/* Bytes that a connection may hold though others have taken all room. */
-#define ALWAYS_ROOM 16384
 
 #define ENDING_MS 2000 /* for a client to read the last words, and close */
 
@@ -41,33 +37,6 @@ now_ms(const struct tcp_session *s)
 }
 
 static void
-count_unread(struct tcp_session *s, size_t n)
-{
-	s->gateway->metrics.unread_bytes += n - s->counted; /* or less */
-	s->counted = n;
-}
-
-static size_t
-held_bytes(const struct tcp_session *s)
-{
-	return s->in.n + s->kept + output_buffer_left(&s->output);
-}
-
-bool
-tcp_session_has_room(struct tcp_session *s)
-{
-	count_unread(s, held_bytes(s));
-	return s->counted <= ALWAYS_ROOM ||
-	       gateway_has_room(s->gateway, s->counted, 0);
-}
-
-bool
-tcp_session_is_full(const struct tcp_session *s)
-{
-	return output_buffer_left(&s->output) >= OUTPUT_BUFFER_FULL;
-}
-
-static void
 on_closed(uv_handle_t *tcp)
 {
 	struct tcp_session *s = tcp->data;
@@ -80,41 +49,20 @@ on_closed(uv_handle_t *tcp)
 	free(tcp);
 }
 
-void
-tcp_session_close(struct tcp_session *s)
+static void
+close_session(void *owner)
 {
+	struct tcp_session *s = owner;
+
 	if (uv_is_closing((uv_handle_t *)s->tcp))
 		return;
 	s->state = TCP_SESSION_ENDING;
 	tcp_requests_fini(&s->requests);
-	count_unread(s, 0);
-	LIST_REMOVE(s, link);
+	s->gateway->metrics.unread_bytes -= s->counted;
+	TAILQ_REMOVE(&s->gateway->connections, &s->connection, link);
 	s->gateway->metrics.connections--;
 	s->gateway->metrics.tcp_connections--;
 	uv_close((uv_handle_t *)s->tcp, on_closed);
-}
-
-void
-tcp_session_send(struct tcp_session *s, unsigned int command,
-    const struct correlation *id, struct slice payload)
-{
-	package_add(&s->output.out, command, id, payload);
-	s->sent_ms = now_ms(s);
-	s->untaken++;
-	output_buffer_flush(&s->output);
-}
-
-void
-tcp_session_refuse(
-    struct tcp_session *s, const struct correlation *id, struct slice why)
-{
-	char where[ENDPOINT_TEXT_SIZE];
-
-	tcp_session_send(s, TCP_BAD_REQUEST, id, why);
-	if (!log_burst_admit(&s->gateway->failures, clock_mono_ms()))
-		return;
-	endpoint_print(where, &s->client);
-	log_warn("tcp", "client=%s told=\"%.*s\"", where, (int)why.n, why.p);
 }
 
 /* Nothing more is said; what the client still says is not looked at. */
@@ -130,12 +78,13 @@ begin_ending(struct tcp_session *s)
 static void
 end_with(struct tcp_session *s, const struct correlation *id, struct slice why)
 {
-	tcp_session_refuse(s, id, why);
+	tcp_send_bad_request(s, id, why);
 	begin_ending(s);
 }
 
-void
-tcp_session_take_leave(struct tcp_session *s)
+/* Drop subscriptions, take no more requests, and end after the last one. */
+static void
+drain_session(struct tcp_session *s)
 {
 	if (s->state >= TCP_SESSION_LEAVING)
 		return;
@@ -155,7 +104,7 @@ identify_client(struct tcp_session *s, const struct package *p)
 		name.n = NAME_MOST;
 	buf_reset(&s->name);
 	buf_add_slice(&s->name, slice_take(&name, '\0'));
-	tcp_session_send(s, TCP_IDENTIFIED, &p->id, slice("", 0));
+	tcp_send(s, TCP_IDENTIFIED, &p->id, slice("", 0));
 }
 
 static void
@@ -163,12 +112,12 @@ take_package(struct tcp_session *s, const struct package *p)
 {
 	switch (p->command) {
 	case TCP_HEARTBEAT:
-		tcp_session_send(s, TCP_HEARTBEAT_ANSWER, &p->id, slice("", 0));
+		tcp_send(s, TCP_HEARTBEAT_ANSWER, &p->id, slice("", 0));
 		break;
 	case TCP_HEARTBEAT_ANSWER:
 		break;
 	case TCP_PING:
-		tcp_session_send(s, TCP_PONG, &p->id, p->payload);
+		tcp_send(s, TCP_PONG, &p->id, p->payload);
 		break;
 	case TCP_IDENTIFY:
 		identify_client(s, p);
@@ -272,9 +221,9 @@ take_end(struct tcp_session *s)
 		end_with(s, &nobody,
 		    slice_str(
 			"The connection ended in the middle of a package."));
-	tcp_session_take_leave(s);
+	drain_session(s);
 	if (s->is_shut)
-		tcp_session_close(s);
+		close_session(s);
 }
 
 static void on_read(uv_stream_t *, ssize_t, const uv_buf_t *);
@@ -293,7 +242,7 @@ read_if_there_is_room(struct tcp_session *s)
 	s->part_ms = now_ms(s);
 	if (reads)
 		uv_read_start(
-		    (uv_stream_t *)s->tcp, gateway_give_room, on_read);
+		    (uv_stream_t *)s->tcp, connection_read_buffer, on_read);
 	else
 		uv_read_stop((uv_stream_t *)s->tcp);
 }
@@ -306,7 +255,7 @@ on_read(uv_stream_t *tcp, ssize_t n, const uv_buf_t *b)
 	if (n == UV_EOF) {
 		take_end(s);
 	} else if (n < 0) {
-		tcp_session_close(s);
+		close_session(s);
 	} else if (n > 0) {
 		s->alive_ms = now_ms(s);
 		s->is_asked = false;
@@ -315,18 +264,11 @@ on_read(uv_stream_t *tcp, ssize_t n, const uv_buf_t *b)
 		/* Not with BadRequest, after which a client never comes back.
 		 */
 		if (buf_failed(&s->in) || s->requests.is_broken ||
-		    !tcp_session_has_room(s))
-			tcp_session_close(s);
+		    !tcp_has_room(s))
+			close_session(s);
 		else
 			read_if_there_is_room(s);
 	}
-}
-
-static struct tcp_session *
-session_of(struct output_buffer *o)
-{
-	return (struct tcp_session *)((char *)o -
-				      offsetof(struct tcp_session, output));
 }
 
 /*
@@ -339,69 +281,38 @@ shut_connection(struct tcp_session *s)
 	s->is_shut = true;
 	if (s->has_heard_all ||
 	    uv_shutdown(&s->end, (uv_stream_t *)s->tcp, NULL) != 0)
-		tcp_session_close(s);
+		close_session(s);
 }
 
 /* Before anything is written, and again when all has been. */
 static void
-go_on(struct output_buffer *o)
+go_on(void *owner)
 {
-	struct tcp_session *s = session_of(o);
+	struct tcp_session *s = owner;
 
 	tcp_requests_go_on(&s->requests);
 	if (s->state == TCP_SESSION_LEAVING && s->requests.backlog == 0)
 		begin_ending(s);
 	read_if_there_is_room(s);
-	count_unread(s, held_bytes(s));
-	if (s->state == TCP_SESSION_ENDING && o->out.n == 0 && !s->is_shut)
+	tcp_count_unread(s);
+	if (s->state == TCP_SESSION_ENDING && s->output.out.n == 0 &&
+	    !s->is_shut)
 		shut_connection(s);
 }
 
 /* That a heartbeat was written is no sign of life. */
 static void
-on_written(struct output_buffer *o)
+on_written(void *owner)
 {
-	struct tcp_session *s = session_of(o);
+	struct tcp_session *s = owner;
 
 	s->untaken = 0;
 	if (!s->is_reading)
 		s->alive_ms = now_ms(s);
 }
 
-static void
-on_broken(struct output_buffer *o)
-{
-	tcp_session_close(session_of(o));
-}
-
 static const struct output_events output_events = {
-    .fill = go_on, .written = on_written, .broken = on_broken};
-
-void
-tcp_session_begin(struct gateway *g, uv_tcp_t *tcp)
-{
-	struct tcp_session *s = xcalloc(1, sizeof(*s));
-	struct endpoint server = gateway_server(tcp);
-	char host[ENDPOINT_TEXT_SIZE];
-
-	s->gateway = g;
-	s->tcp = tcp;
-	s->client = gateway_client(tcp);
-	s->is_narrow = true;
-	s->alive_ms = s->sent_ms = now_ms(s);
-	tcp->data = s;
-	LIST_INSERT_HEAD(&g->tcp_sessions, s, link);
-	g->metrics.connections++;
-	g->metrics.tcp_connections++;
-	output_buffer_init(
-	    &s->output, &g->outputs, (uv_stream_t *)tcp, &output_events);
-	tcp_requests_init(&s->requests, s);
-	gateway_add_parameters(&s->parameters, tcp);
-	endpoint_print(host, &server);
-	fastcgi_add_pair(
-	    &s->parameters, slice_str("HTTP_HOST"), slice_str(host));
-	read_if_there_is_room(s);
-}
+    .fill = go_on, .written = on_written, .broken = close_session};
 
 /* False: the client has been silent for too long. */
 static bool
@@ -418,20 +329,21 @@ ask_if_alive(struct tcp_session *s, int64_t now)
 	if ((silent >= most / 2 && !s->is_asked) ||
 	    (is_unheard && now - s->sent_ms >= QUIET_MS)) {
 		s->is_asked = true;
-		tcp_session_send(s, TCP_HEARTBEAT, &nobody, slice("", 0));
+		tcp_send(s, TCP_HEARTBEAT, &nobody, slice("", 0));
 	}
 	return true;
 }
 
-void
-tcp_session_check(struct tcp_session *s, int64_t now)
+static void
+on_check(void *owner, int64_t now)
 {
+	struct tcp_session *s = owner;
 	const struct options *o = s->gateway->options;
 	bool has_part = s->in.n > 0 && s->is_reading;
 
 	if (s->state == TCP_SESSION_ENDING) {
 		if (now - s->ending_ms >= ENDING_MS)
-			tcp_session_close(s);
+			close_session(s);
 	} else if (has_part && (now - s->part_ms >= o->request_ms ||
 				   now - s->alive_ms >= o->silence_ms)) {
 		gateway_note_limit(s->gateway, LIMIT_REQUEST_TIME);
@@ -439,6 +351,44 @@ tcp_session_check(struct tcp_session *s, int64_t now)
 		    slice_str("Timed out waiting for the rest of a package."));
 	} else if (!ask_if_alive(s, now) ||
 		   !tcp_requests_check(&s->requests, now)) {
-		tcp_session_close(s);
+		close_session(s);
 	}
+}
+
+static void
+on_stop(void *owner, int64_t elapsed_ms)
+{
+	if (elapsed_ms == 0)
+		drain_session(owner);
+	else
+		close_session(owner);
+}
+
+static const struct connection_ops ops = {
+    CONNECTION_TICK_MS, on_check, on_stop};
+
+void
+tcp_session_begin(struct gateway *g, uv_tcp_t *tcp)
+{
+	struct tcp_session *s = xcalloc(1, sizeof(*s));
+	struct endpoint server = connection_server(tcp);
+	char host[ENDPOINT_TEXT_SIZE];
+
+	s->gateway = g;
+	s->tcp = tcp;
+	s->client = connection_client(tcp);
+	s->is_narrow = true;
+	s->alive_ms = s->sent_ms = now_ms(s);
+	tcp->data = s;
+	s->connection = (struct connection){.ops = &ops, .owner = s};
+	TAILQ_INSERT_TAIL(&g->connections, &s->connection, link);
+	g->metrics.connections++;
+	g->metrics.tcp_connections++;
+	output_buffer_init(
+	    &s->output, &g->outputs, (uv_stream_t *)tcp, &output_events);
+	tcp_requests_init(&s->requests, s);
+	connection_add_parameters(&s->parameters, tcp);
+	endpoint_print(host, &server);
+	fastcgi_add_string(&s->parameters, "HTTP_HOST", host);
+	read_if_there_is_room(s);
 }

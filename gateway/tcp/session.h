@@ -12,12 +12,8 @@
 #include <sys/queue.h>
 #include <uv.h>
 
-#include "gateway/endpoint.h"
-#include "gateway/output_buffer.h"
-#include "gateway/tcp/frame.h"
+#include "gateway/gateway.h"
 #include "gateway/tcp/requests.h"
-
-struct gateway;
 
 enum tcp_session_state {
 	TCP_SESSION_NEW, /* its first bytes have not been looked at */
@@ -27,6 +23,7 @@ enum tcp_session_state {
 };
 
 struct tcp_session {
+	struct connection connection;
 	struct gateway *gateway;
 	uv_tcp_t *tcp;
 	struct endpoint client; /* for the log, also when it has gone */
@@ -50,38 +47,9 @@ struct tcp_session {
 	int64_t alive_ms, sent_ms, part_ms, ending_ms;
 	bool is_asked; /* if it is there, and has said nothing since */
 	uv_shutdown_t end;
-	LIST_ENTRY(tcp_session) link;
 };
 
 /* Take a connection that was accepted; it is freed at its end. */
 void tcp_session_begin(struct gateway *, uv_tcp_t *);
-
-void tcp_session_send(struct tcp_session *, unsigned int command,
-    const struct correlation *, struct slice payload);
-
-/* Send BadRequest with this sentence, which the log gets as well. */
-void tcp_session_refuse(
-    struct tcp_session *, const struct correlation *, struct slice why);
-
-/* Whether the client has so much to read that nothing should be added. */
-bool tcp_session_is_full(const struct tcp_session *);
-
-/*
- * Count what it holds now, after that has grown.  False: it is more than the
- * gateway allows, which is logged.
- */
-bool tcp_session_has_room(struct tcp_session *);
-
-/*
- * To be called four times a second, with uv_now(): send heartbeats, and end the
- * connection if nobody is there.
- */
-void tcp_session_check(struct tcp_session *, int64_t now);
-
-/* Drop its subscriptions, take no more requests, and end with the last one. */
-void tcp_session_take_leave(struct tcp_session *);
-
-/* Break it off. */
-void tcp_session_close(struct tcp_session *);
 
 #endif

@@ -42,6 +42,7 @@ APART = {
         "crew": "the threads, not the process",
     },
     "gateway": {
+        "http1_proxy": "connections whose protocol is known",
         "protocol_detection": "connections that nobody knows yet",
     },
     "gateway/http2": {

@@ -1,0 +1,301 @@
+#include "config.h"
+
+#include <inttypes.h>
+#include <signal.h>
+#include <stdlib.h>
+#include <sys/random.h>
+#include <sys/resource.h>
+#include <sysexits.h>
+
+#include "gateway/listener.h"
+#include "gateway/protocol_detection.h"
+#include "gateway/gateway.h"
+#include "gateway/tcp/session.h"
+#include "store/base/alloc.h"
+#include "store/base/clock.h"
+
+#define BACKLOG     4096
+#define KEEPALIVE_S 60
+#define OTHER_FILES \
+	128 /* listeners, idle connections to workers and the like */
+
+/* Tickets are ids of transactions, too, which JavaScript must hold exactly. */
+#define FIRST_TICKET_BITS 52
+
+#define STOP_MS      3000 /* for calls under way when the gateway stops */
+#define LAST_WORD_MS 1000 /* for clients to be told that they were ended */
+
+static void
+free_handle(uv_handle_t *h)
+{
+	free(h);
+}
+
+/*
+ * Each connection takes a descriptor for itself, and one for the web server or
+ * its first call.
+ */
+static bool
+has_room(const struct gateway *g)
+{
+	uint64_t n = g->metrics.connections + g->metrics.proxies;
+
+	return n < g->options->max_connections &&
+	       2 * n + g->metrics.calls + OTHER_FILES < g->max_files;
+}
+
+/* The next that waits at a listener, if one does; the listener then goes on. */
+static void
+take_connection(struct gateway *g, uv_tcp_t *listener)
+{
+	uv_tcp_t *tcp = xcalloc(1, sizeof(*tcp));
+
+	uv_tcp_init(&g->loop, tcp);
+	if (uv_accept((uv_stream_t *)listener, (uv_stream_t *)tcp) != 0) {
+		uv_close((uv_handle_t *)tcp, free_handle);
+		return;
+	}
+	uv_tcp_nodelay(tcp, 1);
+	uv_tcp_keepalive(tcp, 1, KEEPALIVE_S);
+	if (g->options->ports[listener - g->listeners].is_tcp)
+		tcp_session_begin(g, tcp);
+	else
+		protocol_detection_begin(g, tcp);
+}
+
+static void
+go_on_if_there_is_room(uv_prepare_t *full)
+{
+	struct gateway *g = full->loop->data;
+	size_t i;
+
+	for (i = 0; i < g->options->nports && has_room(g); i++)
+		take_connection(g, &g->listeners[i]);
+	if (has_room(g))
+		uv_prepare_stop(full);
+}
+
+/*
+ * libuv listens no further until a connection that it has told of is taken:
+ * those that come meanwhile wait in the system's backlog.
+ */
+static void
+on_connection(uv_stream_t *listener, int status)
+{
+	struct gateway *g = listener->data;
+
+	if (status != 0)
+		return;
+	if (has_room(g)) {
+		take_connection(g, (uv_tcp_t *)listener);
+	} else if (!uv_is_active((uv_handle_t *)&g->full)) {
+		gateway_note_limit(g, LIMIT_CONNECTIONS);
+		uv_prepare_start(&g->full, go_on_if_there_is_room);
+	}
+}
+
+/* False: it cannot, and the gateway cannot do without. */
+static bool
+listen_at(struct gateway *g, uv_tcp_t *listener, const struct port *port)
+{
+	struct sockaddr_storage s = endpoint_socket_address(&port->at);
+	const char *topic = port->is_tcp ? "tcp" : "listen";
+	char where[ENDPOINT_TEXT_SIZE];
+	int error;
+
+	endpoint_print(where, &port->at);
+	uv_tcp_init(&g->loop, listener);
+	listener->data = g;
+	error = uv_tcp_bind(listener, (struct sockaddr *)&s, 0);
+	if (error == 0)
+		error =
+		    uv_listen((uv_stream_t *)listener, BACKLOG, on_connection);
+	if (error == 0)
+		log_info(topic, "address=%s", where);
+	else if (port->is_optional)
+		log_warn(topic,
+		    "address=%s error=\"%s\"; the TCP protocol is disabled; "
+		    "use --tcp to choose another address",
+		    where, uv_strerror(error));
+	else
+		log_error(topic, "address=%s error=\"%s\"", where,
+		    uv_strerror(error));
+	return error == 0 || port->is_optional;
+}
+
+static void
+stop_connections(struct gateway *g, int64_t elapsed_ms)
+{
+	struct connection *c, *next;
+
+	for (c = TAILQ_FIRST(&g->connections); c != NULL; c = next) {
+		next = TAILQ_NEXT(c, link);
+		c->ops->stop(c->owner, elapsed_ms);
+	}
+}
+
+static void
+on_stop_timer(uv_timer_t *stop)
+{
+	struct gateway *g = stop->loop->data;
+
+	stop_connections(g, (int64_t)uv_now(stop->loop) - g->stopping_ms);
+}
+
+/* The loop ends with the last connection. */
+static void
+on_signal(uv_signal_t *signal, int number)
+{
+	struct gateway *g = signal->loop->data;
+	size_t i;
+
+	(void)number;
+	if (uv_is_active((uv_handle_t *)&g->stop))
+		return;
+	log_info("stop", "calls=%" PRIu64, g->metrics.calls);
+	uv_prepare_stop(&g->full);
+	for (i = 0; i < g->options->nports; i++)
+		uv_close((uv_handle_t *)&g->listeners[i], NULL);
+	stop_connections(g, 0);
+	g->stopping_ms = (int64_t)uv_now(signal->loop);
+	uv_timer_start(&g->stop, on_stop_timer, STOP_MS, LAST_WORD_MS);
+}
+
+static void
+on_tick(uv_timer_t *tick)
+{
+	struct gateway *g = tick->loop->data;
+	int64_t now = (int64_t)uv_now(tick->loop);
+	struct connection *c, *next;
+
+	g->ticked_ms += CONNECTION_TICK_MS;
+	for (c = TAILQ_FIRST(&g->connections); c != NULL; c = next) {
+		next = TAILQ_NEXT(c, link);
+		if (g->ticked_ms % c->ops->check_ms == 0)
+			c->ops->check(c->owner, now);
+	}
+	if (g->ticked_ms % 1000 != 0)
+		return;
+	worker_pool_check(&g->workers, now);
+	log_burst_settle(&g->failures, clock_mono_ms());
+	log_burst_settle(&g->limits, clock_mono_ms());
+}
+
+/*
+ * Each call takes a descriptor of its own.  And no core file is written:
+ * passwords pass through here, and nghttp2 keeps headers for as long as a
+ * connection lives.
+ */
+static void
+set_process_limits(struct gateway *g)
+{
+	const struct rlimit none = {0, 0};
+	struct rlimit most;
+
+	setrlimit(RLIMIT_CORE, &none);
+	if (getrlimit(RLIMIT_NOFILE, &most) == 0) {
+		most.rlim_cur = most.rlim_max;
+		setrlimit(RLIMIT_NOFILE, &most);
+		g->max_files = most.rlim_max;
+	}
+}
+
+/* The loop does not go on for these. */
+static void
+start_in_background(struct gateway *g)
+{
+	uv_prepare_init(&g->loop, &g->full);
+	uv_timer_init(&g->loop, &g->stop);
+	uv_timer_init(&g->loop, &g->tick);
+	uv_timer_start(
+	    &g->tick, on_tick, CONNECTION_TICK_MS, CONNECTION_TICK_MS);
+	uv_signal_init(&g->loop, &g->signals[0]);
+	uv_signal_start(&g->signals[0], on_signal, SIGTERM);
+	uv_signal_init(&g->loop, &g->signals[1]);
+	uv_signal_start(&g->signals[1], on_signal, SIGINT);
+	uv_unref((uv_handle_t *)&g->full);
+	uv_unref((uv_handle_t *)&g->stop);
+	uv_unref((uv_handle_t *)&g->tick);
+	uv_unref((uv_handle_t *)&g->signals[0]);
+	uv_unref((uv_handle_t *)&g->signals[1]);
+}
+
+static struct gateway *
+make_gateway(const struct options *o)
+{
+	struct gateway *g = xcalloc(1, sizeof(*g));
+
+	g->options = o;
+	g->max_unread = (uint64_t)o->max_unread_mib << 20;
+	g->failures = (struct log_burst){.mutex = PTHREAD_MUTEX_INITIALIZER,
+	    .topic = "call",
+	    .what = "failed calls",
+	    .period_ms = 10000,
+	    .most = 20};
+	g->limits = (struct log_burst){.mutex = PTHREAD_MUTEX_INITIALIZER,
+	    .topic = "limit",
+	    .what = "limits reached",
+	    .period_ms = 10000,
+	    .most = 5};
+	TAILQ_INIT(&g->connections);
+	getrandom(&g->first_id, sizeof(g->first_id), 0);
+	getrandom(&g->last_ticket, sizeof(g->last_ticket), 0);
+	g->last_ticket >>= 64 - FIRST_TICKET_BITS;
+	g->listeners = xcalloc(o->nports, sizeof(*g->listeners));
+	uv_loop_init(&g->loop);
+	g->loop.data = g;
+	output_queue_init(&g->outputs, &g->loop);
+	worker_pool_init(&g->workers, &g->outputs, o->workers, o->nworkers);
+	start_in_background(g);
+	return g;
+}
+
+static void
+close_handle(uv_handle_t *h, void *data)
+{
+	(void)data;
+	if (!uv_is_closing(h))
+		uv_close(h, NULL);
+}
+
+static void
+free_gateway(struct gateway *g)
+{
+	sigset_t all;
+
+	/* Who asks again for what is done must not make it look like a death.
+	 */
+	sigfillset(&all);
+	pthread_sigmask(SIG_BLOCK, &all, NULL);
+	worker_pool_close(&g->workers);
+	uv_walk(&g->loop, close_handle, NULL);
+	uv_run(&g->loop, UV_RUN_DEFAULT);
+	uv_loop_close(&g->loop);
+	worker_pool_fini(&g->workers);
+	buf_fini(&g->message);
+	free(g->listeners);
+	free(g);
+}
+
+int
+listener_run(const struct options *o)
+{
+	struct gateway *g = make_gateway(o);
+	bool listens = true;
+	size_t i;
+
+	signal(SIGPIPE, SIG_IGN);
+	set_process_limits(g);
+	for (i = 0; i < o->nports && listens; i++)
+		listens = listen_at(g, &g->listeners[i], &o->ports[i]);
+	if (listens) {
+		log_info("start", "version=" PACKAGE_VERSION " workers=%zu",
+		    o->nworkers);
+		if (o->is_insecure)
+			log_warn("start", "--insecure: anyone on this machine "
+					  "has full access over gRPC and TCP");
+		uv_run(&g->loop, UV_RUN_DEFAULT);
+	}
+	free_gateway(g);
+	return listens ? EX_OK : EX_UNAVAILABLE;
+}

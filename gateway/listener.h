@@ -1,0 +1,15 @@
+/*
+ * listener - the top of the gateway: its event loop, ports, timers and signals.
+ *
+ * It accepts connections and hands each to its protocol.  No other file knows
+ * both http2/ and tcp/.
+ */
+#ifndef GATEWAY_LISTENER_H
+#define GATEWAY_LISTENER_H
+
+#include "gateway/options.h"
+
+/* Serve until SIGTERM or SIGINT; returns the exit status. */
+int listener_run(const struct options *);
+
+#endif

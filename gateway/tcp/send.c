@@ -1,0 +1,48 @@
+#include "config.h"
+
+#include "gateway/tcp/send.h"
+#include "protocol/relay.h"
+#include "store/base/clock.h"
+
+/* Bytes that a connection may hold though others have taken all room. */
+#define ALWAYS_ROOM 16384
+
+void
+tcp_send(struct tcp_session *s, unsigned int command,
+    const struct correlation *id, struct slice payload)
+{
+	package_add(&s->output.out, command, id, payload);
+	s->sent_ms = (int64_t)uv_now(&s->gateway->loop);
+	s->untaken++;
+	output_buffer_flush(&s->output);
+}
+
+void
+tcp_send_bad_request(
+    struct tcp_session *s, const struct correlation *id, struct slice why)
+{
+	char where[ENDPOINT_TEXT_SIZE];
+
+	tcp_send(s, TCP_BAD_REQUEST, id, why);
+	if (!log_burst_admit(&s->gateway->failures, clock_mono_ms()))
+		return;
+	endpoint_print(where, &s->client);
+	log_warn("tcp", "client=%s told=\"%.*s\"", where, (int)why.n, why.p);
+}
+
+void
+tcp_count_unread(struct tcp_session *s)
+{
+	size_t n = s->in.n + s->kept + output_buffer_left(&s->output);
+
+	s->gateway->metrics.unread_bytes += n - s->counted; /* or less */
+	s->counted = n;
+}
+
+bool
+tcp_has_room(struct tcp_session *s)
+{
+	tcp_count_unread(s);
+	return s->counted <= ALWAYS_ROOM ||
+	       gateway_has_room(s->gateway, s->counted, 0);
+}

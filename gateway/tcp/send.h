@@ -1,0 +1,22 @@
+/*
+ * send - packages for a TCP client, and the memory that its connection holds.
+ */
+#ifndef GATEWAY_TCP_SEND_H
+#define GATEWAY_TCP_SEND_H
+
+#include "gateway/tcp/session.h"
+
+void tcp_send(struct tcp_session *, unsigned int command,
+    const struct correlation *, struct slice payload);
+
+/* Send BadRequest with this sentence, and log it. */
+void tcp_send_bad_request(
+    struct tcp_session *, const struct correlation *, struct slice why);
+
+/* Update the connection's share of the gateway's unread bytes. */
+void tcp_count_unread(struct tcp_session *);
+
+/* Likewise.  False: the share is more than the gateway allows; it is logged. */
+bool tcp_has_room(struct tcp_session *);
+
+#endif

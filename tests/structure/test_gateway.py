@@ -1,0 +1,85 @@
+"""The gateway's layers: what is shared, HTTP/2 and TCP side by side on it, and the top."""
+
+import graphlib
+import pathlib
+
+import pytest
+
+import source
+from test_rooms import parts
+
+HALVES = {"http2", "tcp"}
+# The files above the halves, and what each may use besides the shared files.
+TOP = {
+    "main": {"listener"},
+    "listener": {"protocol_detection", "tcp"},
+    "protocol_detection": {"http2"},
+}
+
+
+def layer(path):
+    """A half, a file of the top, or "shared"."""
+    name = pathlib.PurePath(path).with_suffix("").parts[1]
+    return name if name in HALVES or name in TOP else "shared"
+
+
+def forbidden(uses):
+    return sorted(f"{user} uses {used}" for user, all_used in uses.items() for used in all_used
+                  if layer(used) not in {"shared", layer(user), *TOP.get(layer(user), ())})
+
+
+@pytest.fixture(scope="module")
+def includes():
+    """{unit: the other units of the gateway that its .c or .h includes}"""
+    found = {}
+    for path in source.files(".c", ".h", folders=["gateway"]):
+        unit = str(path.with_suffix(""))
+        found.setdefault(unit, set()).update(
+            {name.removesuffix(".h") for _, name in source.includes(path)
+             if name.startswith("gateway/")} - {unit})
+    return found
+
+
+@pytest.fixture(scope="module")
+def objects():
+    """{unit: what its object file defines and needs}"""
+    units = [path.with_suffix("") for path in source.files(".c", folders=["gateway"])]
+    return dict(zip(map(str, units), parts([source.BUILD / f"{unit}.o" for unit in units])))
+
+
+@pytest.fixture(scope="module")
+def links(objects):
+    """{unit: the units whose symbols it needs}"""
+    return {user: {used for used, other in objects.items() if part.needs & other.defines}
+            for user, part in objects.items()}
+
+
+def test_the_halves_are_the_only_folders(includes):
+    assert {unit.split("/")[1] for unit in includes if unit.count("/") > 1} == HALVES
+
+
+def test_only_the_top_includes_a_half(includes):
+    assert "gateway/tcp/session" in includes["gateway/listener"]
+    assert forbidden(includes) == [], "what both halves need belongs beside them"
+
+
+def test_only_the_top_calls_a_half(links):
+    assert "gateway/tcp/session" in links["gateway/listener"]
+    assert forbidden(links) == [], "what both halves need belongs beside them"
+
+
+@pytest.mark.parametrize("user, used", [
+    ("tcp/call", "http2/call"), ("http2/call", "tcp/frame"), ("worker_pool", "tcp/session"),
+    ("gateway", "listener"), ("http2/session", "protocol_detection")])
+def test_a_forbidden_use_is_found(user, used):
+    assert forbidden({f"gateway/{user}": {f"gateway/{used}"}}) != []
+
+
+def test_no_files_call_each_other_in_a_circle(links):
+    graphlib.TopologicalSorter(links).prepare()  # its CycleError names the files
+
+
+def test_no_files_outside_the_halves_include_each_other_in_a_circle(includes):
+    """Inside a half, a call includes the struct of the session that holds it."""
+    graphlib.TopologicalSorter(
+        {unit: used for unit, used in includes.items() if layer(unit) not in HALVES}).prepare()
