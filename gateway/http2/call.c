@@ -2,6 +2,7 @@
 
 #include <stdlib.h>
 
+#include "gateway/http2/errors.h"
 #include "gateway/http2/call.h"
 #include "gateway/fastcgi.h"
 #include "gateway/http2/session.h"
@@ -167,6 +168,33 @@ log_failure(struct call *c, struct slice why)
 	log_about(NULL);
 }
 
+/* As http2_succeeded(); the metrics then count the call as failed. */
+static bool
+succeeded(struct call *c, int result, const char *action)
+{
+	if (http2_succeeded(c->session, c->id, result, action))
+		return true;
+	c->outcome = OUTCOME_FAILED;
+	return false;
+}
+
+static void
+reset_stream(struct call *c, uint32_t code)
+{
+	succeeded(c,
+	    nghttp2_submit_rst_stream(
+		c->session->h2, NGHTTP2_FLAG_NONE, c->id, code),
+	    "resetting a stream");
+}
+
+/* Let the client send n more bytes of its request. */
+static void
+open_window(struct call *c, size_t n)
+{
+	succeeded(c, nghttp2_session_consume_stream(c->session->h2, c->id, n),
+	    "updating a stream's window");
+}
+
 /* Nobody asks for it again. */
 static void
 forget_request(struct call *c)
@@ -226,8 +254,7 @@ end_call(struct call *c, enum cause cause)
 	} else if (!c->has_begun) {
 		answer_with_failure(c, f);
 	} else {
-		nghttp2_submit_rst_stream(c->session->h2, NGHTTP2_FLAG_NONE,
-		    c->id, NGHTTP2_INTERNAL_ERROR);
+		reset_stream(c, NGHTTP2_INTERNAL_ERROR);
 	}
 	tell_client(c);
 }
@@ -374,8 +401,7 @@ call_take_body(struct call *c, struct slice s)
 		pass_on_request(c);
 		if (!c->is_passed_on) { /* the client may go on */
 			c->ahead += s.n;
-			nghttp2_session_consume_stream(
-			    c->session->h2, c->id, s.n);
+			open_window(c, s.n);
 		}
 	} else {
 		fastcgi_add_content(asker_out(&c->asker), FASTCGI_STDIN, s);
@@ -435,8 +461,7 @@ on_written(void *owner)
 	c->unconsumed = c->ahead = 0;
 	let_go(c, n);
 	if (!c->is_whole) {
-		nghttp2_session_consume_stream(
-		    c->session->h2, c->id, n - ahead);
+		open_window(c, n - ahead);
 		output_buffer_flush(&c->session->output);
 	}
 }
@@ -557,13 +582,15 @@ list_fields(nghttp2_nv list[ANSWER_FIELDS_MAX], struct slice lines)
 	return n;
 }
 
-static void
+static bool
 submit_trailers(struct call *c)
 {
 	nghttp2_nv list[ANSWER_FIELDS_MAX];
 	size_t n = list_fields(list, buf_slice(&c->answer.trailers));
 
-	nghttp2_submit_trailer(c->session->h2, c->id, list, n);
+	return succeeded(c,
+	    nghttp2_submit_trailer(c->session->h2, c->id, list, n),
+	    "sending trailers");
 }
 
 /* nghttp2 wants more of the body. */
@@ -591,7 +618,8 @@ read_out(nghttp2_session *h2, int32_t id, uint8_t *p, size_t n, uint32_t *flags,
 		*flags |= NGHTTP2_DATA_FLAG_EOF;
 		if (c->answer.trailers.n > 0) {
 			*flags |= NGHTTP2_DATA_FLAG_NO_END_STREAM;
-			submit_trailers(c);
+			if (!submit_trailers(c)) /* the stream is being reset */
+				return NGHTTP2_ERR_DEFERRED;
 		}
 	}
 	return (ssize_t)n;
@@ -610,9 +638,21 @@ begin_answer(struct call *c)
 	list[0] = (nghttp2_nv){(uint8_t *)(uintptr_t) ":status",
 	    (uint8_t *)status, 7, n, NGHTTP2_NV_FLAG_NONE};
 	n = list_fields(list + 1, buf_slice(&c->answer.head));
-	nghttp2_submit_response(
-	    c->session->h2, c->id, list, n + 1, has_body ? &body : NULL);
+	succeeded(c,
+	    nghttp2_submit_response(
+		c->session->h2, c->id, list, n + 1, has_body ? &body : NULL),
+	    "sending headers");
 	c->has_begun = true;
+}
+
+static void
+resume_body(struct call *c)
+{
+	int result = nghttp2_session_resume_data(c->session->h2, c->id);
+
+	/* INVALID_ARGUMENT only says that read_out() had not deferred. */
+	if (result != NGHTTP2_ERR_INVALID_ARGUMENT)
+		succeeded(c, result, "resuming a response");
 }
 
 void
@@ -626,7 +666,7 @@ call_answer(struct call *c)
 				c->out.n == 0 && !c->is_answered;
 
 	if (c->has_begun)
-		nghttp2_session_resume_data(c->session->h2, c->id);
+		resume_body(c);
 	else if (c->answer.part != ANSWER_HEAD && !may_be_one_block)
 		begin_answer(c);
 }
@@ -638,8 +678,7 @@ call_sent(struct call *c)
 		c->outcome = OUTCOME_ANSWERED;
 	/* Nobody wants the rest of the request. */
 	if (!c->is_whole)
-		nghttp2_submit_rst_stream(
-		    c->session->h2, NGHTTP2_FLAG_NONE, c->id, NGHTTP2_NO_ERROR);
+		reset_stream(c, NGHTTP2_NO_ERROR);
 }
 
 void

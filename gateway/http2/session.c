@@ -2,6 +2,7 @@
 
 #include <stdlib.h>
 
+#include "gateway/http2/errors.h"
 #include "gateway/http2/call.h"
 #include "gateway/http2/session.h"
 #include "store/base/alloc.h"
@@ -33,10 +34,17 @@ call_of(nghttp2_session *h2, int32_t id)
 static int
 on_begin_headers(nghttp2_session *h2, const nghttp2_frame *frame, void *data)
 {
-	if (frame->hd.type == NGHTTP2_HEADERS &&
-	    frame->headers.cat == NGHTTP2_HCAT_REQUEST)
-		nghttp2_session_set_stream_user_data(h2, frame->hd.stream_id,
-		    call_new(data, frame->hd.stream_id));
+	int32_t id = frame->hd.stream_id;
+	struct call *c;
+	int result;
+
+	if (frame->hd.type != NGHTTP2_HEADERS ||
+	    frame->headers.cat != NGHTTP2_HCAT_REQUEST)
+		return 0;
+	c = call_new(data, id);
+	result = nghttp2_session_set_stream_user_data(h2, id, c);
+	if (!http2_succeeded(data, id, result, "opening a stream"))
+		call_free(c);
 	return 0;
 }
 
@@ -80,9 +88,10 @@ on_data(nghttp2_session *h2, uint8_t flags, int32_t id, const uint8_t *p,
 	struct call *c = call_of(h2, id);
 
 	(void)flags;
-	(void)data;
 	/* One call that waits must not make the others wait. */
-	nghttp2_session_consume_connection(h2, n);
+	if (!http2_succeeded(data, 0, nghttp2_session_consume_connection(h2, n),
+		"updating the connection's window"))
+		return NGHTTP2_ERR_CALLBACK_FAILURE;
 	if (c != NULL)
 		call_take_body(c, slice(p, n));
 	return 0;
@@ -113,15 +122,9 @@ on_stream_closed(nghttp2_session *h2, int32_t id, uint32_t error, void *data)
 	return 0;
 }
 
-/* Small allocations cannot fail, and nghttp2's are not large. */
-static nghttp2_session *
-make_h2(struct session *s)
+static void
+configure(nghttp2_session_callbacks *callbacks, nghttp2_option *option)
 {
-	nghttp2_session_callbacks *callbacks;
-	nghttp2_session *h2;
-	nghttp2_option *option;
-
-	nghttp2_session_callbacks_new(&callbacks);
 	nghttp2_session_callbacks_set_on_begin_headers_callback(
 	    callbacks, on_begin_headers);
 	nghttp2_session_callbacks_set_on_header_callback(callbacks, on_header);
@@ -133,7 +136,6 @@ make_h2(struct session *s)
 	    callbacks, on_sent);
 	nghttp2_session_callbacks_set_on_stream_close_callback(
 	    callbacks, on_stream_closed);
-	nghttp2_option_new(&option);
 	nghttp2_option_set_no_auto_window_update(option, 1);
 	/* Else what a client sent before it heard, or knew, that a call had
 	 * ended would end the whole connection. */
@@ -141,13 +143,28 @@ make_h2(struct session *s)
 	nghttp2_option_set_max_outbound_ack(option, MOST_ACKS);
 	nghttp2_option_set_stream_reset_rate_limit(
 	    option, RESETS_AT_ONCE, RESETS_A_SECOND);
-	nghttp2_session_server_new2(&h2, callbacks, s, option);
-	nghttp2_option_del(option);
-	nghttp2_session_callbacks_del(callbacks);
-	return h2;
 }
 
-static void
+/* Returns 0, or an error of nghttp2. */
+static int
+make_h2(struct session *s)
+{
+	nghttp2_session_callbacks *callbacks = NULL;
+	nghttp2_option *option = NULL;
+	int result = nghttp2_session_callbacks_new(&callbacks);
+
+	if (result == 0 && (result = nghttp2_option_new(&option)) == 0) {
+		configure(callbacks, option);
+		result =
+		    nghttp2_session_server_new2(&s->h2, callbacks, s, option);
+	}
+	nghttp2_option_del(option);
+	nghttp2_session_callbacks_del(callbacks);
+	return result;
+}
+
+/* Returns 0, or an error of nghttp2. */
+static int
 send_settings(struct session *s)
 {
 	const nghttp2_settings_entry settings[] = {
@@ -156,10 +173,12 @@ send_settings(struct session *s)
 	    {NGHTTP2_SETTINGS_INITIAL_WINDOW_SIZE, CALL_WINDOW},
 	    {NGHTTP2_SETTINGS_MAX_HEADER_LIST_SIZE, REQUEST_HEAD_MAX},
 	};
-
-	nghttp2_submit_settings(s->h2, NGHTTP2_FLAG_NONE, settings,
+	int result = nghttp2_submit_settings(s->h2, NGHTTP2_FLAG_NONE, settings,
 	    sizeof(settings) / sizeof(settings[0]));
-	nghttp2_session_set_local_window_size(
+
+	if (result != 0)
+		return result;
+	return nghttp2_session_set_local_window_size(
 	    s->h2, NGHTTP2_FLAG_NONE, 0, CONNECTION_WINDOW);
 }
 
@@ -183,10 +202,9 @@ close_session(void *owner)
 
 	if (uv_is_closing((uv_handle_t *)s->tcp))
 		return;
-	while ((c = LIST_FIRST(&s->calls)) != NULL) {
-		nghttp2_session_set_stream_user_data(s->h2, c->id, NULL);
+	/* nghttp2 keeps pointers to the calls, but calls back no more. */
+	while ((c = LIST_FIRST(&s->calls)) != NULL)
 		call_free(c);
-	}
 	TAILQ_REMOVE(&s->gateway->connections, &s->connection, link);
 	s->gateway->metrics.connections--;
 	uv_close((uv_handle_t *)s->tcp, on_closed);
@@ -195,13 +213,14 @@ close_session(void *owner)
 static void
 take_bytes(struct session *s, struct slice bytes)
 {
-	ssize_t n =
-	    nghttp2_session_mem_recv(s->h2, (const uint8_t *)bytes.p, bytes.n);
+	const uint8_t *p = (const uint8_t *)bytes.p;
 
-	if (n < 0)
-		close_session(s);
-	else
+	if (!s->has_failed &&
+	    http2_succeeded(
+		s, 0, nghttp2_session_mem_recv(s->h2, p, bytes.n), "receiving"))
 		output_buffer_flush(&s->output);
+	else
+		close_session(s);
 }
 
 static bool
@@ -249,15 +268,15 @@ fill_output(void *owner)
 
 	if (s->has_ended)
 		return;
-	while ((c = TAILQ_FIRST(&s->due)) != NULL) {
+	while (!s->has_failed && (c = TAILQ_FIRST(&s->due)) != NULL) {
 		TAILQ_REMOVE(&s->due, c, due);
 		c->is_due = false;
 		call_answer(c);
 	}
-	while (o->out.n < OUTPUT_BUFFER_FULL &&
+	while (!s->has_failed && o->out.n < OUTPUT_BUFFER_FULL &&
 	       (n = nghttp2_session_mem_send(s->h2, &p)) > 0)
 		buf_add(&o->out, p, (size_t)n);
-	if (n < 0) {
+	if (!http2_succeeded(s, 0, n, "sending")) {
 		close_session(s);
 		return;
 	}
@@ -283,12 +302,14 @@ static const struct output_events output_events = {
 static void
 ask_if_alive(struct session *s, int64_t now)
 {
-	if (s->is_asked && now - s->asked_ms >= ANSWER_MS) {
+	if (s->has_failed || (s->is_asked && now - s->asked_ms >= ANSWER_MS)) {
 		close_session(s);
 	} else if (!s->is_asked && now - s->alive_ms >= SILENCE_MS) {
 		s->is_asked = true;
 		s->asked_ms = now;
-		nghttp2_submit_ping(s->h2, NGHTTP2_FLAG_NONE, NULL);
+		http2_succeeded(s, 0,
+		    nghttp2_submit_ping(s->h2, NGHTTP2_FLAG_NONE, NULL),
+		    "sending PING");
 		output_buffer_flush(&s->output);
 	}
 }
@@ -315,9 +336,12 @@ on_stop(void *owner, int64_t elapsed_ms)
 	struct call *c;
 
 	if (elapsed_ms == 0) {
-		nghttp2_submit_goaway(s->h2, NGHTTP2_FLAG_NONE,
-		    nghttp2_session_get_last_proc_stream_id(s->h2),
-		    NGHTTP2_NO_ERROR, NULL, 0);
+		int32_t last = nghttp2_session_get_last_proc_stream_id(s->h2);
+
+		http2_succeeded(s, 0,
+		    nghttp2_submit_goaway(s->h2, NGHTTP2_FLAG_NONE, last,
+			NGHTTP2_NO_ERROR, NULL, 0),
+		    "sending GOAWAY");
 		output_buffer_flush(&s->output);
 	} else if (!s->has_ended_calls) {
 		s->has_ended_calls = true;
@@ -348,8 +372,8 @@ http2_session_begin(struct gateway *g, uv_tcp_t *tcp, struct slice first)
 	output_buffer_init(
 	    &s->output, &g->outputs, (uv_stream_t *)tcp, &output_events);
 	connection_add_parameters(&s->parameters, tcp);
-	s->h2 = make_h2(s);
-	send_settings(s);
+	if (http2_succeeded(s, 0, make_h2(s), "creating a session"))
+		http2_succeeded(s, 0, send_settings(s), "sending SETTINGS");
 	uv_read_start((uv_stream_t *)tcp, connection_read_buffer, on_read);
 	take_bytes(s, first);
 }

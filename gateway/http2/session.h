@@ -23,7 +23,8 @@ struct session {
 	int64_t asked_ms;      /* when it was last asked if it is there */
 	bool is_asked;         /* and has said nothing since */
 	bool has_ended;        /* nothing more is said to the client */
-	bool has_ended_calls;  /* because the gateway stops */
+	bool has_failed; /* nghttp2 is unusable: close at the next chance */
+	bool has_ended_calls; /* because the gateway stops */
 	uv_shutdown_t end;
 	LIST_HEAD(call_list, call) calls;
 	TAILQ_HEAD(calls_waiting, call) due; /* with news for the client */

@@ -2,6 +2,7 @@
 
 import graphlib
 import pathlib
+import subprocess
 
 import pytest
 
@@ -83,3 +84,34 @@ def test_no_files_outside_the_halves_include_each_other_in_a_circle(includes):
     """Inside a half, a call includes the struct of the session that holds it."""
     graphlib.TopologicalSorter(
         {unit: used for unit, used in includes.items() if layer(unit) not in HALVES}).prepare()
+
+
+@pytest.fixture
+def ignored_results(objects, tmp_path):
+    """ignored_results(path): the compiler's complaints about results of nghttp2 left unused."""
+    names = {name for part in objects.values() for name in part.needs
+             if name.startswith("nghttp2_")}
+    prelude = tmp_path / "prelude.h"
+    prelude.write_text("#include <nghttp2/nghttp2.h>\n" + "".join(
+        f"__typeof__({name}) {name} __attribute__((warn_unused_result));\n" for name in names))
+
+    def complaints(path):
+        said = subprocess.run(
+            [*source.CC, "-std=c11", "-D_GNU_SOURCE", f"-I{source.BUILD}", f"-I{source.TOP}",
+             *source.CPPFLAGS, "-include", prelude, "-c", path, "-o", tmp_path / "out.o"],
+            text=True, capture_output=True, check=True).stderr
+        return [line for line in said.splitlines() if "-Wunused-result" in line]
+    return complaints
+
+
+def test_no_result_of_nghttp2_is_ignored(objects, ignored_results):
+    users = [unit for unit, part in objects.items()
+             if any(name.startswith("nghttp2_") for name in part.needs)]
+    ignored = [line for unit in users for line in ignored_results(source.TOP / f"{unit}.c")]
+    assert ignored == [], "pass it to http2_succeeded()"
+
+
+def test_an_ignored_result_is_found(ignored_results, tmp_path):
+    path = tmp_path / "careless.c"
+    path.write_text("void f(nghttp2_session *s) { nghttp2_submit_ping(s, 0, 0); }")
+    assert len(ignored_results(path)) == 1
