@@ -73,7 +73,7 @@ gateway_libgateway_a_SOURCES = $(gateway_files)
 sbin_PROGRAMS += gateway/rill-gateway
 gateway_rill_gateway_SOURCES = gateway/main.c
 gateway_rill_gateway_LDADD = gateway/libgateway.a store/librill.a $(NETTLE_LIBS) \
-	$(NGHTTP2_LIBS) $(UV_LIBS)
+	$(HTTP_PARSER_LIBS) $(NGHTTP2_LIBS) $(UV_LIBS)
 
 dist_man_MANS += gateway/rill-gateway.8
 

@@ -4,18 +4,14 @@
 
 #define COUNT(a) (sizeof(a) / sizeof((a)[0]))
 
-void
-answer_fini(struct answer *a)
-{
-	buf_fini(&a->head);
-	buf_fini(&a->trailers);
-}
+#define BAD_CHUNK "A chunk of the response is malformed, or cannot be kept."
+#define NO_MEMORY "There is not enough memory for the response."
 
-static enum answer_event
-refuse_answer(struct slice *why, const char *phrase)
+void
+cgi_response_fini(struct cgi_response *r)
 {
-	*why = slice_str(phrase);
-	return ANSWER_BROKEN;
+	buf_fini(&r->head);
+	buf_fini(&r->trailers);
 }
 
 static bool
@@ -52,10 +48,10 @@ settle_field(char *p, size_t n)
 	return i > 0 && i < n && !has_control_character(slice(p + i, n - i));
 }
 
-static struct answer_field
+static struct cgi_field
 split_line(struct slice line)
 {
-	struct answer_field f = {.name = slice_take(&line, ':')};
+	struct cgi_field f = {.name = slice_take(&line, ':')};
 
 	f.value = slice_trim(line);
 	return f;
@@ -77,185 +73,179 @@ read_status(struct slice s)
 }
 
 static void
-heed_field(struct answer *a, struct answer_field f)
+heed_field(struct cgi_response *r, struct cgi_field f)
 {
 	if (slice_is(f.name, "status"))
-		a->status = read_status(f.value);
+		r->status = read_status(f.value);
 	else if (slice_is(f.name, "transfer-encoding"))
-		a->is_chunked = slice_is(f.value, "chunked");
+		r->is_chunked = slice_is(f.value, "chunked");
 	else if (slice_is(f.name, "content-length"))
-		a->has_length = true;
+		r->has_length = true;
 }
 
-static enum answer_event
-end_lines(struct answer *a, struct slice *why)
+/* What the callbacks of http-parser need during one read. */
+struct decoding {
+	struct cgi_response *response;
+	struct slice input;
+	cgi_body_f *take;
+	void *owner;
+};
+
+/*
+ * Debian's http-parser skips the two bytes after a chunk unseen, so a chunk
+ * that is longer than its size says could pass.  False: next lacks the CRLF.
+ */
+static bool
+match_crlf(struct cgi_response *r, struct slice next)
 {
-	if (a->part == ANSWER_TRAILERS) {
-		a->part = ANSWER_DONE;
-		return ANSWER_IS_WHOLE;
+	for (; r->crlf.n > 0 && next.n > 0; next = slice_from(next, 1)) {
+		if (next.p[0] != r->crlf.p[0])
+			return false;
+		r->crlf = slice_from(r->crlf, 1);
 	}
-	if (a->status == 0)
-		return refuse_answer(
-		    why, "The response has an invalid status.");
-	a->part = a->is_chunked ? ANSWER_CHUNK_SIZE : ANSWER_BODY;
-	a->is_in_size = true;
-	a->line = 0;
-	a->nlines = 0;
-	return ANSWER_HAS_HEAD;
+	return true;
+}
+
+static int
+on_chunk_data(http_parser *parser, const char *p, size_t n)
+{
+	struct decoding *d = parser->data;
+	struct slice next = slice_from(d->input, (size_t)(p + n - d->input.p));
+
+	if (parser->content_length == 0)
+		d->response->crlf = slice("\r\n", 2);
+	return !d->take(d->owner, slice(p, n)) ||
+	       !match_crlf(d->response, next);
+}
+
+/* Trailers go to read_line(), so that they have the rules of headers. */
+static int
+on_chunk_header(http_parser *parser)
+{
+	if (parser->content_length == 0)
+		http_parser_pause(parser, 1);
+	return 0;
+}
+
+static const http_parser_settings chunk_settings = {
+    .on_body = on_chunk_data, .on_chunk_header = on_chunk_header};
+
+/*
+ * http-parser decodes chunks only after an HTTP head, and a CGI response has
+ * none.  So each response copies a parser that has read a constant one.
+ */
+static http_parser
+chunk_parser(void)
+{
+	static const char head[] =
+	    "HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n";
+	static http_parser parser;
+
+	if (parser.status_code == 0) {
+		http_parser_init(&parser, HTTP_RESPONSE);
+		http_parser_execute(
+		    &parser, &chunk_settings, head, strlen(head));
+	}
+	return parser;
+}
+
+static const char *
+read_chunks(
+    struct cgi_response *r, struct slice *rest, cgi_body_f *take, void *owner)
+{
+	struct decoding d = {r, *rest, take, owner};
+
+	if (!match_crlf(r, *rest))
+		return BAD_CHUNK;
+	r->chunks.data = &d;
+	*rest = slice_from(*rest,
+	    http_parser_execute(&r->chunks, &chunk_settings, rest->p, rest->n));
+	r->chunks.data = NULL;
+	if (r->chunks.http_errno == HPE_PAUSED)
+		r->part = CGI_TRAILERS;
+	else if (r->chunks.http_errno != HPE_OK)
+		return BAD_CHUNK;
+	return NULL;
+}
+
+static const char *
+end_lines(struct cgi_response *r)
+{
+	if (r->part == CGI_TRAILERS) {
+		r->part = CGI_DONE;
+		return NULL;
+	}
+	if (r->status == 0)
+		return "The response has an invalid status.";
+	r->part = r->is_chunked ? CGI_CHUNKS : CGI_BODY;
+	r->chunks = chunk_parser();
+	r->line = r->nlines = 0;
+	return NULL;
 }
 
 /* A line of the head or the trailers has come whole. */
-static enum answer_event
-take_line(struct answer *a, struct buf *lines, struct slice *why)
+static const char *
+take_line(struct cgi_response *r, struct buf *lines)
 {
-	char *p = lines->p + a->line;
-	size_t n = lines->n - a->line - 1;
+	char *p = lines->p + r->line;
+	size_t n = lines->n - r->line - 1;
 
 	if (n > 0 && p[n - 1] == '\r')
 		n--;
 	if (n == 0) {
-		lines->n = a->line;
-		return end_lines(a, why);
+		lines->n = r->line;
+		return end_lines(r);
 	}
 	if (!settle_field(p, n))
-		return refuse_answer(
-		    why, "The response has a malformed header line.");
-	if (++a->nlines > ANSWER_FIELDS_MAX)
-		return refuse_answer(why, "The response has too many headers.");
-	if (a->part == ANSWER_HEAD)
-		heed_field(a, split_line(slice(p, n)));
-	a->line = lines->n;
-	return ANSWER_MORE;
+		return "The response has a malformed header line.";
+	if (++r->nlines > CGI_FIELDS_MAX)
+		return "The response has too many headers.";
+	if (r->part == CGI_HEAD)
+		heed_field(r, split_line(slice(p, n)));
+	r->line = lines->n;
+	return NULL;
 }
 
-static enum answer_event
-read_lines(struct answer *a, struct slice *rest, struct slice *why)
+static const char *
+read_line(struct cgi_response *r, struct slice *rest)
 {
-	struct buf *lines = a->part == ANSWER_HEAD ? &a->head : &a->trailers;
-	enum answer_event event = ANSWER_MORE;
-	size_t n;
+	struct buf *lines = r->part == CGI_HEAD ? &r->head : &r->trailers;
+	size_t n = slice_find(*rest, '\n');
 
-	if (a->part == ANSWER_HEAD && lines->n == 0)
-		a->status = 200;
-	while (event == ANSWER_MORE && rest->n > 0) {
-		n = slice_find(*rest, '\n');
-		n += n < rest->n;
-		if (lines->n + n > ANSWER_LINES_MAX)
-			return refuse_answer(
-			    why, "The response headers are too long.");
-		buf_add(lines, rest->p, n);
-		*rest = slice_from(*rest, n);
-		if (buf_failed(lines))
-			return refuse_answer(why,
-			    "There is not enough memory for the response.");
-		if (lines->p[lines->n - 1] == '\n')
-			event = take_line(a, lines, why);
-	}
-	return event;
-}
-
-static int
-hex_digit(char c)
-{
-	if (c >= '0' && c <= '9')
-		return c - '0';
-	c = (char)(c | 0x20);
-	return c >= 'a' && c <= 'f' ? c - 'a' + 10 : -1;
-}
-
-/* Read "1f;extension\r\n", of which only the number counts. */
-static enum answer_event
-read_chunk_size(struct answer *a, struct slice *rest, struct slice *why)
-{
-	char c = rest->p[0];
-	int digit = a->is_in_size ? hex_digit(c) : -1;
-
-	*rest = slice_from(*rest, 1);
-	if (digit >= 0) {
-		if (a->chunk >> 56 != 0)
-			return refuse_answer(
-			    why, "A chunk of the response is too large.");
-		a->chunk = a->chunk << 4 | (unsigned int)digit;
-		a->has_size = true;
-		return ANSWER_MORE;
-	}
-	if (!a->has_size)
-		return refuse_answer(
-		    why, "A chunk of the response has no size.");
-	a->is_in_size = false;
-	if (c == '\n')
-		a->part = a->chunk > 0 ? ANSWER_CHUNK : ANSWER_TRAILERS;
-	return ANSWER_MORE;
-}
-
-static enum answer_event
-read_chunk(struct answer *a, struct slice *rest, struct slice *piece)
-{
-	size_t n = a->chunk < rest->n ? (size_t)a->chunk : rest->n;
-
-	*piece = slice(rest->p, n);
+	if (r->part == CGI_HEAD && lines->n == 0)
+		r->status = 200;
+	n += n < rest->n;
+	if (lines->n + n > CGI_LINES_MAX)
+		return "The response headers are too long.";
+	buf_add(lines, rest->p, n);
 	*rest = slice_from(*rest, n);
-	a->chunk -= n;
-	if (a->chunk == 0)
-		a->part = ANSWER_CHUNK_END;
-	return ANSWER_HAS_BODY;
+	if (buf_failed(lines))
+		return NO_MEMORY;
+	return lines->p[lines->n - 1] == '\n' ? take_line(r, lines) : NULL;
 }
 
-static enum answer_event
-read_chunk_end(struct answer *a, struct slice *rest, struct slice *why)
+const char *
+cgi_response_read(
+    struct cgi_response *r, struct slice rest, cgi_body_f *take, void *owner)
 {
-	char c = rest->p[0];
+	const char *error = NULL;
 
-	*rest = slice_from(*rest, 1);
-	if (c == '\n') {
-		a->part = ANSWER_CHUNK_SIZE;
-		a->is_in_size = true;
-		a->has_size = false;
-	} else if (c != '\r') {
-		return refuse_answer(why, "A chunk of the response is longer "
-					  "than its declared size.");
+	while (error == NULL && rest.n > 0) {
+		if (r->part == CGI_DONE)
+			return "There is data after the end of the response.";
+		if (r->part == CGI_BODY)
+			return take(owner, rest) ? NULL : NO_MEMORY;
+		error = r->part == CGI_CHUNKS
+			    ? read_chunks(r, &rest, take, owner)
+			    : read_line(r, &rest);
 	}
-	return ANSWER_MORE;
-}
-
-static enum answer_event
-read_part(struct answer *a, struct slice *rest, struct slice *piece)
-{
-	switch (a->part) {
-	case ANSWER_HEAD:
-	case ANSWER_TRAILERS:
-		return read_lines(a, rest, piece);
-	case ANSWER_BODY:
-		*piece = *rest;
-		*rest = slice_from(*rest, rest->n);
-		return ANSWER_HAS_BODY;
-	case ANSWER_CHUNK_SIZE:
-		return read_chunk_size(a, rest, piece);
-	case ANSWER_CHUNK:
-		return read_chunk(a, rest, piece);
-	case ANSWER_CHUNK_END:
-		return read_chunk_end(a, rest, piece);
-	case ANSWER_DONE:
-		break;
-	}
-	return refuse_answer(
-	    piece, "There is data after the end of the response.");
-}
-
-enum answer_event
-answer_read(struct answer *a, struct slice *rest, struct slice *piece)
-{
-	enum answer_event event = ANSWER_MORE;
-
-	while (event == ANSWER_MORE && rest->n > 0)
-		event = read_part(a, rest, piece);
-	return event;
+	return error;
 }
 
 bool
-answer_may_end(const struct answer *a)
+cgi_response_may_end(const struct cgi_response *r)
 {
-	return a->part == ANSWER_BODY || a->part == ANSWER_DONE;
+	return r->part == CGI_BODY || r->part == CGI_DONE;
 }
 
 static bool
@@ -272,7 +262,7 @@ is_for_client(struct slice name)
 }
 
 bool
-answer_take_field(struct slice *lines, struct answer_field *f)
+cgi_take_field(struct slice *lines, struct cgi_field *f)
 {
 	while (lines->n > 0) {
 		*f = split_line(slice_take(lines, '\n'));

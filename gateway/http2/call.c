@@ -140,7 +140,7 @@ call_free(struct call *c)
 	if (c->is_due)
 		TAILQ_REMOVE(&c->session->due, c, due);
 	request_fini(&c->request);
-	answer_fini(&c->answer);
+	cgi_response_fini(&c->response);
 	buf_fini(&c->body);
 	buf_fini(&c->out);
 	free(c);
@@ -157,14 +157,14 @@ tell_client(struct call *c)
 }
 
 static void
-log_failure(struct call *c, struct slice why)
+log_failure(struct call *c, const char *why)
 {
 	struct gateway *g = c->session->gateway;
 
 	if (!log_burst_admit(&g->failures, clock_mono_ms()))
 		return;
 	log_about(c->request.id);
-	log_warn("call", "%.*s", (int)why.n, why.p);
+	log_warn("call", "%s", why);
 	log_about(NULL);
 }
 
@@ -216,19 +216,19 @@ add_grpc_status(struct buf *lines, const struct failure *f)
 static void
 answer_with_failure(struct call *c, const struct failure *f)
 {
-	struct buf *head = &c->answer.head;
+	struct buf *head = &c->response.head;
 
 	let_go(c, c->out.n - c->out_at);
 	buf_reset(&c->out);
 	c->out_at = 0;
-	answer_fini(&c->answer);
-	c->answer = (struct answer){.part = ANSWER_BODY, .status = 200};
+	cgi_response_fini(&c->response);
+	c->response = (struct cgi_response){.part = CGI_BODY, .status = 200};
 	if (c->request.is_grpc) {
 		buf_add_str(head, "content-type: application/grpc\n");
 		add_grpc_status(head, f);
 		return;
 	}
-	c->answer.status = f->http_status;
+	c->response.status = f->http_status;
 	buf_add_str(head, "content-type: text/plain\n");
 	buf_printf(&c->out, "%s\n", f->sentence);
 	hold(c, c->out.n);
@@ -242,15 +242,15 @@ end_call(struct call *c, enum cause cause)
 
 	if (c->is_answered)
 		return;
-	log_failure(c, slice_str(f->sentence));
+	log_failure(c, f->sentence);
 	worker_pool_leave(workers_of(c), &c->asker);
 	drop_deadline(c);
 	forget_request(c);
 	c->outcome = f->outcome;
 	c->is_answered = true;
 	if (c->request.is_grpc && (c->has_begun || c->out.n > 0)) {
-		buf_reset(&c->answer.trailers);
-		add_grpc_status(&c->answer.trailers, f);
+		buf_reset(&c->response.trailers);
+		add_grpc_status(&c->response.trailers, f);
 	} else if (!c->has_begun) {
 		answer_with_failure(c, f);
 	} else {
@@ -343,8 +343,8 @@ pass_on_request(struct call *c)
 static void
 tell_metrics(struct call *c)
 {
-	c->answer = (struct answer){.part = ANSWER_BODY, .status = 200};
-	buf_add_str(&c->answer.head, "content-type: " METRICS_TYPE "\n");
+	c->response = (struct cgi_response){.part = CGI_BODY, .status = 200};
+	buf_add_str(&c->response.head, "content-type: " METRICS_TYPE "\n");
 	metrics_print(&c->out, &c->session->gateway->metrics);
 	hold(c, c->out.n);
 	c->is_answered = true;
@@ -466,9 +466,11 @@ on_written(void *owner)
 	}
 }
 
-static void
-take_piece(struct call *c, struct slice piece)
+static bool
+take_piece(void *owner, struct slice piece)
 {
+	struct call *c = owner;
+
 	if (c->out_at > c->out.n / 2) {
 		c->out.n -= c->out_at;
 		memmove(c->out.p, c->out.p + c->out_at, c->out.n);
@@ -476,6 +478,7 @@ take_piece(struct call *c, struct slice piece)
 	}
 	buf_add_slice(&c->out, piece);
 	hold(c, piece.n);
+	return !buf_failed(&c->out);
 }
 
 /*
@@ -492,32 +495,26 @@ may_read_on(const struct call *c)
 		return true;
 	return all <= g->max_unread &&
 	       (left < OUT_FULL ||
-		   (c->answer.has_length && all <= g->max_unread / 2));
+		   (c->response.has_length && all <= g->max_unread / 2));
 }
 
 static void
 on_output(void *owner, struct slice rest)
 {
 	struct call *c = owner;
-	enum answer_event event;
-	struct slice piece = {0};
+	const char *error;
 
 	if (!c->holds_back)
 		forget_request(c);
-	do {
-		event = answer_read(&c->answer, &rest, &piece);
-		if (event == ANSWER_HAS_BODY)
-			take_piece(c, piece);
-	} while (event != ANSWER_MORE && event != ANSWER_BROKEN);
-	if (event == ANSWER_BROKEN)
-		log_failure(c, piece);
-	if (event == ANSWER_BROKEN || buf_failed(&c->out)) {
+	error = cgi_response_read(&c->response, rest, take_piece, c);
+	if (error != NULL) {
+		log_failure(c, error);
 		end_call(c, BAD_ANSWER);
 		return;
 	}
 	if (!may_read_on(c))
 		asker_pause(&c->asker);
-	if (c->holds_back && c->answer.is_chunked) {
+	if (c->holds_back && c->response.is_chunked) {
 		c->holds_back = false;
 		tell_body(c);
 	}
@@ -529,7 +526,7 @@ on_ended(void *owner)
 {
 	struct call *c = owner;
 
-	if (!answer_may_end(&c->answer)) {
+	if (!cgi_response_may_end(&c->response)) {
 		end_call(c, LOST_WORKER);
 		return;
 	}
@@ -554,7 +551,7 @@ on_failed(void *owner, enum worker_failure why)
 		end_call(c, NO_WORKER);
 		break;
 	case WORKER_LOST:
-		if (c->answer.part == ANSWER_DONE)
+		if (c->response.part == CGI_DONE)
 			on_ended(c);
 		else
 			end_call(c, LOST_WORKER);
@@ -570,12 +567,12 @@ static const struct asker_events asker_events = {.ready = on_ready,
 
 /* Make what nghttp2 takes of lines; returns how many fields there are. */
 static size_t
-list_fields(nghttp2_nv list[ANSWER_FIELDS_MAX], struct slice lines)
+list_fields(nghttp2_nv list[CGI_FIELDS_MAX], struct slice lines)
 {
-	struct answer_field f;
+	struct cgi_field f;
 	size_t n = 0;
 
-	while (answer_take_field(&lines, &f))
+	while (cgi_take_field(&lines, &f))
 		list[n++] = (nghttp2_nv){(uint8_t *)(uintptr_t)f.name.p,
 		    (uint8_t *)(uintptr_t)f.value.p, f.name.n, f.value.n,
 		    NGHTTP2_NV_FLAG_NONE};
@@ -585,8 +582,8 @@ list_fields(nghttp2_nv list[ANSWER_FIELDS_MAX], struct slice lines)
 static bool
 submit_trailers(struct call *c)
 {
-	nghttp2_nv list[ANSWER_FIELDS_MAX];
-	size_t n = list_fields(list, buf_slice(&c->answer.trailers));
+	nghttp2_nv list[CGI_FIELDS_MAX];
+	size_t n = list_fields(list, buf_slice(&c->response.trailers));
 
 	return succeeded(c,
 	    nghttp2_submit_trailer(c->session->h2, c->id, list, n),
@@ -616,7 +613,7 @@ read_out(nghttp2_session *h2, int32_t id, uint8_t *p, size_t n, uint32_t *flags,
 		asker_go_on(&c->asker);
 	if (n == left && c->is_answered) {
 		*flags |= NGHTTP2_DATA_FLAG_EOF;
-		if (c->answer.trailers.n > 0) {
+		if (c->response.trailers.n > 0) {
 			*flags |= NGHTTP2_DATA_FLAG_NO_END_STREAM;
 			if (!submit_trailers(c)) /* the stream is being reset */
 				return NGHTTP2_ERR_DEFERRED;
@@ -629,15 +626,16 @@ static void
 begin_answer(struct call *c)
 {
 	nghttp2_data_provider body = {{.ptr = c}, read_out};
-	bool has_body = !c->is_answered || c->out.n + c->answer.trailers.n > 0;
-	nghttp2_nv list[ANSWER_FIELDS_MAX + 1];
+	bool has_body =
+	    !c->is_answered || c->out.n + c->response.trailers.n > 0;
+	nghttp2_nv list[CGI_FIELDS_MAX + 1];
 	char status[BUF_INT_SIZE];
 	size_t n;
 
-	n = buf_print_int(status, c->answer.status);
+	n = buf_print_int(status, c->response.status);
 	list[0] = (nghttp2_nv){(uint8_t *)(uintptr_t) ":status",
 	    (uint8_t *)status, 7, n, NGHTTP2_NV_FLAG_NONE};
-	n = list_fields(list + 1, buf_slice(&c->answer.head));
+	n = list_fields(list + 1, buf_slice(&c->response.head));
 	succeeded(c,
 	    nghttp2_submit_response(
 		c->session->h2, c->id, list, n + 1, has_body ? &body : NULL),
@@ -662,12 +660,12 @@ call_answer(struct call *c)
 	 * gRPC has an answer without messages in one block of headers, so that
 	 * one must be seen to its end before it begins.
 	 */
-	bool may_be_one_block = c->request.is_grpc && !c->answer.is_chunked &&
+	bool may_be_one_block = c->request.is_grpc && !c->response.is_chunked &&
 				c->out.n == 0 && !c->is_answered;
 
 	if (c->has_begun)
 		resume_body(c);
-	else if (c->answer.part != ANSWER_HEAD && !may_be_one_block)
+	else if (c->response.part != CGI_HEAD && !may_be_one_block)
 		begin_answer(c);
 }
 

@@ -46,7 +46,7 @@ struct call {
 	unsigned int repeats;      /* since a worker ended before it had read */
 	struct deadline *deadline; /* NULL: none */
 
-	struct answer answer;
+	struct cgi_response response;
 	struct buf out; /* the body of the answer, from out_at on */
 	size_t out_at;
 	bool is_answered; /* nothing more will come from a worker */

@@ -110,8 +110,8 @@ leave_worker(struct tcp_call *c)
 	forget_untaken(c);
 	c->session->kept -= c->heard.n;
 	buf_fini(&c->heard);
-	answer_fini(&c->answer);
-	c->answer = (struct answer){0};
+	cgi_response_fini(&c->response);
+	c->response = (struct cgi_response){0};
 	c->is_asking = c->is_heard = c->is_paused = false;
 }
 
@@ -347,8 +347,9 @@ take_messages(struct tcp_call *c, struct slice *rest)
 
 /* False: it makes no sense, or there is no room for it. */
 static bool
-take_piece(struct tcp_call *c, struct slice rest)
+take_piece(void *owner, struct slice rest)
 {
+	struct tcp_call *c = owner;
 	size_t before = c->heard.n;
 	bool is_sound;
 
@@ -437,20 +438,13 @@ static void
 on_output(void *owner, struct slice rest)
 {
 	struct tcp_call *c = owner;
-	enum answer_event event;
-	struct slice piece = {0};
 
-	do {
-		event = answer_read(&c->answer, &rest, &piece);
-		if (event == ANSWER_HAS_BODY && !take_piece(c, piece))
-			event = ANSWER_BROKEN;
-	} while (event != ANSWER_MORE && event != ANSWER_BROKEN);
-	if (event == ANSWER_BROKEN) {
+	if (cgi_response_read(&c->response, rest, take_piece, c) != NULL) {
 		log_failure(c, "A worker's response cannot be forwarded.");
 		give_up(c);
 		return;
 	}
-	if (!c->is_heard && c->answer.is_chunked)
+	if (!c->is_heard && c->response.is_chunked)
 		say_all(c);
 	if (subscribes(c) && output_buffer_is_full(&c->session->output)) {
 		c->is_paused = c->session->requests.has_paused = true;
@@ -468,12 +462,12 @@ tcp_call_go_on(struct tcp_call *c)
 
 /* Of the trailers, or of an answer that has only headers. */
 static struct slice
-find_field(const struct answer *a, const char *name)
+find_field(const struct cgi_response *a, const char *name)
 {
 	struct slice lines = buf_slice(a->is_chunked ? &a->trailers : &a->head);
-	struct answer_field f;
+	struct cgi_field f;
 
-	while (answer_take_field(&lines, &f))
+	while (cgi_take_field(&lines, &f))
 		if (slice_is(f.name, name))
 			return f.value;
 	return slice("", 0);
@@ -487,13 +481,13 @@ static void
 on_ended(void *owner)
 {
 	struct tcp_call *c = owner;
-	struct slice status = find_field(&c->answer, "grpc-status");
+	struct slice status = find_field(&c->response, "grpc-status");
 	struct relay m = {.command = TCP_BAD_REQUEST,
-	    .payload = find_field(&c->answer, "grpc-message")};
+	    .payload = find_field(&c->response, "grpc-message")};
 
 	if (slice_is(status, STATUS_UNAUTHENTICATED))
 		m.command = TCP_NOT_AUTHENTICATED;
-	if (slice_is(status, STATUS_UNAVAILABLE) && !c->answer.is_chunked)
+	if (slice_is(status, STATUS_UNAVAILABLE) && !c->response.is_chunked)
 		be_patient(c);
 	else if (slice_is(status, STATUS_UNAVAILABLE) || m.payload.n == 0)
 		ask_again(c);
@@ -510,7 +504,7 @@ on_failed(void *owner, enum worker_failure why)
 	if (why == WORKER_ABSENT) {
 		log_failure(c, "No worker can be reached.");
 		give_up(c);
-	} else if (c->answer.part == ANSWER_DONE) {
+	} else if (c->response.part == CGI_DONE) {
 		on_ended(c);
 	} else {
 		ask_again(c);
@@ -526,7 +520,7 @@ static const struct asker_events asker_events = {.ready = on_ready,
 bool
 tcp_call_check(struct tcp_call *c, int64_t now)
 {
-	if (c->is_asking && c->answer.is_chunked && subscribes(c)) {
+	if (c->is_asking && c->response.is_chunked && subscribes(c)) {
 		c->since_ms = now; /* it has a worker, if no news */
 		c->repeats = 0;
 	}

@@ -46,7 +46,7 @@ struct tcp_call {
 	LIST_ENTRY(tcp_call) link;
 
 	struct asker asker;
-	struct answer answer;
+	struct cgi_response response;
 	struct buf heard;     /* a message that has not come whole */
 	size_t untaken;       /* bytes of acks that the worker has not taken */
 	bool is_asking;       /* a worker has it, or will */

@@ -9,7 +9,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t n);
 
 /* What was made of an answer: its body, and how its reading ended. */
 struct made {
-	struct answer a;
+	struct cgi_response a;
 	struct buf body;
 	bool is_broken;
 };
@@ -18,11 +18,11 @@ static void
 check_lines(const struct buf *lines)
 {
 	struct slice rest = buf_slice(lines);
-	struct answer_field f;
+	struct cgi_field f;
 	size_t i, count = 0;
 
-	while (answer_take_field(&rest, &f)) {
-		assert(f.name.n > 0 && ++count <= ANSWER_FIELDS_MAX);
+	while (cgi_take_field(&rest, &f)) {
+		assert(f.name.n > 0 && ++count <= CGI_FIELDS_MAX);
 		for (i = 0; i < f.name.n; i++)
 			assert(f.name.p[i] > ' ' && f.name.p[i] != ':' &&
 			       (f.name.p[i] < 'A' || f.name.p[i] > 'Z'));
@@ -32,29 +32,31 @@ check_lines(const struct buf *lines)
 	}
 }
 
+static bool
+keep_piece(void *body, struct slice piece)
+{
+	buf_add_slice(body, piece);
+	return true;
+}
+
 /* Read it in pieces of so many bytes. */
 static void
 read_all(struct made *m, struct slice all, size_t piece_size)
 {
-	enum answer_event event;
-	struct slice piece, part;
+	struct slice piece;
 
 	while (all.n > 0 && !m->is_broken) {
 		piece = slice(all.p, piece_size < all.n ? piece_size : all.n);
 		all = slice_from(all, piece.n);
-		do {
-			event = answer_read(&m->a, &piece, &part);
-			if (event == ANSWER_HAS_BODY)
-				buf_add_slice(&m->body, part);
-		} while (event != ANSWER_MORE && event != ANSWER_BROKEN);
-		m->is_broken = event == ANSWER_BROKEN;
+		m->is_broken = cgi_response_read(
+				   &m->a, piece, keep_piece, &m->body) != NULL;
 	}
 }
 
 static void
 forget(struct made *m)
 {
-	answer_fini(&m->a);
+	cgi_response_fini(&m->a);
 	buf_fini(&m->body);
 }
 
@@ -73,11 +75,12 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t n)
 	assert(whole.is_broken == cut.is_broken);
 	assert(slice_eq(buf_slice(&whole.body), buf_slice(&cut.body)));
 	if (!whole.is_broken) {
-		assert(answer_may_end(&whole.a) == answer_may_end(&cut.a));
-		assert(whole.a.part == ANSWER_HEAD || whole.a.status >= 200);
-		if (whole.a.part != ANSWER_HEAD)
+		assert(cgi_response_may_end(&whole.a) ==
+		       cgi_response_may_end(&cut.a));
+		assert(whole.a.part == CGI_HEAD || whole.a.status >= 200);
+		if (whole.a.part != CGI_HEAD)
 			check_lines(&whole.a.head);
-		if (whole.a.part == ANSWER_DONE)
+		if (whole.a.part == CGI_DONE)
 			check_lines(&whole.a.trailers);
 	}
 	forget(&whole);

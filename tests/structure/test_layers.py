@@ -48,6 +48,7 @@ def sees(header):
 
 @pytest.mark.parametrize("header,folder", [("db.h", "store/bdb/"),
                                            ("fcgiapp.h", "fcgi/"),
+                                           ("http_parser.h", "gateway/"),
                                            ("nghttp2/nghttp2.h", "gateway/"),
                                            ("openssl/ssl.h", "cluster-agent/"),
                                            ("pcre2.h", "store/base/pattern.c"),

@@ -12,46 +12,48 @@
 
 #define COUNT(a) (sizeof(a) / sizeof((a)[0]))
 
+static bool
+keep_piece(void *body, struct slice piece)
+{
+	buf_add_slice(body, piece);
+	return true;
+}
+
 /* What was made of an answer, as text: "200|a=1|body|b=2", or "broken". */
 static const char *
 read_in_pieces(struct buf *made, struct slice all, size_t n)
 {
-	struct slice piece, part, body = {0}, lines;
-	enum answer_event event = ANSWER_MORE;
+	struct slice piece, body = {0}, lines;
+	const char *error = NULL;
 	struct buf whole_body = {0};
-	struct answer_field f;
-	struct answer a = {0};
+	struct cgi_field f;
+	struct cgi_response a = {0};
 
-	while (all.n > 0 && event != ANSWER_BROKEN) {
+	while (all.n > 0 && error == NULL) {
 		piece = slice(all.p, n < all.n ? n : all.n);
 		all = slice_from(all, piece.n);
-		do {
-			event = answer_read(&a, &piece, &part);
-			if (event == ANSWER_HAS_BODY)
-				buf_add_slice(&whole_body, part);
-		} while (event != ANSWER_MORE && event != ANSWER_BROKEN);
+		error = cgi_response_read(&a, piece, keep_piece, &whole_body);
 	}
 	buf_reset(made);
 	buf_printf(made, "%d|", a.status);
 	lines = buf_slice(&a.head);
-	while (answer_take_field(&lines, &f))
+	while (cgi_take_field(&lines, &f))
 		buf_printf(made, "%.*s=%.*s|", (int)f.name.n, f.name.p,
 		    (int)f.value.n, f.value.p);
 	body = buf_slice(&whole_body);
 	buf_add_slice(made, body);
 	lines = buf_slice(&a.trailers);
-	while (answer_take_field(&lines, &f))
+	while (cgi_take_field(&lines, &f))
 		buf_printf(made, "|%.*s=%.*s", (int)f.name.n, f.name.p,
 		    (int)f.value.n, f.value.p);
-	if (event == ANSWER_BROKEN || !answer_may_end(&a)) {
+	if (error != NULL || !cgi_response_may_end(&a)) {
 		buf_reset(made);
-		buf_add_str(
-		    made, event == ANSWER_BROKEN ? "broken" : "cut off");
+		buf_add_str(made, error != NULL ? "broken" : "cut off");
 	}
 	buf_add_char(made, '\0');
 	assert_false(buf_failed(&whole_body));
 	buf_fini(&whole_body);
-	answer_fini(&a);
+	cgi_response_fini(&a);
 	return made->p;
 }
 
@@ -94,6 +96,9 @@ what_is_no_answer_is_broken(void **state)
 	    "Transfer-Encoding: chunked\r\n\r\nx\r\n",
 	    "Transfer-Encoding: chunked\r\n\r\n\r\n",
 	    "Transfer-Encoding: chunked\r\n\r\n1\r\nab\r\n",
+	    "Transfer-Encoding: chunked\r\n\r\n1\r\nabc0\r\n\r\n",
+	    "Transfer-Encoding: chunked\r\n\r\n1\r\na\rb0\r\n\r\n",
+	    "Transfer-Encoding: chunked\r\n\r\n0\r\nA b: 1\r\n\r\n",
 	    "Transfer-Encoding: chunked\r\n\r\n111111111111111111111\r\n",
 	    "Transfer-Encoding: chunked\r\n\r\n0\r\n\r\nmore"};
 	struct buf made = {0};
@@ -133,18 +138,59 @@ headers_are_bounded(void **state)
 	size_t i;
 
 	(void)state;
-	for (i = 0; i <= ANSWER_FIELDS_MAX; i++)
+	for (i = 0; i <= CGI_FIELDS_MAX; i++)
 		buf_add_str(&many, "a: 1\n");
 	assert_string_equal(
 	    read_in_pieces(&made, buf_slice(&many), 1000), "broken");
 	buf_reset(&many);
 	buf_add_str(&many, "a: ");
-	for (i = 0; i < ANSWER_LINES_MAX; i++)
+	for (i = 0; i < CGI_LINES_MAX; i++)
 		buf_add_char(&many, 'a');
 	assert_string_equal(
 	    read_in_pieces(&made, buf_slice(&many), 1000), "broken");
 	buf_fini(&many);
 	buf_fini(&made);
+}
+
+static void
+trailers_are_bounded(void **state)
+{
+	struct buf many = {0}, made = {0};
+	size_t i;
+
+	(void)state;
+	buf_add_str(&many, "Transfer-Encoding: chunked\r\n\r\n0\r\n");
+	for (i = 0; i < CGI_FIELDS_MAX; i++)
+		buf_add_str(&many, "a: 1\r\n");
+	assert_string_equal(
+	    read_in_pieces(&made, buf_slice(&many), 1000), "cut off");
+	buf_add_str(&many, "a: 1\r\n");
+	assert_string_equal(
+	    read_in_pieces(&made, buf_slice(&many), 1000), "broken");
+	buf_fini(&many);
+	buf_fini(&made);
+}
+
+static bool
+refuse_piece(void *count, struct slice piece)
+{
+	(void)piece;
+	++*(int *)count;
+	return false;
+}
+
+static void
+a_refused_chunk_is_the_last(void **state)
+{
+	struct slice two =
+	    slice_str("Transfer-Encoding: chunked\r\n\r\n1\r\na\r\n1\r\nb\r\n");
+	struct cgi_response r = {0};
+	int count = 0;
+
+	(void)state;
+	assert_non_null(cgi_response_read(&r, two, refuse_piece, &count));
+	assert_int_equal(count, 1);
+	cgi_response_fini(&r);
 }
 
 int
@@ -155,6 +201,8 @@ main(void)
 	    cmocka_unit_test(what_is_no_answer_is_broken),
 	    cmocka_unit_test(an_answer_that_is_cut_off_may_not_end),
 	    cmocka_unit_test(headers_are_bounded),
+	    cmocka_unit_test(trailers_are_bounded),
+	    cmocka_unit_test(a_refused_chunk_is_the_last),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
