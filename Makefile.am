@@ -72,8 +72,8 @@ gateway_libgateway_a_SOURCES = $(gateway_files)
 
 sbin_PROGRAMS += gateway/rill-gateway
 gateway_rill_gateway_SOURCES = gateway/main.c
-gateway_rill_gateway_LDADD = gateway/libgateway.a store/librill.a $(NETTLE_LIBS) \
-	$(HTTP_PARSER_LIBS) $(NGHTTP2_LIBS) $(UV_LIBS)
+gateway_rill_gateway_LDADD = gateway/libgateway.a store/librill.a protocol/libprotocol.a \
+	$(HTTP_PARSER_LIBS) $(NETTLE_LIBS) $(NGHTTP2_LIBS) $(PROTOBUF_LIBS) $(UV_LIBS)
 
 dist_man_MANS += gateway/rill-gateway.8
 
@@ -87,7 +87,7 @@ $(protocol_schemas:.proto=.pb-c.h): %.pb-c.h: %.proto
 	    $(srcdir)/$*.proto
 $(protocol_schemas:.proto=.pb-c.c): %.pb-c.c: %.pb-c.h
 $(protocol_libprotocol_a_OBJECTS) $(store_librill_a_OBJECTS) $(store_rillctl_OBJECTS) \
-	$(cluster_agent_libagent_a_OBJECTS): | $(protocol_made)
+	$(cluster_agent_libagent_a_OBJECTS) $(gateway_libgateway_a_OBJECTS): | $(protocol_made)
 BUILT_SOURCES += $(protocol_made)
 CLEANFILES += $(protocol_made)
 EXTRA_DIST += $(protocol_schemas) protocol/relay.h

@@ -25,9 +25,6 @@
 #define STATUS_UNAVAILABLE     "14"
 #define STATUS_UNAUTHENTICATED "16"
 
-/* NotHandled, with the reason NotReady. */
-#define NOT_READY slice("\x08\x00", 2)
-
 static const struct asker_events asker_events;
 
 static struct gateway *
@@ -401,9 +398,13 @@ ask_later(struct tcp_call *c)
 static void
 give_up(struct tcp_call *c)
 {
-	const struct relay m = {
-	    .command = TCP_NOT_HANDLED, .payload = NOT_READY};
+	Pb__TcpNotHandled not_ready = PB__TCP_NOT_HANDLED__INIT;
+	uint8_t packed[NUMBER_FIELD_MAX];
+	struct relay m = {.command = TCP_NOT_HANDLED};
 
+	not_ready.reason = PB__TCP_NOT_HANDLED__REASON__NOT_READY;
+	m.payload =
+	    slice(packed, pb__tcp_not_handled__pack(&not_ready, packed));
 	if (is_confirmed(c))
 		ask_later(c);
 	else

@@ -1,6 +1,7 @@
 #include "config.h"
 
 #include <endian.h>
+#include <stdlib.h>
 
 #include "gateway/tcp/frame.h"
 
@@ -10,7 +11,11 @@
 #define FLAG_CREDENTIALS 1u
 #define FLAG_TRUSTED     2u
 
-enum wire_type { WIRE_VARINT = 0, WIRE_BYTES = 2 };
+/*
+ * Memory for unpacking, besides a copy of the payload.  It is bounded because
+ * protobuf-c takes about 60 bytes for a field that may have only two.
+ */
+#define UNPACK_OVERHEAD_MAX ((size_t)4 << 20)
 
 static enum package_found
 break_with(struct package *p, const char *sentence)
@@ -111,50 +116,41 @@ package_add(struct buf *b, unsigned int command, const struct correlation *id,
 	buf_add_slice(b, payload);
 }
 
-/* False: it is cut off, or longer than 64 bits are. */
-static bool
-take_varint(struct slice *rest, uint64_t *n)
+static void *
+allocate_within(void *budget, size_t n)
 {
-	unsigned int shift;
-	unsigned char c;
+	size_t *left = budget;
 
-	*n = 0;
-	for (shift = 0; shift < 64 && rest->n > 0; shift += 7) {
-		c = (unsigned char)rest->p[0];
-		*rest = slice_from(*rest, 1);
-		*n |= (uint64_t)(c & 0x7f) << shift;
-		if (c < 0x80)
-			return true;
-	}
-	return false;
+	if (n > *left)
+		return NULL;
+	*left -= n;
+	return malloc(n);
 }
 
-/* The protocol's messages have only these two types of fields. */
-struct package_field
-package_find(struct slice rest, unsigned int tag)
+static void
+release(void *budget, void *p)
 {
-	struct package_field f = {0};
-	uint64_t key, n;
-
-	while (take_varint(&rest, &key) && take_varint(&rest, &n)) {
-		f = (struct package_field){.number = n};
-		if ((key & 7) == WIRE_BYTES && n <= rest.n)
-			f = (struct package_field){.text = slice(rest.p, n)};
-		else if ((key & 7) != WIRE_VARINT)
-			break;
-		if (key >> 3 == tag)
-			return f;
-		rest = slice_from(rest, f.text.n);
-	}
-	return (struct package_field){0};
+	(void)budget;
+	free(p);
 }
 
-void
-package_add_number(struct buf *b, unsigned int tag, uint64_t n)
+/*
+ * Clients put numbers first, so short prefixes are tried before the whole
+ * payload, of which protobuf-c would copy every event.  No number ends in a
+ * byte with its high bit set.
+ */
+void *
+package_unpack_field(const ProtobufCMessageDescriptor *type, struct slice s)
 {
-	assert(tag < 16);
-	buf_add_char(b, (char)(tag << 3 | WIRE_VARINT));
-	for (; n >= 0x80; n >>= 7)
-		buf_add_char(b, (char)(n | 0x80));
-	buf_add_char(b, (char)n);
+	bool is_number = type->fields[0].type != PROTOBUF_C_TYPE_BYTES;
+	size_t n, budget = s.n + UNPACK_OVERHEAD_MAX;
+	ProtobufCAllocator heap = {allocate_within, release, &budget};
+	const uint8_t *p = (const uint8_t *)s.p;
+	void *m;
+
+	for (n = 2; is_number && n <= NUMBER_FIELD_MAX && n < s.n; n++)
+		if (p[n - 1] < 0x80 &&
+		    (m = protobuf_c_message_unpack(type, &heap, n, p)) != NULL)
+			return m;
+	return protobuf_c_message_unpack(type, &heap, s.n, p);
 }

@@ -12,9 +12,11 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "protocol/tcp.pb-c.h"
 #include "store/base/buf.h"
 
-#define PACKAGE_MOST ((size_t)64 << 20) /* bytes behind the length */
+#define PACKAGE_MOST     ((size_t)64 << 20) /* bytes behind the length */
+#define NUMBER_FIELD_MAX 11                 /* bytes of a key and a varint */
 
 struct correlation {
 	unsigned char b[16];
@@ -51,19 +53,12 @@ void package_keep_rest(struct buf *kept, struct slice rest);
 void package_add(struct buf *, unsigned int command, const struct correlation *,
     struct slice);
 
-/* A field of a payload, which is protobuf. */
-struct package_field {
-	uint64_t number;   /* of a varint */
-	struct slice text; /* of bytes */
-};
-
 /*
- * Find the first that has this tag.  It is all zero if there is none, or none
- * before the payload turns out to be malformed.
+ * Unpack one field of a payload, as a message that requires it and has no
+ * other.  After a number that comes first, the rest need not be valid.
+ * NULL: the field is missing, or the payload is malformed or has too many
+ * fields.  Pair with protobuf_c_message_free_unpacked(m, NULL).
  */
-struct package_field package_find(struct slice payload, unsigned int tag);
-
-/* Add a field that is a varint; the tag is below 16. */
-void package_add_number(struct buf *, unsigned int tag, uint64_t number);
+void *package_unpack_field(const ProtobufCMessageDescriptor *, struct slice);
 
 #endif

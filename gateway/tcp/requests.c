@@ -17,17 +17,6 @@
 #define MOST_QUESTION 65000
 #define MOST_ANSWERS  250000
 
-/* Fields of the messages of transactions, and values of their result. */
-#define TAG_TRANSACTION 1
-#define TAG_RESULT      2
-#define TAG_FIRST       4
-#define TAG_LAST        5
-#define RESULT_DONE     0
-#define RESULT_UNKNOWN  6
-
-/* SubscriptionDropped, with the reason Unsubscribed. */
-#define UNSUBSCRIBED slice("\x08\x00", 2)
-
 void
 tcp_requests_init(struct tcp_requests *all, struct tcp_session *s)
 {
@@ -195,45 +184,48 @@ take_sign_in(struct tcp_requests *all, const struct package *p)
 	take_question(all, p);
 }
 
-/* Both have the same beginning: which transaction, and what came of it. */
-static void
-answer_for_transaction(struct tcp_requests *all, const struct package *p,
-    uint64_t transaction, unsigned int result)
+/* 0, which no transaction has, if the package names none. */
+static uint64_t
+transaction_id(const struct package *p)
 {
-	struct buf m = {0};
+	Pb__TcpTransactionId *m = package_unpack_field(
+	    &pb__tcp_transaction_id__descriptor, p->payload);
+	uint64_t id = m == NULL ? 0 : (uint64_t)m->transaction;
 
-	package_add_number(&m, TAG_TRANSACTION, transaction);
-	package_add_number(&m, TAG_RESULT, result);
-	if (p->command == TCP_TRANSACTION_COMMIT) {
-		package_add_number(&m, TAG_FIRST, UINT64_MAX);
-		package_add_number(&m, TAG_LAST, UINT64_MAX);
-	}
-	tcp_send(all->session, p->command + 1, &p->id, buf_slice(&m));
-	buf_fini_part(&m, &all->session->output.out);
+	pb__tcp_transaction_id__free_unpacked(m, NULL);
+	return id;
 }
 
 static void
 take_part(struct tcp_requests *all, const struct package *p)
 {
-	uint64_t id = package_find(p->payload, TAG_TRANSACTION).number;
+	Pb__TcpStarted m = PB__TCP_STARTED__INIT;
+	uint64_t id = transaction_id(p);
+	bool is_added =
+	    tcp_transactions_add(&all->transactions, id, p->payload);
 
-	answer_for_transaction(all, p, id,
-	    tcp_transactions_add(&all->transactions, id, p->payload)
-		? RESULT_DONE
-		: RESULT_UNKNOWN);
+	m.transaction = (int64_t)id;
+	m.result = is_added ? PB__TCP_RESULT__TCP_DONE
+			    : PB__TCP_RESULT__TCP_NO_TRANSACTION;
+	tcp_send_message(all->session, p->command + 1, &p->id, &m.base);
 }
 
 static void
 take_commit(struct tcp_requests *all, const struct package *p)
 {
-	uint64_t id = package_find(p->payload, TAG_TRANSACTION).number;
+	Pb__TcpCommitted m = PB__TCP_COMMITTED__INIT;
+	uint64_t id = transaction_id(p);
 	struct slice parts = tcp_transactions_parts(&all->transactions, id);
 	struct tcp_request *q;
 
-	if (parts.n == 0)
-		answer_for_transaction(all, p, id, RESULT_UNKNOWN);
-	else if ((q = queue_request(all, &all->writes, p, parts)) != NULL)
+	if (parts.n == 0) {
+		m.transaction = (int64_t)id;
+		m.result = PB__TCP_RESULT__TCP_NO_TRANSACTION;
+		m.first = m.last = -1;
+		tcp_send_message(all->session, p->command + 1, &p->id, &m.base);
+	} else if ((q = queue_request(all, &all->writes, p, parts)) != NULL) {
 		q->transaction = id;
+	}
 }
 
 /* NULL: there is none. */
@@ -271,13 +263,22 @@ take_subscription(struct tcp_requests *all, const struct package *p)
 }
 
 static void
+send_unsubscribed(struct tcp_requests *all, const struct correlation *id)
+{
+	Pb__TcpDropped m = PB__TCP_DROPPED__INIT;
+
+	m.reason = PB__TCP_DROPPED__REASON__UNSUBSCRIBED;
+	tcp_send_message(all->session, TCP_DROPPED, id, &m.base);
+}
+
+static void
 take_unsubscription(struct tcp_requests *all, const struct package *p)
 {
 	struct tcp_call *c = find_subscription(all, &p->id);
 
 	if (c != NULL)
 		tcp_call_free(c);
-	tcp_send(all->session, TCP_DROPPED, &p->id, UNSUBSCRIBED);
+	send_unsubscribed(all, &p->id);
 }
 
 /* Those for a subscription that is over come late, and have no answer. */
@@ -360,8 +361,7 @@ tcp_requests_unsubscribe_all(struct tcp_requests *all)
 		/* Its client asks again by itself for one that is unconfirmed.
 		 */
 		if (q->note != 0)
-			tcp_send(
-			    all->session, TCP_DROPPED, &q->id, UNSUBSCRIBED);
+			send_unsubscribed(all, &q->id);
 		tcp_call_free(c);
 	}
 }

@@ -18,6 +18,17 @@ tcp_send(struct tcp_session *s, unsigned int command,
 }
 
 void
+tcp_send_message(struct tcp_session *s, unsigned int command,
+    const struct correlation *id, const ProtobufCMessage *m)
+{
+	uint8_t packed[5 * NUMBER_FIELD_MAX];
+
+	assert(protobuf_c_message_get_packed_size(m) <= sizeof(packed));
+	tcp_send(
+	    s, command, id, slice(packed, protobuf_c_message_pack(m, packed)));
+}
+
+void
 tcp_send_bad_request(
     struct tcp_session *s, const struct correlation *id, struct slice why)
 {

@@ -9,6 +9,10 @@
 void tcp_send(struct tcp_session *, unsigned int command,
     const struct correlation *, struct slice payload);
 
+/* The message may have up to five fields, all of them numbers. */
+void tcp_send_message(struct tcp_session *, unsigned int command,
+    const struct correlation *, const ProtobufCMessage *);
+
 /* Send BadRequest with this sentence, and log it. */
 void tcp_send_bad_request(
     struct tcp_session *, const struct correlation *, struct slice why);

@@ -24,10 +24,6 @@
 #define PROXY_LINE_MOST 107 /* bytes, as the PROXY protocol says */
 #define NAME_MOST       200 /* bytes of a connection's name that are kept */
 
-/* Fields of IdentifyClient. */
-#define TAG_VERSION 1
-#define TAG_NAME    2
-
 static const struct correlation nobody;
 
 static int64_t
@@ -97,13 +93,20 @@ drain_session(struct tcp_session *s)
 static void
 identify_client(struct tcp_session *s, const struct package *p)
 {
-	struct slice name = package_find(p->payload, TAG_NAME).text;
+	Pb__TcpClientVersion *v = package_unpack_field(
+	    &pb__tcp_client_version__descriptor, p->payload);
+	Pb__TcpClientName *m =
+	    package_unpack_field(&pb__tcp_client_name__descriptor, p->payload);
+	struct slice name =
+	    m == NULL ? slice("", 0) : slice(m->name.data, m->name.len);
 
-	s->is_narrow = package_find(p->payload, TAG_VERSION).number == 0;
+	s->is_narrow = v == NULL || v->version == 0;
 	if (name.n > NAME_MOST)
 		name.n = NAME_MOST;
 	buf_reset(&s->name);
 	buf_add_slice(&s->name, slice_take(&name, '\0'));
+	pb__tcp_client_version__free_unpacked(v, NULL);
+	pb__tcp_client_name__free_unpacked(m, NULL);
 	tcp_send(s, TCP_IDENTIFIED, &p->id, slice("", 0));
 }
 

@@ -16,6 +16,16 @@ lies_in(struct slice part, struct slice whole)
 	       (part.p >= whole.p && part.p + part.n <= whole.p + whole.n);
 }
 
+static void
+check_name(const struct package *p)
+{
+	Pb__TcpClientName *m =
+	    package_unpack_field(&pb__tcp_client_name__descriptor, p->payload);
+
+	assert(m == NULL || m->name.len < p->payload.n);
+	pb__tcp_client_name__free_unpacked(m, NULL);
+}
+
 /* As a worker takes it, if it is a request to read. */
 static void
 check_read(const struct package *p)
@@ -46,7 +56,7 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t n)
 	while (package_take(&p, &rest) == PACKAGE_WHOLE) {
 		assert(lies_in(p.login, all) && lies_in(p.password, all));
 		assert(lies_in(p.payload, all) && lies_in(rest, all));
-		assert(lies_in(package_find(p.payload, 2).text, p.payload));
+		check_name(&p);
 		check_read(&p);
 	}
 	return 0;

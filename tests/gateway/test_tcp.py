@@ -104,6 +104,26 @@ def test_an_unknown_command_or_a_token_is_refused_and_the_connection_stays(conne
     assert connection.ask(tcp.PING).command == tcp.PONG
 
 
+EVENTS = b"\x12\x64" + bytes(100)
+
+
+@pytest.mark.parametrize("payload, transaction", [
+    (b"\x08\x07" + EVENTS, 7),
+    (EVENTS * 1000 + b"\x08\x07", 7),
+    (b"\x08\x07" + EVENTS[:-1], 7),
+    (b"\x08\x07\x08\x09", 7),
+    (b"\x08" + b"\xff" * 9 + b"\x01" + EVENTS[:-1], -1),
+    (b"", 0),
+    (b"\x08\x87", 0),
+    (b"\x0a\x01\x07", 0),
+    (b"\x10\x00" * 2**20 + b"\x08\x07", 0)],
+    ids=["first", "last", "before a cut", "twice", "longest", "none", "cut off", "no number",
+         "behind more fields than there is memory for"])
+def test_the_answer_to_a_transaction_write_names_its_transaction(connection, payload, transaction):
+    answer = connection.ask(tcp.WRITE, payload).message
+    assert (answer.transaction, answer.result) == (transaction, tcp.NO_TRANSACTION)
+
+
 def test_a_silent_client_is_asked_and_then_closed(make_gateway):
     with Connection(make_gateway("--silence-timeout", "3").tcp_port, name=None) as connection:
         assert [each.command for each in iter(connection.receive, None)] == [tcp.HEARTBEAT]
