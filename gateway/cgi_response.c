@@ -1,5 +1,7 @@
 #include "config.h"
 
+#include <ctype.h>
+
 #include "gateway/cgi_response.h"
 
 #define COUNT(a) (sizeof(a) / sizeof((a)[0]))
@@ -14,38 +16,22 @@ cgi_response_fini(struct cgi_response *r)
 	buf_fini(&r->trailers);
 }
 
-static bool
-is_of_name(char c)
-{
-	return (c >= 'a' && c <= 'z') || (c >= '0' && c <= '9') || c == '-' ||
-	       c == '_' || c == '.';
-}
-
-static bool
-has_control_character(struct slice s)
-{
-	size_t i;
-
-	for (i = 0; i < s.n; i++)
-		if (((unsigned char)s.p[i] < ' ' && s.p[i] != '\t') ||
-		    s.p[i] == 0x7f)
-			return true;
-	return false;
-}
-
 /* Make the name lower case, where it stands.  False: this is no field. */
 static bool
 settle_field(char *p, size_t n)
 {
-	size_t i;
+	size_t i, colon = slice_find(slice(p, n), ':');
 
-	for (i = 0; i < n && p[i] != ':'; i++) {
-		if (p[i] >= 'A' && p[i] <= 'Z')
-			p[i] = (char)(p[i] + ('a' - 'A'));
-		if (!is_of_name(p[i]))
+	for (i = 0; i < colon; i++) {
+		if (!isalnum((unsigned char)p[i]) && p[i] != '-' &&
+		    p[i] != '_' && p[i] != '.')
 			return false;
+		p[i] = (char)tolower((unsigned char)p[i]);
 	}
-	return i > 0 && i < n && !has_control_character(slice(p + i, n - i));
+	for (; i < n; i++)
+		if (iscntrl((unsigned char)p[i]) && p[i] != '\t')
+			return false;
+	return colon > 0 && colon < n;
 }
 
 static struct cgi_field

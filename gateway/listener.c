@@ -7,9 +7,9 @@
 #include <sys/resource.h>
 #include <sysexits.h>
 
+#include "gateway/gateway.h"
 #include "gateway/listener.h"
 #include "gateway/protocol_detection.h"
-#include "gateway/gateway.h"
 #include "gateway/tcp/session.h"
 #include "store/base/alloc.h"
 #include "store/base/clock.h"

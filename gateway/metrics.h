@@ -27,13 +27,12 @@ enum limit {
 };
 
 struct metrics {
-	uint64_t connections; /* but for the proxied ones */
-	uint64_t
-	    tcp_connections;   /* those of them that speak the TCP protocol */
-	uint64_t tcp_answers;  /* packages that workers have sent to these */
-	uint64_t proxies;      /* handed on to the web server */
-	uint64_t calls;        /* under way */
-	uint64_t unread_bytes; /* of requests and answers, in the gateway */
+	uint64_t connections;     /* but for the proxied ones */
+	uint64_t tcp_connections; /* of them, with the TCP protocol */
+	uint64_t tcp_answers;     /* packages that workers have sent to these */
+	uint64_t proxies;         /* handed on to the web server */
+	uint64_t calls;           /* under way */
+	uint64_t unread_bytes;    /* of requests and answers, in the gateway */
 	uint64_t ended[OUTCOMES];
 	uint64_t refused[LIMITS];
 };

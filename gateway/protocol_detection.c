@@ -2,9 +2,9 @@
 
 #include <stdlib.h>
 
-#include "gateway/protocol_detection.h"
 #include "gateway/http1_proxy.h"
 #include "gateway/http2/session.h"
+#include "gateway/protocol_detection.h"
 #include "store/base/alloc.h"
 
 #define PREFACE "PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n"
@@ -22,17 +22,11 @@ struct detector {
 	uv_shutdown_t end;
 };
 
-enum begins { BEGINS_OTHERWISE, BEGINS_SO, MAY_BEGIN_SO };
-
-static enum begins
-begins_with(struct slice said, const char *first)
+/* Whether more bytes must come to tell if the client begins with the text. */
+static bool
+is_undecided(struct slice said, const char *text)
 {
-	size_t n = strlen(first);
-
-	if (said.n >= n)
-		return slice_starts(said, first) ? BEGINS_SO : BEGINS_OTHERWISE;
-	return slice_begins(slice(first, n), said) ? MAY_BEGIN_SO
-						   : BEGINS_OTHERWISE;
+	return said.n < strlen(text) && slice_begins(slice_str(text), said);
 }
 
 /* Somebody else has the connection now, or nobody. */
@@ -152,7 +146,7 @@ static void
 on_read(uv_stream_t *tcp, ssize_t n, const uv_buf_t *b)
 {
 	struct detector *d = tcp->data;
-	enum begins is_http2, is_metrics;
+	struct slice said;
 
 	if (n > 0)
 		buf_add(&d->said, b->base, (size_t)n);
@@ -160,13 +154,12 @@ on_read(uv_stream_t *tcp, ssize_t n, const uv_buf_t *b)
 		close_detector(d);
 		return;
 	}
-	is_http2 = begins_with(buf_slice(&d->said), PREFACE);
-	is_metrics = begins_with(buf_slice(&d->said), METRICS);
-	if (is_http2 == MAY_BEGIN_SO || is_metrics == MAY_BEGIN_SO)
+	said = buf_slice(&d->said);
+	if (is_undecided(said, PREFACE) || is_undecided(said, METRICS))
 		return;
-	if (is_http2 == BEGINS_SO)
+	if (slice_starts(said, PREFACE))
 		begin_session(d);
-	else if (is_metrics == BEGINS_SO)
+	else if (slice_starts(said, METRICS))
 		tell_metrics(d);
 	else if (d->gateway->options->http_socket != NULL)
 		hand_on(d);

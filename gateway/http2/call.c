@@ -2,9 +2,9 @@
 
 #include <stdlib.h>
 
-#include "gateway/http2/errors.h"
-#include "gateway/http2/call.h"
 #include "gateway/fastcgi.h"
+#include "gateway/http2/call.h"
+#include "gateway/http2/errors.h"
 #include "gateway/http2/session.h"
 #include "store/base/alloc.h"
 #include "store/base/be.h"

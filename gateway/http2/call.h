@@ -17,8 +17,8 @@
 #include <sys/queue.h>
 
 #include "gateway/cgi_response.h"
-#include "gateway/metrics.h"
 #include "gateway/http2/request_headers.h"
+#include "gateway/metrics.h"
 #include "gateway/worker_pool.h"
 
 /* As much of a request as may come before somebody reads it. */

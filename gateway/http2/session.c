@@ -2,8 +2,8 @@
 
 #include <stdlib.h>
 
-#include "gateway/http2/errors.h"
 #include "gateway/http2/call.h"
+#include "gateway/http2/errors.h"
 #include "gateway/http2/session.h"
 #include "store/base/alloc.h"
 

@@ -3,9 +3,9 @@
 #include <nettle/base64.h>
 #include <stdlib.h>
 
-#include "gateway/tcp/send.h"
 #include "gateway/fastcgi.h"
 #include "gateway/tcp/call.h"
+#include "gateway/tcp/send.h"
 #include "protocol/relay.h"
 #include "store/base/alloc.h"
 #include "store/base/clock.h"

@@ -3,8 +3,8 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "gateway/tcp/send.h"
 #include "gateway/tcp/requests.h"
+#include "gateway/tcp/send.h"
 #include "protocol/relay.h"
 
 /* Questions that workers have at a time: each answer may have megabytes. */
@@ -24,7 +24,7 @@ tcp_requests_init(struct tcp_requests *all, struct tcp_session *s)
 	TAILQ_INIT(&all->questions);
 	TAILQ_INIT(&all->writes);
 	LIST_INIT(&all->calls);
-	tcp_transactions_init(&all->transactions, &s->kept);
+	tcp_transactions_init(&all->transactions);
 }
 
 static struct slice

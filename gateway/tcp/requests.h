@@ -11,8 +11,8 @@
 #include <stdbool.h>
 #include <sys/queue.h>
 
-#include "gateway/tcp/frame.h"
 #include "gateway/tcp/call.h"
+#include "gateway/tcp/frame.h"
 #include "gateway/tcp/transactions.h"
 
 #define TCP_WHO_MOST 511 /* bytes of "login:password" */

@@ -44,7 +44,8 @@ tcp_send_bad_request(
 void
 tcp_count_unread(struct tcp_session *s)
 {
-	size_t n = s->in.n + s->kept + output_buffer_left(&s->output);
+	size_t n = s->in.n + s->kept + s->requests.transactions.bytes +
+		   output_buffer_left(&s->output);
 
 	s->gateway->metrics.unread_bytes += n - s->counted; /* or less */
 	s->counted = n;

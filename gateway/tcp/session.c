@@ -2,8 +2,8 @@
 
 #include <stdlib.h>
 
-#include "gateway/tcp/send.h"
 #include "gateway/fastcgi.h"
+#include "gateway/tcp/send.h"
 #include "gateway/tcp/session.h"
 #include "protocol/relay.h"
 #include "store/base/alloc.h"

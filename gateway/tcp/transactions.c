@@ -13,9 +13,9 @@ struct tcp_transaction {
 };
 
 void
-tcp_transactions_init(struct tcp_transactions *all, size_t *kept)
+tcp_transactions_init(struct tcp_transactions *all)
 {
-	*all = (struct tcp_transactions){.kept = kept};
+	*all = (struct tcp_transactions){0};
 	TAILQ_INIT(&all->open);
 }
 
@@ -25,7 +25,6 @@ free_transaction(struct tcp_transactions *all, struct tcp_transaction *t)
 	TAILQ_REMOVE(&all->open, t, link);
 	all->n--;
 	all->bytes -= t->parts.n;
-	*all->kept -= t->parts.n;
 	buf_fini(&t->parts);
 	free(t);
 }
@@ -69,7 +68,6 @@ add_part(struct tcp_transactions *all, struct tcp_transaction *t,
 
 	relay_add(&t->parts, part);
 	all->bytes += t->parts.n - before;
-	*all->kept += t->parts.n - before;
 	if (buf_failed(&t->parts))
 		free_transaction(all, t);
 	keep_within(all, TCP_TRANSACTIONS_MOST, TCP_TRANSACTIONS_MOST_BYTES);

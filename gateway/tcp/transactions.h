@@ -23,10 +23,9 @@ struct tcp_transactions {
 	TAILQ_HEAD(tcp_transaction_list, tcp_transaction)
 	open; /* oldest first */
 	size_t n, bytes;
-	size_t *kept; /* a count that has these bytes among others */
 };
 
-void tcp_transactions_init(struct tcp_transactions *, size_t *kept);
+void tcp_transactions_init(struct tcp_transactions *);
 
 /* Forget all.  It may be called again. */
 void tcp_transactions_fini(struct tcp_transactions *);
