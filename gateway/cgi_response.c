@@ -1,10 +1,6 @@
 #include "config.h"
 
-#include <ctype.h>
-
 #include "gateway/cgi_response.h"
-
-#define COUNT(a) (sizeof(a) / sizeof((a)[0]))
 
 #define BAD_CHUNK "A chunk of the response is malformed, or cannot be kept."
 #define NO_MEMORY "There is not enough memory for the response."
@@ -23,13 +19,14 @@ settle_field(char *p, size_t n)
 	size_t i, colon = slice_find(slice(p, n), ':');
 
 	for (i = 0; i < colon; i++) {
-		if (!isalnum((unsigned char)p[i]) && p[i] != '-' &&
-		    p[i] != '_' && p[i] != '.')
+		if ((p[i] | 0x20) >= 'a' && (p[i] | 0x20) <= 'z')
+			p[i] |= 0x20;
+		else if (p[i] != '-' && p[i] != '_' && p[i] != '.' &&
+			 (p[i] < '0' || p[i] > '9'))
 			return false;
-		p[i] = (char)tolower((unsigned char)p[i]);
 	}
 	for (; i < n; i++)
-		if (iscntrl((unsigned char)p[i]) && p[i] != '\t')
+		if (((unsigned char)p[i] < ' ' && p[i] != '\t') || p[i] == 0x7f)
 			return false;
 	return colon > 0 && colon < n;
 }
@@ -237,14 +234,11 @@ cgi_response_may_end(const struct cgi_response *r)
 static bool
 is_for_client(struct slice name)
 {
-	static const char *const others[] = {"status", "transfer-encoding",
-	    "connection", "keep-alive", "proxy-connection", "upgrade"};
-	size_t i;
-
-	for (i = 0; i < COUNT(others); i++)
-		if (slice_is(name, others[i]))
-			return false;
-	return true;
+	return !slice_is(name, "status") &&
+	       !slice_is(name, "transfer-encoding") &&
+	       !slice_is(name, "connection") && !slice_is(name, "keep-alive") &&
+	       !slice_is(name, "proxy-connection") &&
+	       !slice_is(name, "upgrade");
 }
 
 bool
