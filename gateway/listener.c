@@ -294,7 +294,9 @@ listener_run(const struct options *o)
 		if (o->is_insecure)
 			log_warn("start", "--insecure: anyone on this machine "
 					  "has full access over gRPC and TCP");
-		uv_run(&g->loop, UV_RUN_DEFAULT);
+		do
+			uv_run(&g->loop, UV_RUN_DEFAULT);
+		while (output_queue_write(&g->outputs));
 	}
 	free_gateway(g);
 	return listens ? EX_OK : EX_UNAVAILABLE;

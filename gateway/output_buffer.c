@@ -93,16 +93,23 @@ write_out(struct output_buffer *o)
 		call_back(o, o->events->broken);
 }
 
-static void
-write_all(uv_prepare_t *before_waiting)
+bool
+output_queue_write(struct output_queue *all)
 {
-	struct output_queue *all = before_waiting->data;
+	bool had_any = !TAILQ_EMPTY(&all->due);
 	struct output_buffer *o;
 
 	while ((o = TAILQ_FIRST(&all->due)) != NULL) {
 		take_off_due(o);
 		write_out(o);
 	}
+	return had_any;
+}
+
+static void
+write_all(uv_prepare_t *before_waiting)
+{
+	output_queue_write(before_waiting->data);
 }
 
 void

@@ -47,6 +47,9 @@ struct output_buffer {
 
 void output_queue_init(struct output_queue *, uv_loop_t *);
 
+/* Write now: flushed buffers do not keep the loop alive.  False: none was. */
+bool output_queue_write(struct output_queue *);
+
 void output_buffer_init(struct output_buffer *, struct output_queue *,
     uv_stream_t *to, const struct output_events *);
 

@@ -2,7 +2,9 @@
 
 import base64
 import contextlib
+import pathlib
 import queue
+import signal
 import socket
 import struct
 import threading
@@ -154,6 +156,20 @@ def test_who_has_said_all_still_gets_his_answers(connection):
     sent = [connection.send(tcp.SCAVENGE) for _ in range(20)]
     connection.socket.shutdown(socket.SHUT_WR)
     assert sorted(each.id for each in iter(connection.receive, None)) == sorted(sent)
+
+
+def test_a_client_that_closes_its_half_as_the_gateway_stops_is_answered(gateway, connection):
+    """The gateway is suspended, so that it learns of both in one turn of its loop."""
+    stat = pathlib.Path(f"/proc/{gateway.process.pid}/stat")
+    connection.socket.sendall(package(tcp.PING)[:-1])
+    wait_until(lambda: gateway.metrics()["unread_bytes"] > 0, 60, "the gateway has the part")
+    gateway.await_metric("connections", 2)
+    gateway.process.send_signal(signal.SIGSTOP)
+    wait_until(lambda: stat.read_text().split()[2] == "T", 60, "the gateway is suspended")
+    connection.socket.shutdown(socket.SHUT_WR)
+    gateway.process.send_signal(signal.SIGTERM)
+    gateway.process.send_signal(signal.SIGCONT)
+    assert "in the middle of a package" in connection.expect(tcp.BAD_REQUEST, NOBODY)
 
 
 def test_heartbeats_are_answered_while_a_worker_says_nothing(worker, connection):
