@@ -76,51 +76,34 @@ on_written(void *owner)
 static const struct output_events output_events = {
     .written = on_written, .broken = close_detector};
 
-/* The only answer on this connection. */
+/* The only response on this connection: the metrics, or where to go instead. */
 static void
-answer_http1(
-    struct detector *d, const char *status, const char *type, struct slice text)
-{
-	struct buf *out = &d->output.out;
-
-	output_buffer_init(&d->output, &d->gateway->outputs,
-	    (uv_stream_t *)d->tcp, &output_events);
-	buf_printf(out,
-	    "HTTP/1.1 %s\r\nContent-Type: %s\r\n"
-	    "Content-Length: %zu\r\nConnection: close\r\n\r\n",
-	    status, type, text.n);
-	buf_add_slice(out, text);
-	d->is_answered = true;
-	output_buffer_flush(&d->output);
-	uv_read_stop((uv_stream_t *)d->tcp);
-	uv_read_start((uv_stream_t *)d->tcp, connection_read_buffer, on_rest);
-}
-
-static void
-tell_metrics(struct detector *d)
-{
-	struct buf text = {0};
-
-	metrics_print(&text, &d->gateway->metrics);
-	answer_http1(d, "200 OK", METRICS_TYPE, buf_slice(&text));
-	buf_fini_part(&text, &d->output.out);
-}
-
-static void
-tell_where_to_go(struct detector *d)
+answer_http1(struct detector *d, bool wants_metrics)
 {
 	const char *url = d->gateway->options->http_url;
-	struct buf text = {0};
+	struct buf *out = &d->output.out, text = {0};
 
-	if (url == NULL)
+	if (wants_metrics)
+		metrics_print(&text, &d->gateway->metrics);
+	else if (url == NULL)
 		buf_add_str(&text, "This port only accepts HTTP/2.\n");
 	else
 		buf_printf(&text,
 		    "This port only accepts HTTP/2; HTTP/1.1 is served at %s\n",
 		    url);
-	answer_http1(
-	    d, "421 Misdirected Request", "text/plain", buf_slice(&text));
-	buf_fini_part(&text, &d->output.out);
+	output_buffer_init(&d->output, &d->gateway->outputs,
+	    (uv_stream_t *)d->tcp, &output_events);
+	buf_printf(out,
+	    "HTTP/1.1 %s\r\nContent-Type: %s\r\n"
+	    "Content-Length: %zu\r\nConnection: close\r\n\r\n",
+	    wants_metrics ? "200 OK" : "421 Misdirected Request",
+	    wants_metrics ? METRICS_TYPE : "text/plain", text.n);
+	buf_add_slice(out, buf_slice(&text));
+	buf_fini_part(&text, out);
+	d->is_answered = true;
+	output_buffer_flush(&d->output);
+	uv_read_stop((uv_stream_t *)d->tcp);
+	uv_read_start((uv_stream_t *)d->tcp, connection_read_buffer, on_rest);
 }
 
 static void
@@ -159,12 +142,11 @@ on_read(uv_stream_t *tcp, ssize_t n, const uv_buf_t *b)
 		return;
 	if (slice_starts(said, PREFACE))
 		begin_session(d);
-	else if (slice_starts(said, METRICS))
-		tell_metrics(d);
-	else if (d->gateway->options->http_socket != NULL)
-		hand_on(d);
+	else if (slice_starts(said, METRICS) ||
+		 d->gateway->options->http_socket == NULL)
+		answer_http1(d, slice_starts(said, METRICS));
 	else
-		tell_where_to_go(d);
+		hand_on(d);
 }
 
 static void
