@@ -29,11 +29,11 @@ struct gateway {
 	struct output_queue outputs;
 	struct worker_pool workers;
 	struct metrics metrics;
-	uint64_t max_unread;                  /* bytes */
-	uint64_t max_files;                   /* that may be open */
-	TAILQ_HEAD(, connection) connections; /* oldest first */
-	struct log_burst failures;            /* that clients were told of */
-	struct log_burst limits;              /* that were reached */
+	uint64_t max_unread; /* bytes */
+	uint64_t max_files;  /* that may be open */
+	TAILQ_HEAD(connection_list, connection) connections; /* oldest first */
+	struct log_burst failures;  /* that clients were told of */
+	struct log_burst limits;    /* that were reached */
 	uint32_t first_id, last_id; /* of requests that came without one */
 	uint64_t last_ticket;       /* see protocol/relay.h */
 	struct buf message;         /* room to put one together */

@@ -21,7 +21,7 @@ struct output_buffer;
 /* Those that have something to write. */
 struct output_queue {
 	uv_prepare_t before_waiting;
-	TAILQ_HEAD(, output_buffer) due;
+	TAILQ_HEAD(output_list, output_buffer) due;
 };
 
 /* Callbacks, which may be NULL.  The owner is the data of the stream. */
