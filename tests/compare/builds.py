@@ -37,16 +37,18 @@ from step import ROUND, Step, begin_round  # noqa: E402
 MASKS = [
     (".", rb"(?<=^Date: ).*"),  # lighttpd's clock
     # Measurements of the processes, and the lengths that depend on them.
-    ("GET /(stats|metrics)", rb"(?<=[ >])[\d.]+(?=,?$|<)"),
+    ("GET /(stats|metrics)", rb"(?<=[ >])[\d.]+(?=,?$|<)|\d+%"),
     ("Monitoring/Stats", rb"^\0.{4}|\n.(?=\n)|\x12.[\d.]+"),
     ("GET /admin/scavenge", rb'(?:Length|"milliseconds"|"bytes\w+"): \d+'),
     ("GET /clients", rb"^Content-Length.*|^[\[\] ].*"),  # who has called in the last seconds
+    # Positions in $all, since the projector writes its progress as often as time permits.
+    ("projector", rb'C:\d+/P:\d+|osition"?: ?\d+'),
     # When each member of a cluster was last heard of, and how far it was then.
     ("(replica|no-master) GET /gossip",
      rb"Content-Length.*|(CommitPosition|Checkpoint)(\": |>)\d+"),
     ("(replica|no-master) .*ossip", rb"(?<=\x10).{8}(?=\x18)|\d{4}-\d\d-\d\dT[\d:.]+Z"),
     # The id of a transaction, where steps run side by side.
-    ("no-.* transaction", rb"(?<=^[\x85\x87\x89].{17}\x08)[\x80-\xff]*."),
+    ("(no-|disk-).* transaction", rb"(?<=^[\x85\x87\x89].{17}\x08)[\x80-\xff]*."),
 ]
 MOST_SILENCES = 5  # in a scene, before it is given up
 WIDTH = 240  # bytes of a part that are printed
@@ -55,10 +57,10 @@ WIDTH = 240  # bytes of a part that are printed
 class Run:
     """One build in one scene."""
 
-    def __init__(self, build, settings, work, ports, seed):
+    def __init__(self, build, settings, folder, library, ports, seed):
         self.build, self.settings, self.ports, self.seed = build, settings, ports, seed
-        self.folder, self.clock, self.steps = work / "run", work / "step", []
-        self.environment = [f"LD_PRELOAD={work}/pin.so", f"RILL_STEP_FILE={self.clock}",
+        self.folder, self.clock, self.steps = folder, folder / "step", []
+        self.environment = [f"LD_PRELOAD={library}", f"RILL_STEP_FILE={self.clock}",
                             "ASAN_OPTIONS=verify_asan_link_order=0"]
 
     def set_clock(self, number):
@@ -81,9 +83,16 @@ class Run:
     def play(self, scene, count):
         weights, actions = zip(*((weight, action) for weight, topic, action in SINGLE + LIVE
                                  if topic in scene.topics))
+        single = {action for _, _, action in SINGLE}
 
         def act(step):
-            step.random.choices(actions, weights)[0](step)
+            action, = step.random.choices(actions, weights)
+            retries, state = step.chance(0.1), step.random.getstate()
+            action(step)
+            if retries and action in single and not scene.is_static:
+                step.node.settle(step)
+                step.random.setstate(state)
+                action(step)
 
         self.folder.mkdir()
         self.clock.write_bytes(bytes(4))
@@ -137,37 +146,47 @@ def describe(old, new):
                         for n, part in enumerate(parts[:12]))
 
 
-class Report:
-    def __init__(self):
-        self.outcomes = collections.defaultdict(collections.Counter)
-        self.differences = collections.defaultdict(list)
+def compare_scene(name, count, options, library):
+    """How often each outcome came, and each difference: what kind it is, and its lines."""
+    outcomes, differences, runs = collections.Counter(), [], []
+    ports = [free_port() for _ in range(9)]
+    for build, settings in (options.old, []), (options.new, options.set):
+        print(f"{name}: {count} steps with {build}", file=sys.stderr)
+        runs.append(Run(build.resolve(), dict(settings), library.with_name(name), library, ports,
+                        f"{options.seed}/{name}"))
+        try:
+            runs[-1].play(SCENES[name], count)
+        except (AssertionError, OSError) as error:
+            differences.append(((name, build), [
+                f"{name} broke off with {build} after step {len(runs[-1].steps)}", repr(error)]))
+        shutil.rmtree(runs[-1].folder)
+    for old_step, new_step in zip(runs[0].steps, runs[1].steps):
+        for old, new in itertools.zip_longest(old_step.exchanges, new_step.exchanges):
+            sent, answers = old or new, (masked(name, old), masked(name, new))
+            operation = f"{sent.protocol} {sent.operation}"
+            outcomes[operation, sent.outcome] += 1
+            if answers[0] != answers[1]:
+                first = next(a or b for a, b in itertools.zip_longest(*answers) if a != b)
+                kind = (operation, old and old.outcome, new and new.outcome,
+                        re.sub(rb"\d+", b"", first)[:12])
+                differences.append((kind, [
+                    f"{operation}, request {sent.id} of {name}",
+                    *(f"> {show(part)}" for part in sent.request), *describe(*answers)]))
+    return outcomes, differences
 
-    def add(self, scene, old_steps, new_steps):
-        for old_step, new_step in zip(old_steps, new_steps):
-            for old, new in itertools.zip_longest(old_step.exchanges, new_step.exchanges):
-                sent = old or new
-                self.outcomes[sent.protocol, sent.operation][sent.outcome] += 1
-                answers = masked(scene, old), masked(scene, new)
-                if answers[0] != answers[1]:
-                    first = next(a or b for a, b in itertools.zip_longest(*answers) if a != b)
-                    self.differences[
-                        sent.protocol, sent.operation, old and old.outcome, new and new.outcome,
-                        re.sub(rb"\d+", b"", first)[:12]].append((scene, sent, answers))
 
-    def print(self):
-        for (protocol, operation), outcomes in sorted(self.outcomes.items()):
-            print(protocol, operation + ":", ", ".join(
-                f"{outcome} ({count})" for outcome, count in sorted(outcomes.items())))
-        for (protocol, operation, *_), found in self.differences.items():
-            scene, sent, answers = found[0]
-            print(f"\n== {protocol} {operation}: {len(found)} like request {sent.id} of {scene}",
-                  *(f"> {show(part)}" for part in sent.request), *describe(*answers), sep="\n")
-        counts = collections.Counter()
-        for (protocol, _), outcomes in self.outcomes.items():
-            counts[protocol] += outcomes.total()
-        print(f"\n{counts.total()} requests ("
-              + ", ".join(f"{protocol} {count}" for protocol, count in sorted(counts.items()))
-              + f"), {sum(map(len, self.differences.values()))} answers differ")
+def report(outcomes, differences):
+    protocols, kinds = collections.Counter(), collections.defaultdict(list)
+    for operation, keys in itertools.groupby(sorted(outcomes), lambda key: key[0]):
+        counts = {key[1]: outcomes[key] for key in keys}
+        protocols[operation.split()[0]] += sum(counts.values())
+        print(f"{operation}:", ", ".join(f"{each} ({n})" for each, n in counts.items()))
+    for kind, lines in differences:
+        kinds[kind].append(lines)
+    for found in kinds.values():
+        print(f"\n== {len(found)} like", "\n".join(found[0]))
+    counts = ", ".join(f"{protocol} {n}" for protocol, n in protocols.items())
+    print(f"\n{outcomes.total()} requests ({counts}), {len(differences)} answers differ")
 
 
 def setting(text):
@@ -181,34 +200,23 @@ def main():
     parser.add_argument("old", type=pathlib.Path)
     parser.add_argument("new", type=pathlib.Path)
     parser.add_argument("--seed", type=int, default=1)
-    parser.add_argument("--requests", type=int, default=4000,
+    parser.add_argument("--requests", type=int, default=5000,
                         help="in all scenes together, without those that prepare them")
     parser.add_argument("--scene", action="append", choices=SCENES, help="default: all")
     parser.add_argument("--set", action="append", type=setting, default=[], metavar="KEY=JSON",
                         help="a setting that only NEW has")
     options = parser.parse_args()
-    scenes = {name: SCENES[name] for name in options.scene or SCENES}
-    report, ports, broken = Report(), [free_port() for _ in range(9)], []
-    with tempfile.TemporaryDirectory(prefix="rill-compare") as folder:
-        work = pathlib.Path(folder)
-        subprocess.run(["cc", "-O1", "-shared", "-fPIC", "-o", work / "pin.so", HERE / "pin.c"],
-                       check=True)
-        for name, scene in scenes.items():
-            count = round(options.requests * scene.share / sum(s.share for s in scenes.values()))
-            runs = [Run(build.resolve(), dict(settings), work, ports, f"{options.seed}/{name}")
-                    for build, settings in ((options.old, []), (options.new, options.set))]
-            for run in runs:
-                print(f"{name}: {count} steps with {run.build}", file=sys.stderr)
-                try:
-                    run.play(scene, count)
-                except (AssertionError, OSError) as error:
-                    broken.append(f"{name} broke off with {run.build} after step "
-                                  f"{len(run.steps)}: {error!r}")
-                shutil.rmtree(run.folder)
-            report.add(name, runs[0].steps, runs[1].steps)
-    report.print()
-    print(*broken, sep="\n", end="\n" * bool(broken))
-    return bool(report.differences or broken)
+    shares = {name: SCENES[name].share for name in options.scene or SCENES}
+    with tempfile.TemporaryDirectory(prefix="rill-compare") as folder, \
+            concurrent.futures.ProcessPoolExecutor(3) as processes:
+        library = pathlib.Path(folder, "pin.so")
+        subprocess.run(["cc", "-O1", "-shared", "-fPIC", "-o", library, HERE / "pin.c"], check=True)
+        outcomes, differences = zip(*(job.result() for job in [
+            processes.submit(compare_scene, name,
+                             round(options.requests * share / sum(shares.values())), options, library)
+            for name, share in shares.items()]))
+    report(sum(outcomes, collections.Counter()), sum(differences, []))
+    return any(differences)
 
 
 if __name__ == "__main__":

@@ -7,12 +7,13 @@ marker or to its end, so that timing does not decide how much of it is compared.
 import functools
 import select
 
+import batches
 import tcp
-from calls import STREAMS, pb, read_request
-from exchanges import Http, Tcp, framed
+from calls import GOSSIP, STREAMS, pb, read_request
+from exchanges import Grpc, Http, Tcp, framed
 from group_calls import GROUPS, feed, id_of
 from operations import begin_call, damage
-from values import CLOUD_BATCH, NDJSON, SSE
+from values import ADMIN, CLOUD_BATCH, NDJSON, SSE, new_id
 
 
 class Live:
@@ -30,11 +31,12 @@ class Live:
         if events:
             s.append(self.stream, *[{"text": "t" * s.random.choice([1, 1000])}] * events)
 
-    def mark(self, text):
-        """The claim that a part has this marker, or a tombstone that stands in for it."""
+    def await_mark(self, text, readers=()):
+        """Write the marker, and read up to it, or to a tombstone in its place."""
         self.s.append(self.stream[:-1] + "2" if self.is_wide else self.stream, {"mark": text})
         ends = [text.encode()] + [b"$streamDeleted"] * (not self.is_wide)
-        return lambda part: any(each in part for each in ends)
+        for reader in readers:
+            reader.until(lambda part: any(each in part for each in ends))
 
     def change(self, *without, **more):
         s, account = self.s, f"/users/{self.login}"
@@ -58,6 +60,8 @@ def subscribe_by_http(live, start):
     after = {"start": "", "end": "after=end"}.get(start, f"after={start}")
     exchange = Http(live.s, "live feed", "GET", f"/streams/{live.feed}?{after}",
                     {"Accept": SSE}, who=live.who)
+    if isinstance(start, int) and start >= live.events:
+        exchange.until(lambda part: part == b"event: starts-over\n")
     exchange.until(lambda part: part == b"event: caught-up\n")
     return exchange
 
@@ -80,30 +84,28 @@ def subscribe_by_tcp(live, _start, **wanted):
 def subscriptions(s):
     """One subscriber by each protocol."""
     live = Live(s, s.random.choice([0, 3, 3, 300]))
-    start = s.random.choice(["start", "end", *[1] * bool(live.events)])
+    start = s.random.choice(["start", "end", live.events // 2, live.events])
     start = "end" if live.feed == "$all" else start
     subscribers = [subscribe(live, start)
                    for subscribe in (subscribe_by_http, subscribe_by_grpc, subscribe_by_tcp)]
-    for text in "first mark", "second mark":
-        if text == "second mark":
-            live.change(*["restart"] * s.chance(0.5))
-        has_mark = live.mark(text)
-        for each in subscribers:
-            each.until(has_mark)
+    s.append(live.stream, {})
+    live.await_mark("first mark", subscribers)
+    change = live.change(settings=lambda: s.append("$settings", {"$userStreamAcl": {"$r": "x"}}))
+    live.await_mark("second mark", subscribers)
+    if change == "settings":
+        s.append("$settings", {})
 
 
 def filtered_subscriptions(s):
     """Checkpoints depend on how many events come at once, so each write is awaited."""
     live = Live(s, 3)
-    live.feed, live.who, window = "$all", ("admin", "changeit"), s.random.choice([1, 2, 50])
+    live.feed, live.who, window = "$all", ADMIN, s.random.choice([1, 2, 50])
     subscribers = [
         subscribe_by_grpc(live, "end", prefix=[f"live{s.number}-"], window=window),
         subscribe_by_tcp(live, "end", filter=tcp.prefixes(f"live{s.number}-"),
                          checkpoint_interval=window)]
     for n in range(4):
-        has_mark = live.mark(f"mark {n}")
-        for each in subscribers:
-            each.until(has_mark)
+        live.await_mark(f"mark {n}", subscribers)
 
 
 def long_poll(s):
@@ -116,7 +118,7 @@ def long_poll(s):
     poll = Http(s, "long poll", "GET", target, {"Accept": accept, "ES-LongPoll": 60}, who=live.who)
     select.select([poll.socket], [], [], 0.03)  # it is answered alike if it has yet to wait
     live.change("restart", "soft delete", *["hard delete"] * target.startswith(group))
-    live.mark("mark")
+    live.await_mark("mark")
     poll.until()
     s.admin("DELETE", group)
 
@@ -149,7 +151,7 @@ class GrpcConsumer:
 
 class TcpConsumer:
     def __init__(self, s, stream, group, buffer, who):
-        self.call = Tcp(s, "consumer", who)
+        self.s, self.call = s, Tcp(s, "consumer", who)
         self.call.ask(tcp.CONSUME, pb.TcpConsume(
             group=s.encode(group), stream=s.encode(stream), buffer=buffer))
 
@@ -164,7 +166,7 @@ class TcpConsumer:
         self.call.send(tcp.NAK if action else tcp.ACK, pb.TcpAnswers(ids=[message], action=action))
 
     def misbehave(self):
-        self.call.send(tcp.ACK, pb.TcpAnswers(ids=[b"x"]))
+        self.call.send(tcp.ACK, self.s.random.choice([b"\xff", pb.TcpAnswers(ids=[b"x"])]))
 
 
 def consumer(s):
@@ -181,10 +183,11 @@ def consumer(s):
         second(s, live.stream, "billing", 1, live.who)  # one too many
     for turn in range(4):
         if message and turn == 3:
-            live.change("restart", "hard delete", misbehave=client.misbehave,
+            live.change("hard delete", *["restart"] * (first is TcpConsumer),
+                        misbehave=client.misbehave,
                         update=lambda: s.admin("POST", group, {"maxRetryCount": 5}),
                         drop=lambda: s.admin("DELETE", group))
-            live.mark("mark")
+            live.await_mark("mark")
         if message:
             client.answer(message, s.random.randrange(4) if turn < 3 else 0)
             message = client.take()
@@ -198,6 +201,32 @@ def refused_consumer(kind, s):
          s.draw("who")).call.until()
 
 
-LIVE = [(3, "live", subscriptions), (0.5, "live", filtered_subscriptions), (1.5, "live", long_poll),
-        (3, "live", consumer), (1.5, "groups", functools.partial(refused_consumer, GrpcConsumer)),
+def restart_during_batch(s):
+    call = begin_call(s, STREAMS + "BatchAppend", pb.BatchResponse, s.draw("who"), "restart")
+    call.send(framed(batches.part(f"live{s.number}", append_id=new_id(s))))
+    call.until(call.decode)
+    s.node.restart_worker()
+    call.until()
+
+
+def too_many_logins(s):
+    """Only the first attempt that is throttled is kept; all come from one address."""
+    by_http = s.chance(0.5)
+    for attempt in range(12):
+        s.exchanges.clear()
+        who = (f"typist{s.number}", f"wrong {attempt}")
+        if by_http:
+            exchange = Http(s, "throttled login", "GET", "/ping", {}, who=who)
+        else:
+            exchange = Grpc(s, GOSSIP, {}, who, operation="throttled login")
+            exchange.send(framed(b""), end=True)
+        exchange.until()
+        exchange.close()
+        if b"Too many" in b"".join(exchange.answer):
+            return
+
+
+LIVE = [(0.2, "live", restart_during_batch), (0.3, "live", too_many_logins),
+        (3, "live", subscriptions), (0.5, "live", filtered_subscriptions), (1.5, "live", long_poll),
+        (4, "live", consumer), (1.5, "groups", functools.partial(refused_consumer, GrpcConsumer)),
         (1, "live", functools.partial(refused_consumer, TcpConsumer))]  # it waits for a master

@@ -12,7 +12,7 @@ from calls import FEATURES, GOSSIP, STREAMS, pb
 from events import JSON
 from exchanges import Grpc, Http, Tcp, framed
 from group_calls import GROUPS
-from values import CLOUD_BATCH, SSE
+from values import CLOUD_BATCH, DESCRIPTION, SSE
 
 OPERATIONS = "/event_store.client.operations.Operations/"
 
@@ -35,6 +35,7 @@ HTTP = {
         (2, "POST /streams/{stream}/metadata !ES-EventId:{id} ES-EventType:{type} <json " + WRITE),
         (6, "POST /streams <appends ES-ExpectedVersion:{expected} " + LEADER),
         (2, "DELETE /streams/{stream} ES-HardDelete:{bool} " + WRITE),
+        (0.5, f"GET /streams/{{stream}} !Accept:{DESCRIPTION}"),
         (3, "GET /streams/{stream} ?format={format} " + PAGE),
         (4, "GET /streams/{stream}/{place}/{direction}/{count} " + PAGE),
         (1, "GET /streams/{stream}/{place}/{count} " + PAGE),
@@ -46,12 +47,12 @@ HTTP = {
         (5, f"GET /streams/{{stream}} !Accept:{SSE} ?after={{after}} ?last={{count}} "
             "Last-Event-ID:{after} " + READ + FILTER),
         (3, f"GET /streams/{{stream}} !Accept:{CLOUD_BATCH} ?after={{after}} "
-            "?lastEventId={ids} " + READ + FILTER),
+            "?lastEventId={after} ?timeout={at-once} " + READ + FILTER),
         (2, "GET /streams ?prefix={prefix} ?after={stream} ?count={count} ?order={order} "
             "?system={yes} ?type={type} ?before={position} ?place={place} " + LEADER),
         (1, "GET /indexes/categories ?prefix={prefix} ?after={after} ?count={count} " + LEADER),
         (1, "GET /indexes/types ?prefix={prefix} ?count={count}"),
-        (1, "GET /admin/export/{position} ?links=marked " + LEADER),
+        (1, "GET /admin/export/{all-place} ?links=marked " + LEADER),
         (0.5, "GET /admin/export/streams ?after={stream} " + LEADER),
         (0.5, "GET /admin/export/groups " + LEADER),
         (0.5, "POST /streams/{stream}/ <batch ?embed={embed}")],
@@ -61,6 +62,7 @@ HTTP = {
         (0.5, "GET /subscriptions" + FORM), (1, "GET /subscriptions/{stream}" + FORM),
         (1, f"GET {GROUP} !Accept:{{messages-type}} " + READ),
         (3, f"GET {GROUP}/{{count}} !Accept:{{messages-type}} " + READ),
+        (0.5, f"PUT {GROUP} !Content-Type:text/xml <data"),
         (1, f"POST {GROUP}/ack/{{ids}}"), (0.3, f"GET {GROUP}/ack"),
         (2, f"POST {GROUP}/nack !?ids={{ids}} !?action={{action}} ?after={{place}}"),
         (1, f"GET {GROUP}/parked ?from={{place}} ?count={{count}} " + LEADER),
@@ -77,13 +79,14 @@ HTTP = {
         (0.3, "GET /admin/default-password")],
     "node": [(0.3, line) for line in [
         "GET /ping" + FORM, "GET /info" + FORM, "GET /info/options", "GET /sys/subsystems", "GET /",
-        "GET /openapi.json", "GET /gossip ?format={format}", "GET /stats", "GET /metrics",
+        "GET /openapi.json", "GET /gossip !?format={format}", "GET /stats", "GET /metrics",
         "GET /stats/tcp", "GET /stats/{order}", "GET /clients", "GET /admin/scavenge",
         "POST /admin/scavenge", "GET /admin/backup", "POST /admin/backup", "POST /admin/node/resign",
         "POST /admin/node/priority/{priority}", "GET /{stream}", "GET /streams/a/b/c/d/e/f",
+        "OPTIONS /streams/{stream} !Access-Control-Request-Headers:ce-id,other",
         "GET /streams/%zz", "GET /ping !?" + "q" * 17_000]],
     "projections": [
-        (5, "POST /projections/{kind} !?name={projection} ?enabled={yes} ?type=js" + SOURCE),
+        (5, "POST /projections/{kind} !?name={projection} ?enabled={yes} ?type={script}" + SOURCE),
         (1, "POST /projections/dry-run" + SOURCE), (2, "PUT /projection/{projection}/query" + SOURCE),
         (1, "GET /projections/{kind}"), (1, "GET /projection/{projection}"),
         (4, "GET /projection/{projection}/{part} ?partition={partition} ?config={yes}"),
@@ -161,7 +164,7 @@ def send_http(line, s):
                 body = (JSON, body if word in ("<data", "<source") else json.dumps(body))
             headers.setdefault("Content-Type", body[0])
             body = body[1]
-        elif not s.chance(0.97 if word[0] == "!" else 0.15):
+        elif not s.chance(0.97 if word[0] == "!" else s.optional):
             continue
         elif name[0] == "?":
             query.append(s.fill(name[1:], s.quote))
@@ -169,7 +172,7 @@ def send_http(line, s):
             headers[name] = s.fill(text, lambda text: ascii(text)[1:-1])
     if s.chance(0.06):
         headers.update(s.draw("odd-header"))
-    accepts = [kind for kind in (SSE, CLOUD_BATCH) if kind in line]
+    accepts = [kind for kind in (SSE, CLOUD_BATCH, DESCRIPTION) if kind in line]
     exchange = Http(s, " ".join([method, path, *accepts]),
                     s.random.choice(["HEAD", "OPTIONS", "PATCH"]) if s.chance(0.03) else method,
                     s.fill(path, s.quote) + "?" * bool(query) + "&".join(query), headers,

@@ -4,6 +4,7 @@
  *
  * They follow from the number of the current step, which builds.py writes to
  * the file RILL_STEP_FILE.  Libraries and other programs get the real ones.
+ * A folder that has a file named "full" seems to be on a full disk.
  */
 #define _GNU_SOURCE
 
@@ -14,10 +15,12 @@
 #include <stdatomic.h>
 #include <stdbool.h>
 #include <stdint.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/mman.h>
 #include <sys/random.h>
+#include <sys/statvfs.h>
 #include <time.h>
 #include <unistd.h>
 
@@ -113,4 +116,16 @@ crypt_gensalt_rn(const char *prefix, unsigned long cost, const char *random,
 		n = 16;
 	}
 	return REAL(crypt_gensalt_rn)(prefix, cost, random, n, out, size);
+}
+
+int
+statvfs(const char *folder, struct statvfs *disk)
+{
+	char mark[4096];
+	int result = REAL(statvfs)(folder, disk);
+
+	snprintf(mark, sizeof(mark), "%s/full", folder);
+	if (result == 0 && access(mark, F_OK) == 0)
+		disk->f_bavail = 0;
+	return result;
 }

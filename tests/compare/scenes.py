@@ -75,11 +75,20 @@ def with_projector(run):
 
 
 @contextlib.contextmanager
-def full(run):
+def with_max_feeds(run):
     """A feed has taken the only place that there is."""
     with alone(run, max_feeds=1) as node, Client(f"{node.host}:{node.port}") as client:
         call = client.call_read(read_request("fixed"))
         next(call)
+        yield node
+
+
+@contextlib.contextmanager
+def with_full_disk(run):
+    with alone(run) as node:
+        (node.data / "store/full").touch()  # see pin.c
+        wait_until(lambda: node.append("fixed", {}, headers={"ES-ExpectedVersion": "9"}).status
+                   == 503, START_SECONDS, "the disk is full")
         yield node
 
 
@@ -142,10 +151,11 @@ def replica(run, has_master=True):
 Scene = collections.namedtuple("Scene", "start share topics is_static")
 STORE = ["streams", "groups", "accounts", "node"]
 SCENES = {
-    "node": Scene(alone, 0.6, STORE + ["live"], False),
+    "node": Scene(alone, 0.56, STORE + ["live"], False),
     "projector": Scene(with_projector, 0.05, ["projections"], False),
     "timeouts": Scene(alone, 0.04, ["projections", "timeouts"], True),
-    "full": Scene(full, 0.04, ["streams"], False),
+    "max-feeds": Scene(with_max_feeds, 0.03, ["streams"], False),
+    "disk-full": Scene(with_full_disk, 0.05, ["streams", "groups", "accounts"], True),
     "replica": Scene(replica, 0.15, STORE + ["live"], False),
     "no-master": Scene(lambda run: replica(run, False), 0.06, STORE + ["projections"], True),
     "no-agent": Scene(without_agent, 0.06, STORE + ["projections"], True),

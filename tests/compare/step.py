@@ -7,10 +7,9 @@ import urllib.parse
 
 from events import EVENTS, JSON
 from exchanges import Http
-from values import ADMIN, VALUES, known_id, new_id
+from values import ADMIN, CLOUD, VALUES, known_id, new_id
 
 ROUND = 150  # steps
-RARE = 0.07
 
 
 class Step:
@@ -18,16 +17,20 @@ class Step:
         self.node, self.number, self.round = node, number, number // ROUND
         self.random = random.Random(f"{seed}/{number}")
         self.exchanges = []
+        # Steps differ in kind: a request with many faults only shows the first.
+        self.rarity = self.random.choice([0.02, 0.05, 0.1, 0.3])
+        self.optional = self.random.choice([0.1, 0.1, 0.4])
+        self.reuses_ids = self.chance(0.2)
 
     def chance(self, probability):
         return self.random.random() < probability
 
-    def draw(self, name, rare=True):
+    def draw(self, name):
         values = self.node.values.get(name, VALUES[name])
         if isinstance(values, str):
-            return self.draw(values, rare)
+            return self.draw(values)
         usual, others = values
-        drawn = self.random.choice(others if rare and others and self.chance(RARE) else usual)
+        drawn = self.random.choice(others if others and self.chance(self.rarity) else usual)
         if callable(drawn):
             return drawn(self)
         return self.fill(drawn) if isinstance(drawn, str) else drawn
@@ -47,9 +50,11 @@ class Step:
     def message(self, kind):
         """A protobuf message with one case of each oneof.  Some parts are missing."""
         message, described = kind(), kind.DESCRIPTOR
-        cases = [self.random.choice(oneof.fields) for oneof in described.oneofs]
+        cases = [self.draw(oneof.full_name) if oneof.full_name in VALUES
+                 else self.random.choice(oneof.fields).name for oneof in described.oneofs]
         for field in described.fields:
-            if (field in cases or not field.containing_oneof) and not self.chance(0.01):
+            is_wanted = field.name in cases or not field.containing_oneof
+            if is_wanted and not self.chance(self.rarity / 5):
                 self.set_field(message, field)
         return message
 
@@ -81,7 +86,7 @@ class Step:
 
     def admin(self, method, target, body=None, **headers):
         """A request that prepares others.  Its answer is compared like theirs."""
-        headers["Content-Type"] = EVENTS if isinstance(body, list) else JSON
+        headers.setdefault("Content-Type", EVENTS if isinstance(body, list) else JSON)
         exchange = Http(self, "(preparing)", method, target, headers,
                         b"" if body is None else json.dumps(body).encode(), ADMIN)
         exchange.until()
@@ -109,7 +114,8 @@ def begin_round(s):
         s.add_account("alice", "staff")
         s.add_account("ops", "$ops")
         s.append("fixed", {}, {}, {})
-        s.append("long", *[{"text": "t" * 300}] * 600)
+        s.append("a" * 40 + "b", {}, kind="a" * 40 + "b")  # too much for (a+)+$
+        s.append("long", *[{"text": "t" * 300}] * 1000)
     for name in "order", "cart", "soft", "gone", "secret", "short":
         s.append(f"{name}-{s.round}", *({"n": n} for n in range(5)), known=True)
     s.append(f"links-{s.round}", *map(s.fill, ["0@order-#", "1@secret-#", "0@gone-#", "9@x"]),
@@ -118,8 +124,12 @@ def begin_round(s):
         ["$r", "$w", "$d", "$mr", "$mw"], "staff")})
     s.set_metadata(f"short-{s.round}", s.random.choice(
         [{"$maxCount": 2}, {"$tb": 3}, {"$tb": 9}, {"$maxAge": 40}]))
+    s.admin("POST", f"/streams/cloud-{s.round}", {
+        "specversion": "1.0", "source": "/False", "id": "one", "type": "placed"},
+        **{"Content-Type": CLOUD})
     for stream in map(s.fill, ["order-#", "cart-#", "secret-#", "gone-#", "links-#", "$all"]):
-        s.admin("PUT", f"/subscriptions/{stream}/billing", {"maxRetryCount": 1})
+        s.admin("PUT", f"/subscriptions/{stream}/billing",
+                {"maxRetryCount": 1, "resolveLinktos": True})
     s.admin("GET", s.fill("/subscriptions/order-#/billing/3"), Accept="application/x-ndjson")
     s.admin("POST", s.fill("/subscriptions/order-#/billing/nack?action=park&ids=")
             + f"{known_id(s.round, 0)},{known_id(s.round, 1)}")

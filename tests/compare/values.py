@@ -16,6 +16,7 @@ from record_calls import value
 MAX_EVENT_BYTES, MAX_BODY_BYTES = 100_000, 2_000_000
 NDJSON, SSE = "application/x-ndjson", "text/event-stream"
 CLOUD, CLOUD_BATCH = "application/cloudevents+json", "application/cloudevents-batch+json"
+DESCRIPTION = "application/vnd.eventstore.streamdesc+json"
 ADMIN = ("admin", "changeit")
 TRUSTED = "an administrator for whom a web server vouches"
 HUGE = 2**63 - 1
@@ -30,6 +31,11 @@ def known_id(round_number, n):
 
 def new_id(s):
     return str(uuid.UUID(int=s.random.getrandbits(128)))
+
+
+def event_id(s):
+    is_known = s.reuses_ids and s.chance(0.7)
+    return known_id(s.round, s.random.randrange(5)) if is_known else new_id(s)
 
 
 def several(name, most=3):
@@ -56,7 +62,7 @@ VALUES = {
             [("admin", "wrong"), ("nobody", "pass"), ("ä", ""), TRUSTED]),
     "tcp-writer": "who",
     "stream": (["order-#"] * 6 + ["cart-#", "cart-#", "new-#", "new-{number}", "links-#", "soft-#",
-                                  "gone-#", "secret-#", "short-#", "$$order-#", "$all"],
+                                  "gone-#", "secret-#", "short-#", "$$order-#", "$all", "cloud-#"],
                BAD_NAMES + ["..", "$$", "$$gone-#", "$$$$x", "$own", "long", "long", "$streams",
                             "$ce-order", "$ce-links", "$et-placed", "$category-cart", "$bc-1",
                             "$persistentsubscription-order-#::billing-parked"]),
@@ -67,16 +73,16 @@ VALUES = {
     "groups": ([["staff"], [], ["$ops"]], [[""], ["g"] * 257, ["a\x01"]]),
     "projection": (["count#", "count#", "other#", "$by_category"], BAD_NAMES + ["$own"]),
     "source": ([COUNTING, COUNTING, COUNTING.replace("s.n++", "throw 'no'"),
-                COUNTING.replace(".when", ".partitionBy((e) => e.eventType).when")],
+                COUNTING.replace(".when", ".partitionBy((e) => e.eventType).when"),
+                COUNTING.replace("s.n++", "emit('gone-0', 'counted', {})")],
                ["", "fromAll(", "\udcff", " " * (2**20 + 1)]),
     "partition": (["", "placed"], BAD_NAMES),
     "number": ([0, 0, 1, 2, 3, 4, 9], [-1, -2, 300, 100_000, 2**31, HUGE]),
-    "position": ([0, 5, 20, 700, lambda s: 650 + s.round * 50], [-1, -2, 10**6, HUGE]),
+    "position": ([0, 5, 20, 1000, lambda s: 1050 + s.round * 50], [-1, -2, 10**6, HUGE]),
     "count": ([1, 2, 5, 20], [0, -1, 101, 400, 4097]),
     "expected": ([-2] * 6 + [-1, -4, 0, 4, 5], [-3, -5, HUGE]),
     "flag": ([False, False, True], []),
-    "id": ([new_id] * 12 + [lambda s: known_id(s.round, s.random.randrange(5))],
-           [new_id, "", "no-id", str(uuid.UUID(int=0))]),
+    "id": ([event_id], [event_id, "", "no-id", str(uuid.UUID(int=0))]),
     "type": (["placed", "placed", "paid", "$>", "$metadata"], ["paid"] * 5 + BAD_NAMES),
     "data": (['{"n": {number}}', '{"$maxCount": 3}', "0@cart-#", "{}"],
              ["", "{", "\udcff", '{"$maxAge": "x"}', '{"$maxcount": 1}', '{"$tb": 2}',
@@ -84,8 +90,8 @@ VALUES = {
               lambda s: "d" * MAX_BODY_BYTES * s.chance(0.5)]),
     "metadata": (["", "", '{"$correlationId": "1"}'], ["{", "7"]),
     "prefix": (["order", "cart-#", "p"], ["", "$", "$$", "p" * 2001, "\udcff"]),
-    "regex": (["^order", "d$", ""], ["(", "(a*)*b\\1", "r" * 4097]),
-    "strategy": (["RoundRobin", "Pinned", "DispatchToSingle", ""], ["Nobody"]),
+    "regex": (["^order", "d$", "(a+)+$"], ["(", "(a*)*b\\1", "r" * 4097]),
+    "strategy": (["RoundRobin", "Pinned", "DispatchToSingle", ""], ["Nobody", "PinnedByCorrelation"]),
     "setting": ([10, 20, 500], [0, -1, 2**31 - 1]),
     "timeout_ms": ([5000, 30_000], [0, -1]),
 
@@ -105,14 +111,16 @@ VALUES = {
                           "events": [known_id(s.round, s.draw("number") % 5)]}]], [7]),
     "appends": ([document("append", done="done")], [document(apend="append")]),
     "cloud": ([lambda s: {"specversion": "1.0", "source": f"/{s.draw('flag')}",
-                          **document("id", "type", data="json")(s)}], [{}]),
+                          "id": s.random.choice(["one", event_id(s)]),
+                          **document("type", data="json")(s)}], [{}]),
     "clouds": ([several("cloud")], [[]]),
     "account": ([document("loginName", "password", "fullName", groups="groups")], [7]),
     "passwords": ([document("currentPassword", "newPassword")], [7]),
     "filter": ([document(type="prefix", streamRegex="regex")], [7]),
     "settings": ([document(startFrom="number", maxRetryCount="number", resolveLinktos="flag",
-                           namedConsumerStrategy="strategy")],
-                 [7, {"maxRetries": 1}, {"acl": "staff"}, {"acl": None}, document("filter")]),
+                           namedConsumerStrategy="strategy")] * 3
+                 + [{"acl": "staff"}, {"acl": None}, document("filter")],
+                 [7, {"maxRetries": 1}]),
     "config": ([document(emitEnabled="flag", maxWriteBatchLength="setting")],
                [7, {"emitEnable": True}]),
     "batch": ([lambda s: (EVENTS, json.dumps(s.draw("events")))] * 5 + [
@@ -122,14 +130,16 @@ VALUES = {
         lambda s: (EVENTS.replace("json", "xml"), s.fill(
             "<Events><Event><EventId>{id}</EventId><EventType>{type}</EventType>"
             "<Data><a/></Data></Event></Events>"))],
-              [(EVENTS, "["), (ATOM, "[]"), ("application/vnd.eventstore.streamdesc+json", "{}")]),
+              [(EVENTS, "["), (ATOM, "[]"), (DESCRIPTION, "{}")]),
 
     # Paths, parameters and headers of HTTP.
-    "place": (["{number}"], ["head", "head", "x", "01"]),
+    "place": (["{number}"], ["head", "x", "01"]),
     "all-place": (["{position}", "head"], ["x", "0" * 32, "F" * 32]),
     "direction": (["forward", "backward"], ["sideways"]),
     "ids": ([lambda s: known_id(s.round, s.random.randrange(5))], ["{id},{id}", "x"]),
     "kind": (["continuous", "continuous", "onetime", "transient"], ["any", "all-non-transient"]),
+    "at-once": ([0], ["x"]),
+    "script": (["js"], ["x"]),
     "command": (["enable", "disable", "disable", "reset", "abort"], ["other"]),
     "part": (["statistics", "state", "result", "partitions", "query", "config"], []),
     "priority": ([0, -1], ["x", 2**31]),
@@ -137,31 +147,39 @@ VALUES = {
     "format": (["json", "xml", "atom"], ["x"]),
     "names": (["placed", "order-*", "paid,cart-#"], [",", "n" * 2001]),
     "since": (["2026-01-01T00:01:00Z"], ["x", "2026-01-01T00:01:00 01:00"]),
-    "after": (["{number}", "end"], ["x", "null", "{ids}", "{ids}"]),
+    "after": (["{number}", "end"], ["x", "null", "{ids}", "one"]),
     "action": (["retry", "park", "park", "skip"], ["x"]),
     "order": (["name", "recent"], ["x"]),
     "yes": (["yes", "no", "true", "false"], ["x"]),
     "bool": (["true", "False"], ["x"]),
     "content": ([JSON, JSON, BYTES, "text/xml"], ["text/html", "", JSON + "; charset=latin1"]),
-    "feed-type": ([ATOM, ATOM, JSON, NDJSON, "application/atom+xml"], ["image/png", "*/*"]),
-    "event-type": ([ATOM, JSON, EVENT, CLOUD, "text/xml", BYTES], ["image/png", "text/html"]),
+    "feed-type": ([ATOM, ATOM, JSON, NDJSON, "application/atom+xml", CLOUD_BATCH],
+                  ["image/png", "*/*", "text/html", DESCRIPTION]),
+    "event-type": ([ATOM, JSON, EVENT, CLOUD, "text/xml", BYTES, "application/atom+xml"],
+                   ["image/png", "text/html"]),
     "messages-type": ([MESSAGES, NDJSON, MESSAGES.replace("json", "xml")], [JSON]),
     "form": ([JSON, JSON, "text/xml"], ["image/png"]),
     "etag": (["*", '"4"', '"1", "4", "5"'], ['W/"4"', ",", '"1",' * 33]),
     "odd-header": ([{"Content-Encoding": "gzip"}, {"Authorization": "Bearer x"},
                     {"X-Requested-With": "rill-web"}, {"Sec-Fetch-Site": "cross-site"},
                     {"Host": "elsewhere"}, {"X-Forwarded-Host": "proxy:8"},
-                    {"ES-TrustedAuth": "bob; staff"}, {"ES-MinimumPosition": "x"},
+                    {"ES-TrustedAuth": "$bob"}, {"ES-MinimumPosition": "x"},
                     {"ES-MinimumPosition": 0}, {"Kurrent-LongPoll": "x"},
-                    {"ES-EventId": 1, "ES_EventId": 2}, {"Kurrent-ExpectedVersion": "x"},
-                    {"Access-Control-Request-Headers": "ce-id, other"}], []),
+                    {"ES-EventId": 1, "ES.EventId": 2}, {"Kurrent-ExpectedVersion": "x"},
+                    {"ES-LongPoll": 0}], []),
 
-    # Fields of messages, by their own name or with that of their message.
+    # Fields of messages, by their own name or with that of their message; cases of oneofs.
     "StreamName.name": "stream", "Uuid.text": "id", "Record.id": "id", "name": "projection",
     "commit": "position", "prepare": "position", "from": "number", "start": "number",
     "old_number": "number", "stop_at": "number", "max": "count", "retries": "number",
     "current": "password", "wanted": "password", "consumers": "number",
     "ExportRequest.after": "prefix", "TcpFilter.texts": "prefixes", "is_json": "flag",
+    "high": ([lambda s: uuid.UUID(event_id(s)).int >> 64 & HUGE], []),
+    "low": ([0, 1, 4], [-1]),
+    "pb.ReadOptions.choice": (["no_filter"] * 4 + ["filter"], []),
+    "pb.ReadOptions.feed": (["stream", "stream", "all"], []),
+    "StreamCheck.stream": (["{stream}", "{stream}", "gone-#"], []),
+    "checkpoint_windows": ([1, 2], [0]),
     "PriorityRequest.priority": ([0, -1], []),
     "seconds": ([3600], [-1, HUGE]),
     "period_ms": ([60_000], [HUGE]),
@@ -173,6 +191,7 @@ VALUES = {
     "TcpGroup.batch": "batch_size",
     "stored_least": ([10], [-1, 2000]),
     "prefixes": ([several("prefix", 2), []], []),
+    "Expression.regex": (["{regex}", ""], []),
     "system_metadata": ([lambda s: [
         pb.Pair(key=b"type", value=s.encode(s.draw("type"))),
         pb.Pair(key=b"content-type", value=s.random.choice([JSON, BYTES]).encode())]], [[]]),
@@ -180,7 +199,7 @@ VALUES = {
     "Property.name": (["a", "b", "$correlationId"], BAD_NAMES),
     "Property.value": ([value(each).SerializeToString() for each in ("1", 2, {"a": [None]})],
                        [b"\xff", b""]),
-    "TcpNewEvent.id": ([lambda s: uuid.UUID(s.draw("id", rare=False)).bytes_le], [b"", bytes(16)]),
+    "TcpNewEvent.id": ([lambda s: uuid.UUID(event_id(s)).bytes_le], [b"", bytes(16)]),
     "record": ([serialized(pb.Record)] * 9, [b"\xff"] + [serialized(pb.Record)] * 3),
     "records": ([several("record")], [too_many(b"")]),
     "check": ([serialized(pb.RecordsCheck)], [b"\xff"]),
