@@ -41,8 +41,8 @@ MASKS = [
     ("Monitoring/Stats", rb"^\0.{4}|\n.(?=\n)|\x12.[\d.]+"),
     ("GET /admin/scavenge", rb'(?:Length|"milliseconds"|"bytes\w+"): \d+'),
     ("GET /clients", rb"^Content-Length.*|^[\[\] ].*"),  # who has called in the last seconds
-    # Positions in $all, since the projector writes its progress as often as time permits.
-    ("projector", rb'C:\d+/P:\d+|osition"?: ?\d+'),
+    # The projector writes at its own pace: positions in $all, and the count in pin.c's ids.
+    ("projector", rb'C:\d+/P:\d+|osition"?: ?\d+|(?<=-0000-4000-0000-\w{4})\w{8}'),
     # When each member of a cluster was last heard of, and how far it was then.
     ("(replica|no-master) GET /gossip",
      rb"Content-Length.*|(CommitPosition|Checkpoint)(\": |>)\d+"),

@@ -10,6 +10,7 @@
 
 #include <crypt.h>
 #include <dlfcn.h>
+#include <endian.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <stdatomic.h>
@@ -104,6 +105,7 @@ uuid_generate_random(unsigned char id[16])
 	} while (!atomic_compare_exchange_weak(&last, &seen, next));
 	memcpy(id, &process, 4);
 	memcpy(id + 4, "\x00\x00\x40\x00", 4);
+	next = htobe64(next);
 	memcpy(id + 8, &next, 8);
 }
 

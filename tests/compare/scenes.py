@@ -6,7 +6,7 @@ import os
 import signal
 
 from calls import Client, read_request
-from events import ADMIN, get, started
+from events import ADMIN, JSON, get, path, started
 from kept import is_alive
 from node import START_SECONDS, Node, program_of, wait_until
 from values import MAX_BODY_BYTES, MAX_EVENT_BYTES, TRUSTED
@@ -47,10 +47,19 @@ class PinnedNode(Node):
         if any("scavenge" in each.operation.lower() for each in step.exchanges):
             self.await_document("/admin/scavenge", lambda report: not report["running"])
         if self.projector:
-            self.await_document("/projections/any", lambda found: all(
-                each["status"] != "Running" or (each["progress"] == 100 and each["mode"] == "Continuous")
-                for each in found["projections"]))
+            self.await_document("/projections/any",
+                                lambda found: all(map(self.is_idle, found["projections"])))
         self.catch_up()
+
+    def is_idle(self, projection):
+        """One that was enabled after a fault is "Running" before it has tried again."""
+        def newest(stream):
+            return get(self, path(stream, "head"), JSON, ADMIN).json()
+
+        if projection["status"] != "Running" or projection["name"].startswith("$"):
+            return True
+        return (projection["mode"], projection["progress"]) == ("Continuous", 100) and (
+            "fault" not in newest("$projected-" + newest("$projection-" + projection["name"])["run"]))
 
     def restart_worker(self):
         worker, = self.worker_pids()

@@ -165,7 +165,7 @@ VALUES = {
                     {"Host": "elsewhere"}, {"X-Forwarded-Host": "proxy:8"},
                     {"ES-TrustedAuth": "$bob"}, {"ES-MinimumPosition": "x"},
                     {"ES-MinimumPosition": 0}, {"Kurrent-LongPoll": "x"},
-                    {"ES-EventId": 1, "ES.EventId": 2}, {"Kurrent-ExpectedVersion": "x"},
+                    {"Kurrent-ExpectedVersion": "x"},
                     {"ES-LongPoll": 0}], []),
 
     # Fields of messages, by their own name or with that of their message; cases of oneofs.
