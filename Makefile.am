@@ -96,12 +96,15 @@ EXTRA_DIST += $(protocol_schemas) protocol/relay.h
 
 noinst_LIBRARIES += fcgi/libworker.a
 include fcgi/auth/files.am
-include fcgi/formats/files.am
-include fcgi/resources/files.am
+include fcgi/grpc/files.am
+include fcgi/http/files.am
 include fcgi/server/files.am
+include fcgi/service/files.am
+include fcgi/tcp/files.am
 include fcgi/worker/files.am
-fcgi_libworker_a_SOURCES = $(fcgi_auth_files) $(fcgi_formats_files) \
-	$(fcgi_resources_files) $(fcgi_server_files) $(fcgi_worker_files)
+fcgi_libworker_a_SOURCES = $(fcgi_auth_files) $(fcgi_grpc_files) \
+	$(fcgi_http_files) $(fcgi_server_files) $(fcgi_service_files) \
+	$(fcgi_tcp_files) $(fcgi_worker_files)
 
 # The bytes of a C array.
 fcgi/openapi.inc: $(srcdir)/fcgi/openapi.json Makefile

@@ -1,5 +1,5 @@
 // Where a projection's writes may go, and what is said of those that may not.  The node judges the same once more, and
-// by the rights of the projection's maker: see several.h.
+// by the rights of the projection's maker: see multi_append.h.
 
 import { say } from "./say.mjs";
 

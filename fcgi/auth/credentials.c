@@ -10,7 +10,7 @@
 #include <sys/random.h>
 
 #include "fcgi/auth/credentials.h"
-#include "fcgi/formats/header.h"
+#include "fcgi/server/header.h"
 #include "store/base/be.h"
 #include "store/base/identity.h"
 #include "store/base/log.h"

@@ -1,10 +1,10 @@
 #include "config.h"
 
 #include "fcgi/auth/maker.h"
-#include "fcgi/formats/header.h"
-#include "fcgi/formats/uri.h"
+#include "fcgi/server/header.h"
 #include "fcgi/server/request.h"
 #include "fcgi/server/server.h"
+#include "fcgi/server/uri.h"
 #include "store/base/conf.h"
 #include "store/base/identity.h"
 #include "store/node/run.h"

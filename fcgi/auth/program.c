@@ -7,7 +7,7 @@
 #include "fcgi/auth/credentials.h"
 #include "fcgi/auth/maker.h"
 #include "fcgi/auth/program.h"
-#include "fcgi/formats/header.h"
+#include "fcgi/server/header.h"
 #include "fcgi/server/request.h"
 #include "fcgi/server/server.h"
 #include "store/base/conf.h"

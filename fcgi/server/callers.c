@@ -2,9 +2,9 @@
 
 #include <string.h>
 
-#include "fcgi/formats/header.h"
 #include "fcgi/server/callers.h"
 #include "fcgi/server/client.h"
+#include "fcgi/server/header.h"
 #include "fcgi/server/request.h"
 #include "fcgi/server/server.h"
 #include "store/base/conf.h"

@@ -4,7 +4,7 @@
 #include <stdio.h>
 #include <strings.h>
 
-#include "fcgi/formats/header.h"
+#include "fcgi/server/header.h"
 #include "fcgi/server/host.h"
 #include "fcgi/server/request.h"
 #include "fcgi/server/server.h"

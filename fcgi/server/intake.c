@@ -3,7 +3,7 @@
 #include <fcntl.h>
 #include <stdio.h>
 
-#include "fcgi/formats/header.h"
+#include "fcgi/server/header.h"
 #include "fcgi/server/intake.h"
 #include "fcgi/server/request.h"
 #include "fcgi/server/server.h"

@@ -4,7 +4,7 @@
  * libfcgi's streams copy what is written to them, and write it on by 8 KiB.  An
  * answer that is there as a whole goes out from where it stands: up to 64 KiB,
  * with its end, by one system call.  Requests are read by libfcgi, but for the
- * bodies of dialogues: see dialogue.h.
+ * bodies of dialogues: see duplex.h.
  */
 #ifndef FCGI_SERVER_RECORDS_H
 #define FCGI_SERVER_RECORDS_H

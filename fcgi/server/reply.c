@@ -5,7 +5,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "fcgi/server/grpc.h"
+#include "fcgi/grpc/errors.h"
 #include "fcgi/server/reply.h"
 
 #define RETRY_AFTER_S "1"

@@ -7,11 +7,11 @@
 #include <sys/socket.h>
 #include <sys/time.h>
 
-#include "fcgi/formats/base_url.h"
-#include "fcgi/formats/header.h"
-#include "fcgi/formats/read_call.h"
+#include "fcgi/grpc/read_request.h"
+#include "fcgi/server/base_url.h"
 #include "fcgi/server/callers.h"
 #include "fcgi/server/connections.h"
+#include "fcgi/server/header.h"
 #include "fcgi/server/intake.h"
 #include "fcgi/server/meter.h"
 #include "fcgi/server/records.h"

@@ -11,16 +11,16 @@
 #include <fcgiapp.h>
 #include <stdbool.h>
 
-#include "fcgi/formats/media.h"
-#include "fcgi/formats/uri.h"
-#include "fcgi/server/answer_cache.h"
-#include "fcgi/server/dialogue.h"
+#include "fcgi/http/media.h"
+#include "fcgi/server/duplex.h"
 #include "fcgi/server/headers.h"
 #include "fcgi/server/parking.h"
-#include "fcgi/server/pending.h"
-#include "fcgi/server/pieces.h"
 #include "fcgi/server/poll.h"
 #include "fcgi/server/reply.h"
+#include "fcgi/server/response_cache.h"
+#include "fcgi/server/streaming.h"
+#include "fcgi/server/uri.h"
+#include "fcgi/service/pending.h"
 #include "store/accounts/account.h"
 #include "store/events/name.h"
 #include "store/events/page.h"

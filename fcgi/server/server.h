@@ -28,7 +28,7 @@ struct server {
 	atomic_bool has_accounts;     /* users_begin() is through */
 	_Atomic uint64_t next_id;     /* of a request that has none */
 	struct parking *parking;      /* requests that wait */
-	_Atomic size_t unread;        /* see pieces.h */
+	_Atomic size_t unread;        /* see streaming.h */
 	struct answer_cache *answers; /* to be given again */
 	struct connections *connections;
 	struct refusals *refusals;

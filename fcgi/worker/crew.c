@@ -10,11 +10,11 @@
 
 #include "fcgi/server/connections.h"
 #include "fcgi/server/parking.h"
-#include "fcgi/server/pending.h"
 #include "fcgi/server/queue.h"
 #include "fcgi/server/request.h"
 #include "fcgi/server/server.h"
 #include "fcgi/server/turns.h"
+#include "fcgi/service/pending.h"
 #include "fcgi/worker/crew.h"
 #include "fcgi/worker/route.h"
 #include "store/base/alloc.h"

@@ -15,7 +15,7 @@
 #include <sysexits.h>
 #include <unistd.h>
 
-#include "fcgi/formats/xml_parse.h"
+#include "fcgi/http/xml_parse.h"
 #include "fcgi/worker/worker.h"
 #include "store/base/alloc.h"
 #include "store/base/conf.h"

@@ -4,15 +4,15 @@
 #include <stdio.h>
 
 #include "fcgi/auth/auth.h"
-#include "fcgi/formats/header.h"
-#include "fcgi/formats/media.h"
-#include "fcgi/resources/options.h"
-#include "fcgi/resources/resource.h"
-#include "fcgi/resources/services.h"
-#include "fcgi/server/answer_cache.h"
-#include "fcgi/server/caching.h"
+#include "fcgi/grpc/services.h"
+#include "fcgi/http/caching.h"
+#include "fcgi/http/media.h"
+#include "fcgi/http/options.h"
+#include "fcgi/http/routes.h"
+#include "fcgi/server/header.h"
 #include "fcgi/server/host.h"
 #include "fcgi/server/request.h"
+#include "fcgi/server/response_cache.h"
 #include "fcgi/worker/route.h"
 #include "store/base/log.h"
 

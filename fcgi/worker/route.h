@@ -1,14 +1,14 @@
 /*
  * route - from method and path to the function that answers.
  *
- * The tables of resource.h are searched in order, so literal paths stand before
+ * The tables of routes.h are searched in order, so literal paths stand before
  * those with placeholders.  docs/api/conventions.md, "Errors", has the order
  * of checks.
  */
 #ifndef FCGI_WORKER_ROUTE_H
 #define FCGI_WORKER_ROUTE_H
 
-#include "fcgi/resources/resource.h"
+#include "fcgi/http/routes.h"
 #include "store/base/err.h"
 
 /* What a request asks for. */

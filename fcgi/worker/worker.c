@@ -9,15 +9,15 @@
 #include <unistd.h>
 
 #include "fcgi/auth/auth.h"
-#include "fcgi/resources/live.h"
-#include "fcgi/server/answer_cache.h"
+#include "fcgi/http/live_feed.h"
 #include "fcgi/server/connections.h"
 #include "fcgi/server/parking.h"
-#include "fcgi/server/pending.h"
 #include "fcgi/server/queue.h"
 #include "fcgi/server/refusals.h"
 #include "fcgi/server/request.h"
+#include "fcgi/server/response_cache.h"
 #include "fcgi/server/server.h"
+#include "fcgi/service/pending.h"
 #include "fcgi/worker/crew.h"
 #include "fcgi/worker/route.h"
 #include "fcgi/worker/worker.h"

@@ -66,7 +66,7 @@ bool identity_is_operator(const struct identity *);
 
 /*
  * A projection that somebody has made: it has the same roles, or none for NULL.
- * What it asks of another node is asked as if they did, see several.h.
+ * What it asks of another node is asked as if they did, see multi_append.h.
  */
 struct identity *identity_of_projection(const struct identity *maker);
 bool identity_is_projection(const struct identity *);

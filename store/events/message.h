@@ -63,7 +63,7 @@ bool message_guid_read(struct guid *, const Pb__Uuid *);
 
 /*
  * Our position of the first event that is not before a client's pair, which may
- * lie between two events: see fcgi/formats/tcp_read.h.
+ * lie between two events: see fcgi/tcp/read.h.
  */
 int64_t message_place(uint64_t commit, uint64_t prepare);
 

@@ -3,7 +3,7 @@
 #include <assert.h>
 #include <stdint.h>
 
-#include "fcgi/formats/append_list.h"
+#include "fcgi/http/append_list.h"
 #include "store/base/encoding.h"
 #include "store/base/json.h"
 #include "tests/fuzz/events.h"

@@ -3,7 +3,7 @@
 #include <assert.h>
 #include <stdint.h>
 
-#include "fcgi/formats/tcp_read.h"
+#include "fcgi/tcp/read.h"
 #include "gateway/tcp/frame.h"
 #include "store/events/page.h"
 

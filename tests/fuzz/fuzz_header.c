@@ -6,9 +6,9 @@
 #include <stdint.h>
 #include <stdlib.h>
 
-#include "fcgi/formats/base_url.h"
-#include "fcgi/formats/etag.h"
-#include "fcgi/formats/header.h"
+#include "fcgi/http/etag.h"
+#include "fcgi/server/base_url.h"
+#include "fcgi/server/header.h"
 #include "fcgi/server/host.h"
 #include "store/base/buf.h"
 #include "store/base/conf.h"

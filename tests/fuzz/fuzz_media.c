@@ -3,7 +3,7 @@
 #include <assert.h>
 #include <stdint.h>
 
-#include "fcgi/formats/media.h"
+#include "fcgi/http/media.h"
 #include "store/base/buf.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t n);

@@ -3,8 +3,8 @@
 #include <assert.h>
 #include <stdint.h>
 
-#include "fcgi/formats/body.h"
-#include "fcgi/formats/proposed.h"
+#include "fcgi/grpc/append_messages.h"
+#include "fcgi/http/body.h"
 #include "store/base/json.h"
 #include "store/events/message.h"
 #include "store/events/page.h"

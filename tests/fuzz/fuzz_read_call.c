@@ -3,8 +3,8 @@
 #include <assert.h>
 #include <stdint.h>
 
-#include "fcgi/formats/read_answer.h"
-#include "fcgi/formats/read_call.h"
+#include "fcgi/grpc/read_request.h"
+#include "fcgi/grpc/read_response.h"
 #include "store/base/buf.h"
 #include "store/events/page.h"
 

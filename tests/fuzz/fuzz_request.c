@@ -5,10 +5,10 @@
 #include <stdlib.h>
 
 #include "fcgi/auth/auth.h"
-#include "fcgi/formats/xml_parse.h"
-#include "fcgi/resources/write.h"
-#include "fcgi/server/answer_cache.h"
+#include "fcgi/http/append.h"
+#include "fcgi/http/xml_parse.h"
 #include "fcgi/server/request.h"
+#include "fcgi/server/response_cache.h"
 #include "fcgi/server/server.h"
 #include "fcgi/worker/route.h"
 #include "store/base/alloc.h"

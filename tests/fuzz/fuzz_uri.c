@@ -3,7 +3,7 @@
 #include <assert.h>
 #include <stdint.h>
 
-#include "fcgi/formats/uri.h"
+#include "fcgi/server/uri.h"
 #include "store/base/buf.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t n);

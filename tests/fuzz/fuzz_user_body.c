@@ -3,8 +3,8 @@
 #include <assert.h>
 #include <stdint.h>
 
-#include "fcgi/formats/user_body.h"
-#include "fcgi/formats/xml_parse.h"
+#include "fcgi/http/user_body.h"
+#include "fcgi/http/xml_parse.h"
 #include "store/base/encoding.h"
 #include "store/base/json.h"
 

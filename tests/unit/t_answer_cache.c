@@ -3,8 +3,8 @@
 #include <stdio.h>
 
 #include "fcgi/auth/auth.h"
-#include "fcgi/server/answer_cache.h"
 #include "fcgi/server/request.h"
+#include "fcgi/server/response_cache.h"
 #include "fcgi/server/server.h"
 #include "fcgi/worker/route.h"
 #include "store/base/conf.h"

@@ -8,7 +8,7 @@
 
 #include <cmocka.h>
 
-#include "fcgi/formats/base_url.h"
+#include "fcgi/server/base_url.h"
 #include "store/base/buf.h"
 
 #define CONFIGURED "http://127.0.0.1:2113"

@@ -12,7 +12,7 @@
 
 #include <cmocka.h>
 
-#include "fcgi/formats/body.h"
+#include "fcgi/http/body.h"
 #include "store/base/alloc.h"
 #include "store/base/buf.h"
 

@@ -12,7 +12,7 @@
 #include "cluster-agent/master_file.h"
 #include "cluster-agent/scavenger.h"
 #include "fcgi/auth/checks.h"
-#include "fcgi/formats/json_out.h"
+#include "fcgi/http/json_out.h"
 #include "fcgi/server/reply.h"
 #include "store/base/conf.h"
 #include "store/base/encoding.h"

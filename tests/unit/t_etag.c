@@ -8,7 +8,7 @@
 
 #include <cmocka.h>
 
-#include "fcgi/formats/etag.h"
+#include "fcgi/http/etag.h"
 #include "store/base/buf.h"
 
 static const struct media_choice atom_json = {MEDIA_ATOM_JSON, false};

@@ -8,7 +8,7 @@
 
 #include <cmocka.h>
 
-#include "fcgi/formats/gossip.h"
+#include "fcgi/http/gossip.h"
 #include "store/base/buf.h"
 
 /* 2026-11-22T03:08:36.019822Z */

@@ -8,7 +8,7 @@
 
 #include <cmocka.h>
 
-#include "fcgi/server/grpc.h"
+#include "fcgi/grpc/errors.h"
 #include "fcgi/server/reply.h"
 
 struct printed {

@@ -8,7 +8,7 @@
 
 #include <cmocka.h>
 
-#include "fcgi/formats/header.h"
+#include "fcgi/server/header.h"
 
 #define UNTOUCHED 4711
 

@@ -9,7 +9,7 @@
 
 #include <cmocka.h>
 
-#include "fcgi/formats/media.h"
+#include "fcgi/http/media.h"
 #include "store/base/buf.h"
 
 #define COUNT(a) (sizeof(a) / sizeof(*(a)))

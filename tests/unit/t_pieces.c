@@ -10,10 +10,10 @@
 
 #include "fcgi/server/connections.h"
 #include "fcgi/server/parking.h"
-#include "fcgi/server/pieces.h"
 #include "fcgi/server/poll.h"
 #include "fcgi/server/request.h"
 #include "fcgi/server/server.h"
+#include "fcgi/server/streaming.h"
 #include "store/base/alloc.h"
 #include "store/base/clock.h"
 #include "store/base/conf.h"

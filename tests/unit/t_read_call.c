@@ -8,7 +8,7 @@
 
 #include <cmocka.h>
 
-#include "fcgi/formats/read_call.h"
+#include "fcgi/grpc/read_request.h"
 #include "store/base/buf.h"
 #include "store/events/message.h"
 #include "store/events/page.h"

@@ -7,7 +7,7 @@
 
 #include <cmocka.h>
 
-#include "fcgi/formats/entry.h"
+#include "fcgi/http/entry.h"
 #include "store/base/json.h"
 
 /* Those that the text has. */

@@ -10,7 +10,7 @@
 
 #include <cmocka.h>
 
-#include "fcgi/formats/uri.h"
+#include "fcgi/server/uri.h"
 #include "store/base/buf.h"
 
 /* The segments between bars, a slash behind the last for a trailing one. */

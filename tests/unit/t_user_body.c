@@ -8,8 +8,8 @@
 
 #include <cmocka.h>
 
-#include "fcgi/formats/user_body.h"
-#include "fcgi/formats/xml_parse.h"
+#include "fcgi/http/user_body.h"
+#include "fcgi/http/xml_parse.h"
 
 static void
 read_body(struct user_body *b, const char *text)

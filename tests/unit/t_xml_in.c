@@ -12,8 +12,8 @@
 
 #include <cmocka.h>
 
-#include "fcgi/formats/xml_in.h"
-#include "fcgi/formats/xml_parse.h"
+#include "fcgi/http/xml_in.h"
+#include "fcgi/http/xml_parse.h"
 #include "store/base/buf.h"
 #include "store/base/json.h"
 

@@ -1,0 +1,191 @@
+#include "config.h"
+
+#include "fcgi/grpc/append_messages.h"
+#include "fcgi/http/body.h"
+#include "store/base/json.h"
+#include "store/events/message.h"
+#include "store/streams/append.h"
+
+bool
+proposed_expected(const Pb__WriteOptions *o, int64_t *expected)
+{
+	switch (o->expected_case) {
+	case PB__WRITE_OPTIONS__EXPECTED_NUMBER:
+		*expected =
+		    o->number > INT64_MAX ? INT64_MAX : (int64_t)o->number;
+		return true;
+	case PB__WRITE_OPTIONS__EXPECTED_NO_STREAM:
+		*expected = EXPECT_NO_STREAM;
+		return true;
+	case PB__WRITE_OPTIONS__EXPECTED_ANY:
+		*expected = EXPECT_ANY;
+		return true;
+	case PB__WRITE_OPTIONS__EXPECTED_EXISTS:
+		*expected = EXPECT_STREAM;
+		return true;
+	case PB__WRITE_OPTIONS__EXPECTED__NOT_SET:
+	case _PB__WRITE_OPTIONS__EXPECTED__CASE_IS_INT_SIZE:
+		break;
+	}
+	return false;
+}
+
+/* Empty: it is not there. */
+static struct slice
+find_value(const Pb__ProposedEvent *p, const char *key)
+{
+	size_t i = 0;
+
+	while (i < p->n_system_metadata &&
+	       !slice_is(message_text(p->system_metadata[i]->key), key))
+		i++;
+	return i < p->n_system_metadata
+		   ? message_text(p->system_metadata[i]->value)
+		   : slice("", 0);
+}
+
+bool
+proposed_has_type(const Pb__ProposedEvent *p)
+{
+	return find_value(p, "type").n > 0 &&
+	       find_value(p, "content-type").n > 0;
+}
+
+enum err
+proposed_add_bytes(struct body *b, struct body_event *ev, bool is_json)
+{
+	struct json_value v;
+
+	ev->is_bytes = true;
+	if (is_json && json_parse(&v, ev->data, NULL))
+		ev->flags |= EVENT_DATA_IS_JSON;
+	if (json_is_container(ev->metadata))
+		ev->flags |= EVENT_METADATA_IS_JSON;
+	return body_add_event(b, ev);
+}
+
+enum err
+proposed_add(struct body *b, const Pb__ProposedEvent *p)
+{
+	char id[GUID_TEXT_LEN + 1];
+	struct body_event ev = {.id = message_guid_text(p->id, id),
+	    .type = find_value(p, "type"),
+	    .data = message_text(p->data),
+	    .metadata = message_text(p->metadata)};
+
+	return proposed_add_bytes(b, &ev,
+	    slice_is(find_value(p, "content-type"), "application/json"));
+}
+
+static Pb__Position
+position_of(const struct append *a)
+{
+	Pb__Position p = PB__POSITION__INIT;
+
+	p.commit = p.prepare = MESSAGE_POSITION(a->position);
+	return p;
+}
+
+/*
+ * A repeat is answered as it was the first time, so the number is that of its
+ * own last event.
+ */
+void
+proposed_set_done(struct proposed_done *d, const struct append *a)
+{
+	Pb__Appended *m = &d->message;
+	int64_t last = a->n > 0 ? a->first + (int64_t)a->n - 1 : a->current;
+
+	*m = (Pb__Appended)PB__APPENDED__INIT;
+	d->nothing = (Pb__Nothing)PB__NOTHING__INIT;
+	m->last_case = PB__APPENDED__LAST_NO_STREAM;
+	m->no_stream = &d->nothing;
+	if (last >= 0) {
+		m->last_case = PB__APPENDED__LAST_NUMBER;
+		m->number = (uint64_t)last;
+	}
+	m->at_case = PB__APPENDED__AT_NO_POSITION;
+	m->no_position = &d->nothing;
+	if (a->has_position) {
+		d->position = position_of(a);
+		m->at_case = PB__APPENDED__AT_POSITION;
+		m->position = &d->position;
+	}
+}
+
+void
+proposed_answer(struct buf *b, const struct append *a)
+{
+	Pb__AppendResponse m = PB__APPEND_RESPONSE__INIT;
+	struct proposed_done done;
+
+	proposed_set_done(&done, a);
+	m.result_case = PB__APPEND_RESPONSE__RESULT_APPENDED;
+	m.appended = &done.message;
+	message_add(b, &m.base);
+}
+
+/* Clients of 2020 read other fields, which know less. */
+static void
+set_expected(Pb__WrongVersion *w, int64_t expected, Pb__Nothing *nothing)
+{
+	w->old_any = w->any = nothing;
+	switch (expected) {
+	case EXPECT_ANY:
+		w->old_expected_case = PB__WRONG_VERSION__OLD_EXPECTED_OLD_ANY;
+		w->expected_case = PB__WRONG_VERSION__EXPECTED_ANY;
+		break;
+	case EXPECT_STREAM:
+		w->old_expected_case =
+		    PB__WRONG_VERSION__OLD_EXPECTED_OLD_EXISTS;
+		w->expected_case = PB__WRONG_VERSION__EXPECTED_EXISTS;
+		break;
+	default:
+		w->old_expected_case =
+		    PB__WRONG_VERSION__OLD_EXPECTED_OLD_EXPECTED_NUMBER;
+		w->old_expected_number = (uint64_t)expected; /* 2^64-1: none */
+		w->expected_case =
+		    PB__WRONG_VERSION__EXPECTED_EXPECTED_NO_STREAM;
+		if (expected >= 0) {
+			w->expected_case =
+			    PB__WRONG_VERSION__EXPECTED_EXPECTED_NUMBER;
+			w->expected_number = (uint64_t)expected;
+		}
+	}
+}
+
+void
+proposed_answer_wrong(struct buf *b, const struct append *a)
+{
+	Pb__AppendResponse m = PB__APPEND_RESPONSE__INIT;
+	Pb__WrongVersion w = PB__WRONG_VERSION__INIT;
+	Pb__Nothing nothing = PB__NOTHING__INIT;
+
+	w.old_current_case = PB__WRONG_VERSION__OLD_CURRENT_OLD_NO_STREAM;
+	w.current_case = PB__WRONG_VERSION__CURRENT_NO_STREAM;
+	w.old_no_stream = w.no_stream = &nothing;
+	if (a->current >= 0) {
+		w.old_current_case = PB__WRONG_VERSION__OLD_CURRENT_OLD_NUMBER;
+		w.current_case = PB__WRONG_VERSION__CURRENT_NUMBER;
+		w.old_number = w.number = (uint64_t)a->current;
+	}
+	set_expected(&w, a->expected, &nothing);
+	m.result_case = PB__APPEND_RESPONSE__RESULT_WRONG_VERSION;
+	m.wrong_version = &w;
+	message_add(b, &m.base);
+}
+
+void
+proposed_answer_deletion(struct buf *b, const struct append *a)
+{
+	Pb__DeleteResponse m = PB__DELETE_RESPONSE__INIT;
+	Pb__Nothing nothing = PB__NOTHING__INIT;
+	Pb__Position position = position_of(a);
+
+	m.at_case = a->has_position ? PB__DELETE_RESPONSE__AT_POSITION
+				    : PB__DELETE_RESPONSE__AT_NO_POSITION;
+	m.no_position = &nothing;
+	if (a->has_position)
+		m.position = &position;
+	message_add(b, &m.base);
+}

@@ -1,0 +1,84 @@
+/*
+ * consumer - PersistentSubscriptions.Read: a consumer is handed messages
+ * and answers for them.
+ */
+#include "config.h"
+
+#include "fcgi/grpc/read_response.h"
+#include "fcgi/http/routes.h"
+#include "fcgi/server/request.h"
+#include "fcgi/service/consumer_call.h"
+#include "protocol/groups.pb-c.h"
+#include "store/events/message.h"
+
+/* The form of a wish is whether it wants UUIDs as bits. */
+static const char *
+read_options(struct consumer *c, const Pb__ConsumerOptions *o)
+{
+	if (o->uuid_form == NULL ||
+	    o->uuid_form->form_case == PB__UUID_FORM__FORM__NOT_SET)
+		return "The request does not specify a UUID format.";
+	if (o->feed_case == PB__CONSUMER_OPTIONS__FEED__NOT_SET)
+		return "The request must name a stream or $all.";
+	return consumer_join(c,
+	    &(struct consumer_wish){
+		.stream = o->feed_case == PB__CONSUMER_OPTIONS__FEED_ALL
+			      ? slice_str("$all")
+			      : message_text(o->stream->name),
+		.group = message_text(o->group),
+		.buffer = o->buffer,
+		.form = o->uuid_form->form_case == PB__UUID_FORM__FORM_BITS});
+}
+
+static const char *
+note_answers(struct consumer *c, const Pb__Answers *a, enum task_answer answer)
+{
+	const char *why = NULL;
+	struct guid id;
+	size_t i;
+
+	for (i = 0; i < a->n_ids && why == NULL; i++)
+		why = message_guid_read(&id, a->ids[i])
+			  ? consumer_answer(c, answer, id)
+			  : "The ids in an ack or nack must be UUIDs.";
+	return why;
+}
+
+static const char *
+hear_request(struct consumer *c, struct slice message, struct page *pg)
+{
+	const Pb__ConsumerRequest *m =
+	    message_read(&pb__consumer_request__descriptor, message, pg);
+
+	if (m != NULL &&
+	    m->content_case == PB__CONSUMER_REQUEST__CONTENT_OPTIONS)
+		return read_options(c, m->options);
+	if (m != NULL && m->content_case == PB__CONSUMER_REQUEST__CONTENT_ACK)
+		return note_answers(c, m->ack, TASK_DONE);
+	if (m != NULL && m->content_case == PB__CONSUMER_REQUEST__CONTENT_NACK)
+		return note_answers(
+		    c, m->nack, consumer_meaning((int)m->nack->action));
+	return "A message in this call is malformed.";
+}
+
+static void
+print_confirmation(struct request *r, const char *id)
+{
+	read_answer_consumer(&r->reply.body, id);
+}
+
+static void
+consume(struct request *r)
+{
+	static const struct consumer_voice voice = {
+	    hear_request, print_confirmation, read_answer_message};
+
+	consumer_call_serve(r, &voice);
+}
+
+const struct resource h_grpc_consume_resources[] = {
+    {"/event_store.client.persistent_subscriptions.PersistentSubscriptions/"
+     "Read",
+	CALL(RESOURCE_WAITS, consume)},
+    {.path = NULL},
+};

@@ -1,0 +1,73 @@
+/*
+ * export - rill.Export: what rillctl migrate needs of a Rill beside the
+ * events, and cannot learn from the calls of KurrentDB.
+ */
+#include "config.h"
+
+#include "fcgi/grpc/call.h"
+#include "fcgi/http/options.h"
+#include "fcgi/http/routes.h"
+#include "fcgi/server/request.h"
+#include "fcgi/service/export.h"
+#include "fcgi/service/read.h"
+#include "protocol/export.pb-c.h"
+#include "store/events/message.h"
+#include "store/upkeep/export.h"
+
+#define MOST_BYTES 2048 /* of a message, which has a stream's name */
+
+/* False: the request waits, or the reply says why there are no lines. */
+static bool
+read_lines(struct request *r, run_body_f *body, void *arg)
+{
+	struct options options = {.min_position = -1};
+	struct consistent_read read = {
+	    .options = &options, .body = body, .arg = arg};
+
+	return exporting_may(r) && options_for_call(r, &options) &&
+	       consistent_read_whole(r, &read);
+}
+
+static void
+answer_lines(struct request *r, const struct buf *lines, struct slice last)
+{
+	Pb__ExportLines m = PB__EXPORT_LINES__INIT;
+
+	m.lines = message_bytes(buf_slice(lines));
+	m.last = message_bytes(last);
+	message_add(&r->reply.body, &m.base);
+}
+
+static void
+empty_streams(struct request *r)
+{
+	Pb__ExportRequest *m =
+	    call_message(r, &pb__export_request__descriptor, MOST_BYTES);
+	struct buf lines = {0};
+	struct export_names names = {.lines = &lines};
+
+	if (m == NULL)
+		return;
+	names.after = message_text(m->after);
+	if (read_lines(r, export_empty_streams, &names))
+		answer_lines(r, &lines,
+		    slice(names.last, names.is_over ? 0 : names.last_len));
+	buf_fini_part(&lines, &r->reply.body);
+}
+
+static void
+groups(struct request *r)
+{
+	struct buf lines = {0};
+
+	if (call_read_only(r, MOST_BYTES) &&
+	    read_lines(r, exporting_groups, &lines))
+		answer_lines(r, &lines, slice("", 0));
+	buf_fini_part(&lines, &r->reply.body);
+}
+
+const struct resource h_grpc_export_resources[] = {
+    {"/rill.Export/EmptyStreams", CALL(RESOURCE_WAITS, empty_streams)},
+    {"/rill.Export/Groups", CALL(RESOURCE_WAITS, groups)},
+    {.path = NULL},
+};

@@ -1,0 +1,260 @@
+#include "config.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+
+#include "fcgi/grpc/group_settings.h"
+#include "store/base/buf.h"
+#include "store/base/clock.h"
+#include "store/base/json_string.h"
+#include "store/events/expression.h"
+#include "store/events/message.h"
+
+#define TICKS_PER_MS (CLOCK_TICKS_PER_S / 1000)
+
+/* Always false, as a check that is not passed. */
+static bool
+fail_with(char why[SUBSCRIPTION_WHY_SIZE], const char *sentence)
+{
+	snprintf(why, SUBSCRIPTION_WHY_SIZE, "%s", sentence);
+	return false;
+}
+
+/* Those of 2^63 and more are how some clients say: the end. */
+static int64_t
+place_of(uint64_t n)
+{
+	return n > INT64_MAX ? -1 : (int64_t)n;
+}
+
+static bool
+read_stream(const Pb__StreamFrom *f, int64_t *start)
+{
+	switch (f->from_case) {
+	case PB__STREAM_FROM__FROM_NUMBER:
+		*start = place_of(f->number);
+		return true;
+	case PB__STREAM_FROM__FROM_START:
+		*start = 0;
+		return true;
+	case PB__STREAM_FROM__FROM_END:
+		*start = -1;
+		return true;
+	case PB__STREAM_FROM__FROM__NOT_SET:
+	case _PB__STREAM_FROM__FROM__CASE_IS_INT_SIZE:
+		break;
+	}
+	return false;
+}
+
+/* A client's position P is that of our event P - 1, with which it begins. */
+static bool
+read_all(const Pb__GroupAllFrom *f, int64_t *start)
+{
+	switch (f->from_case) {
+	case PB__GROUP_ALL_FROM__FROM_POSITION:
+		*start = place_of(f->position->commit);
+		if (*start > 0)
+			*start = message_place(
+			    f->position->commit, f->position->prepare);
+		return true;
+	case PB__GROUP_ALL_FROM__FROM_START:
+		*start = 0;
+		return true;
+	case PB__GROUP_ALL_FROM__FROM_END:
+		*start = -1;
+		return true;
+	case PB__GROUP_ALL_FROM__FROM__NOT_SET:
+	case _PB__GROUP_ALL_FROM__FROM__CASE_IS_INT_SIZE:
+		break;
+	}
+	return false;
+}
+
+static bool
+read_start(const Pb__GroupOptions *o, int64_t *start)
+{
+	switch (o->feed_case) {
+	case PB__GROUP_OPTIONS__FEED_STREAM:
+		return read_stream(o->stream, start);
+	case PB__GROUP_OPTIONS__FEED_ALL:
+		return read_all(o->all, start);
+	case PB__GROUP_OPTIONS__FEED__NOT_SET:
+	case _PB__GROUP_OPTIONS__FEED__CASE_IS_INT_SIZE:
+		break;
+	}
+	*start = place_of(o->settings->old_number);
+	return true;
+}
+
+/* What is not said stays as it is. */
+static void
+read_times(const Pb__GroupSettings *s, int64_t *n)
+{
+	if (s->timeout_case == PB__GROUP_SETTINGS__TIMEOUT_TIMEOUT_MS)
+		n[SUBSCRIPTION_TIMEOUT] = s->timeout_ms;
+	else if (s->timeout_case == PB__GROUP_SETTINGS__TIMEOUT_TIMEOUT_TICKS)
+		n[SUBSCRIPTION_TIMEOUT] = s->timeout_ticks / TICKS_PER_MS;
+	if (s->stored_after_case ==
+	    PB__GROUP_SETTINGS__STORED_AFTER_STORED_AFTER_MS)
+		n[SUBSCRIPTION_STORED_AFTER] = s->stored_after_ms;
+	else if (s->stored_after_case ==
+		 PB__GROUP_SETTINGS__STORED_AFTER_STORED_AFTER_TICKS)
+		n[SUBSCRIPTION_STORED_AFTER] =
+		    s->stored_after_ticks / TICKS_PER_MS;
+}
+
+static void
+read_numbers(const Pb__GroupSettings *s, int64_t *n)
+{
+	n[SUBSCRIPTION_RESOLVES_LINKS] = s->resolve_links != 0;
+	n[SUBSCRIPTION_STATISTICS] = s->extra_statistics != 0;
+	n[SUBSCRIPTION_RETRIES] = s->retries;
+	n[SUBSCRIPTION_LIVE_BUFFER] = s->live_buffer;
+	n[SUBSCRIPTION_BUFFER] = s->buffer;
+	n[SUBSCRIPTION_BATCH] = s->batch;
+	n[SUBSCRIPTION_STORED_LEAST] = s->stored_least;
+	n[SUBSCRIPTION_STORED_MOST] = s->stored_most;
+	n[SUBSCRIPTION_CONSUMERS] = s->consumers;
+}
+
+static bool
+check_numbers(const int64_t *n, char why[SUBSCRIPTION_WHY_SIZE])
+{
+	const struct subscription_member *m;
+	unsigned int i;
+
+	for (i = 0; i < SUBSCRIPTION_SETTINGS; i++) {
+		m = subscription_member(i);
+		if (i == SUBSCRIPTION_START ||
+		    (n[i] >= m->least && n[i] <= INT32_MAX))
+			continue;
+		snprintf(why, SUBSCRIPTION_WHY_SIZE,
+		    "%s is %" PRId64 ", but must be from %" PRId64 " to %d.",
+		    m->name, n[i], m->least, INT32_MAX);
+		return false;
+	}
+	return n[SUBSCRIPTION_BUFFER] > n[SUBSCRIPTION_BATCH] ||
+	       fail_with(why, "The group's buffer size must be greater than "
+			      "its read batch size.");
+}
+
+/* As a regular expression: beginnings, of which one must be there. */
+static void
+print_prefixes(struct buf *b, const Pb__Expression *x)
+{
+	size_t i;
+
+	buf_add_str(b, "^(");
+	for (i = 0; i < x->n_prefixes; i++) {
+		if (i > 0)
+			buf_add_char(b, '|');
+		expression_quote(b, message_text(x->prefixes[i]));
+	}
+	buf_add_char(b, ')');
+}
+
+/* Settings that have nothing but the filter, as HTTP takes them. */
+static void
+print_filter(struct buf *b, const Pb__FilterOptions *f)
+{
+	bool is_of_type = f->subject_case == PB__FILTER_OPTIONS__SUBJECT_TYPE;
+	const Pb__Expression *x = is_of_type ? f->type : f->stream;
+	struct buf regex = {0};
+
+	if (f->subject_case != PB__FILTER_OPTIONS__SUBJECT__NOT_SET &&
+	    x->regex.len > 0)
+		buf_add_slice(&regex, message_text(x->regex));
+	else if (f->subject_case != PB__FILTER_OPTIONS__SUBJECT__NOT_SET &&
+		 x->n_prefixes > 0)
+		print_prefixes(&regex, x);
+	buf_add_str(b, "{\"filter\":{\"");
+	buf_add_str(b, is_of_type ? "typeRegex" : "streamRegex");
+	buf_add_str(b, "\":");
+	json_quote(b, buf_slice(&regex));
+	buf_add_str(b, "}}");
+	buf_fini_part(&regex, b);
+}
+
+/* The defaults, and the filter if there is one. */
+static bool
+begin_settings(const Pb__GroupOptions *o, struct subscription_settings *s,
+    char why[SUBSCRIPTION_WHY_SIZE])
+{
+	struct subscription_text t = {.json = slice("", 0)};
+	struct buf json = {0};
+	enum err e = ERR_NO_MEMORY;
+
+	if (o->feed_case == PB__GROUP_OPTIONS__FEED_ALL &&
+	    o->all->choice_case == PB__GROUP_ALL_FROM__CHOICE_FILTER)
+		print_filter(&json, o->all->filter);
+	t.json = buf_slice(&json);
+	if (!buf_failed(&json))
+		e = subscription_settings_read(s, &t);
+	buf_fini(&json);
+	return e == ERR_OK || fail_with(why, t.why);
+}
+
+/*
+ * The name counts if there is one.  What pins by correlation pins by stream
+ * here, which keeps the order of each.
+ */
+static bool
+read_strategy(const Pb__GroupSettings *s, enum subscription_strategy *strategy)
+{
+	static const enum subscription_strategy old[] = {
+	    [PB__GROUP_STRATEGY__TO_SINGLE] = SUBSCRIPTION_TO_SINGLE,
+	    [PB__GROUP_STRATEGY__BY_TURNS] = SUBSCRIPTION_BY_TURNS,
+	    [PB__GROUP_STRATEGY__PINNED] = SUBSCRIPTION_PINNED};
+	struct slice name = message_text(s->strategy);
+	enum subscription_strategy i = 0;
+
+	if (name.n == 0) {
+		if ((unsigned int)s->old_strategy >=
+		    sizeof(old) / sizeof(old[0]))
+			return false;
+		*strategy = old[s->old_strategy];
+		return true;
+	}
+	if (slice_is(name, "PinnedByCorrelation"))
+		name = slice_str("Pinned");
+	while (i < SUBSCRIPTION_STRATEGIES &&
+	       !slice_is(name, subscription_strategy_name(i)))
+		i++;
+	*strategy = i;
+	return i < SUBSCRIPTION_STRATEGIES;
+}
+
+static bool
+read_settings(const Pb__GroupOptions *o, struct subscription_settings *s,
+    char why[SUBSCRIPTION_WHY_SIZE])
+{
+	if (o->settings == NULL)
+		return fail_with(
+		    why, "The request has no settings for the group.");
+	if (!begin_settings(o, s, why))
+		return false;
+	read_times(o->settings, s->numbers);
+	read_numbers(o->settings, s->numbers);
+	return read_start(o, &s->numbers[SUBSCRIPTION_START]) ||
+	       fail_with(
+		   why, "The request does not specify where the group starts.");
+}
+
+enum group_call_verdict
+group_call_settings(const Pb__GroupOptions *o, struct subscription_settings *s,
+    char why[SUBSCRIPTION_WHY_SIZE])
+{
+	int64_t *n = s->numbers;
+
+	if (!read_settings(o, s, why))
+		return GROUP_CALL_MALFORMED;
+	if (!read_strategy(o->settings, &s->strategy)) {
+		fail_with(why,
+		    "The strategy must be RoundRobin, DispatchToSingle, Pinned "
+		    "or PinnedByCorrelation.");
+		return GROUP_CALL_UNFIT;
+	}
+	n[SUBSCRIPTION_ROUND_ROBIN] = s->strategy == SUBSCRIPTION_BY_TURNS;
+	return check_numbers(n, why) ? GROUP_CALL_FIT : GROUP_CALL_UNFIT;
+}

@@ -1,0 +1,55 @@
+/*
+ * read_request - what a gRPC client asks of Streams.Read.
+ *
+ * It is kept as long as the call goes on.  Places are those of source.h.
+ */
+#ifndef FCGI_GRPC_READ_REQUEST_H
+#define FCGI_GRPC_READ_REQUEST_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "store/base/buf.h"
+#include "store/base/slice.h"
+#include "store/events/filter.h"
+
+struct page;
+
+#define READ_CALL_MOST ((size_t)64 << 10) /* bytes of the request */
+#define READ_CALL_WHY  300
+
+struct read_call {
+	struct slice stream; /* its name, or $all */
+	struct buf name;     /* that the slice is of */
+	bool is_all;
+	int64_t from; /* the first place that is wanted, going back the last */
+	bool at_end;  /* instead: what comes, or going back the newest */
+	bool is_back;
+	bool resolve_links;
+	bool subscribes; /* it goes on with what comes */
+	uint64_t count;  /* else so many events */
+	struct filter filter;
+	uint64_t window; /* positions from one checkpoint to the next; 0:
+			    there are none */
+	bool guid_as_bits;
+	bool tells_last;  /* the client takes a stream's newest number */
+	bool tells_flags; /* and those of each event: it is rillctl migrate */
+	unsigned int
+	    relay_flags; /* if it is a subscription of the TCP protocol */
+
+	/* How far the answer is, for who makes it. */
+	bool has_begun, has_caught_up;
+	int64_t end;        /* the last place that there was at the beginning */
+	int64_t checkpoint; /* the last place that it was told */
+	size_t at_once;     /* events to read next; 0: not known yet */
+};
+
+/*
+ * Read a request; the page is room for it.  NULL: why is a sentence on what is
+ * wrong, or empty when memory ran out.
+ */
+struct read_call *read_call_new(
+    struct slice message, struct page *, char why[READ_CALL_WHY]);
+void read_call_free(struct read_call **);
+
+#endif

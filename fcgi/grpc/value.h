@@ -1,0 +1,28 @@
+/*
+ * value - JSON as gRPC's messages have it: google.protobuf.Value.
+ */
+#ifndef FCGI_GRPC_VALUE_H
+#define FCGI_GRPC_VALUE_H
+
+#include <stddef.h>
+
+#include "protocol/values.pb-c.h"
+#include "store/base/err.h"
+#include "store/base/slice.h"
+
+struct buf;
+struct json_value;
+struct page;
+
+/*
+ * Add the properties that a message has to a text, as a JSON object.  The page
+ * is used on the way.  ERR_INVALID: one is malformed, or nested deeper than
+ * JSON may be.  A buf that fails is the caller's to see.
+ */
+enum err value_print_object(
+    struct buf *json, Pb__Property *const *, size_t n, struct page *);
+
+/* Add what json_parse() found, as the bytes of a Value. */
+void value_add(struct buf *, struct json_value);
+
+#endif

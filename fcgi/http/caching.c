@@ -1,0 +1,166 @@
+#include "config.h"
+
+#include "fcgi/http/caching.h"
+#include "fcgi/server/request.h"
+#include "store/streams/stream.h"
+
+#define A_YEAR 31536000 /* seconds */
+
+/* The request headers on which an answer from a stream depends. */
+#define VARY_LINKS                                            \
+	"Accept, ES-ResolveLinkTos, Kurrent-ResolveLinkTos, " \
+	"ES-ResolveLinkTo"
+
+/*
+ * With these headers a client asks for something newer than what a cache may
+ * have.
+ */
+#define VARY_TIME                                               \
+	", ES-LongPoll, Kurrent-LongPoll, ES-MinimumPosition, " \
+	"Kurrent-MinimumPosition, ES-RequireMaster, "           \
+	"ES-RequiresMaster, ES-RequireLeader, Kurrent-RequireLeader"
+
+/*
+ * Behind the other headers: an answer that is not for everybody depends on who
+ * asks.  Without it a browser shows it to the next user.
+ */
+static const char *
+vary_reader(const struct stream *s)
+{
+	return s->is_public ? "" : ", Authorization";
+}
+
+static void
+add_max_age(struct request *r, const struct stream *s, int64_t seconds)
+{
+	struct buf *h = &r->reply.headers;
+
+	buf_add_str(h, "Cache-Control: max-age=");
+	buf_add_int(h, seconds);
+	buf_add_str(h, s->is_public ? ", public" : ", private");
+	buf_add_str(h, "\r\nVary: " VARY_LINKS);
+	buf_add_str(h, vary_reader(s));
+}
+
+void
+caching_forever(struct request *r, const struct stream *s)
+{
+	add_max_age(r, s, A_YEAR);
+	buf_add_str(&r->reply.headers, "\r\n");
+}
+
+static void
+add_never(struct request *r, const char *vary, const char *vary_more)
+{
+	struct buf *h = &r->reply.headers;
+
+	buf_add_str(
+	    h, "Cache-Control: max-age=0, no-cache, must-revalidate\r\nVary: ");
+	buf_add_str(h, vary);
+	buf_add_str(h, vary_more);
+	buf_add_str(h, "\r\n");
+}
+
+void
+caching_never(struct request *r)
+{
+	add_never(r, "Accept", ", Authorization");
+}
+
+static void
+add_tag(struct request *r, const struct etag *tag)
+{
+	struct buf *h = &r->reply.headers;
+
+	buf_add_str(h, "ETag: ");
+	etag_print(h, tag, r->wanted, true);
+	buf_add_str(h, "\r\n");
+}
+
+void
+caching_briefly(
+    struct request *r, const struct stream *s, const struct etag *tag)
+{
+	if (s->settings.cache_control > 0) {
+		add_max_age(r, s, s->settings.cache_control);
+		buf_add_str(&r->reply.headers, VARY_TIME "\r\n");
+	} else {
+		add_never(r, VARY_LINKS, vary_reader(s));
+	}
+	add_tag(r, tag);
+}
+
+struct etag
+caching_tag(struct request *r, int64_t position, int64_t hidden)
+{
+	struct etag tag = {.position = position};
+	const struct entry *e;
+	size_t i, n = page_count(r->page);
+
+	if (hidden != 0) {
+		etag_mix(&tag, hidden);
+		etag_mix(&tag, (int64_t)n);
+	}
+	for (i = 0; i < n; i++) {
+		e = page_entry(r->page, i);
+		if (e->link == LINK_NONE)
+			continue;
+		etag_mix(&tag, (int64_t)i);
+		etag_mix(&tag, e->link);
+	}
+	return tag;
+}
+
+bool
+caching_is_kept(struct request *r, const struct etag *tag)
+{
+	struct buf text = {0};
+	bool is;
+
+	if (!request_has(r, HEADER_IF_NONE_MATCH))
+		return false;
+	etag_print(&text, tag, r->wanted, true);
+	is = !buf_failed(&text) &&
+	     etag_is_in(request_header(r, HEADER_IF_NONE_MATCH),
+		 buf_slice(&text), ETAG_WEAK);
+	buf_fini(&text);
+	return is;
+}
+
+/* Answer 304, with the headers that the whole answer would have. */
+static void
+reply_not_modified(struct request *r)
+{
+	reply_status(&r->reply, 304, "Not Modified");
+	r->reply.content_type = NULL;
+	buf_reset(&r->reply.body);
+}
+
+void
+caching_reply_kept(struct request *r, const struct etag *tag)
+{
+	if (reply_find(&r->reply, "ETag").p == NULL)
+		add_tag(r, tag);
+	reply_not_modified(r);
+}
+
+void
+caching_settle(struct request *r)
+{
+	struct slice method = request_header(r, HEADER_METHOD), tag;
+
+	if (r->reply.status != 200 ||
+	    !(slice_is(method, "GET") || slice_is(method, "HEAD")))
+		return;
+	tag = reply_find(&r->reply, "ETag");
+	if (request_has(r, HEADER_IF_MATCH) &&
+	    !etag_is_in(request_header(r, HEADER_IF_MATCH), tag, ETAG_STRONG)) {
+		buf_reset(&r->reply.headers);
+		reply_refuse_why(&r->reply, 412, "Precondition Failed",
+		    "If-Match does not match the current ETag.");
+		return;
+	}
+	if (request_has(r, HEADER_IF_NONE_MATCH) &&
+	    etag_is_in(request_header(r, HEADER_IF_NONE_MATCH), tag, ETAG_WEAK))
+		reply_not_modified(r);
+}

@@ -1,0 +1,49 @@
+/*
+ * caching - what caches may do with an answer.
+ *
+ * See docs/api/conventions.md, "Caching".
+ */
+#ifndef FCGI_HTTP_CACHING_H
+#define FCGI_HTTP_CACHING_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "fcgi/http/etag.h"
+
+struct request;
+struct stream;
+
+/* Add Cache-Control and Vary for something that never changes. */
+void caching_forever(struct request *, const struct stream *);
+
+/* Add them for something that has to be asked for each time. */
+void caching_never(struct request *);
+
+/* Add them for something that changes, with this ETag. */
+void caching_briefly(
+    struct request *, const struct stream *, const struct etag *);
+
+/*
+ * The tag of what the request's page shows: events up to this position.  hidden
+ * is 0, or a number that changes with the events that are left out, for
+ * settings hide them or scavenging removed them.  If links of the page are
+ * followed, it also depends on which of them lead to something that this reader
+ * may see.
+ */
+struct etag caching_tag(struct request *, int64_t position, int64_t hidden);
+
+/*
+ * Whether the client has what this tag is of; and then, when the headers above
+ * have been added, the answer that says so, a 304.
+ */
+bool caching_is_kept(struct request *, const struct etag *);
+void caching_reply_kept(struct request *, const struct etag *);
+
+/*
+ * Turn a complete answer to a GET into a 304 if the client has it, or into a
+ * 412 if If-Match names another.
+ */
+void caching_settle(struct request *);
+
+#endif

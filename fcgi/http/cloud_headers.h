@@ -1,0 +1,24 @@
+/*
+ * cloud_headers - a CloudEvent whose attributes stand in headers, ce-type and
+ * so on, and whose data is the body: its binary mode.
+ */
+#ifndef FCGI_HTTP_CLOUD_HEADERS_H
+#define FCGI_HTTP_CLOUD_HEADERS_H
+
+#include "store/base/buf.h"
+#include "store/base/err.h"
+
+struct body;
+struct entry;
+
+/*
+ * Read it from FastCGI's parameters and the body.  As body_read_batch().
+ */
+enum err cloud_headers_read(
+    struct body *, char *const *envp, struct slice data);
+
+/* Add the headers, with Content-Type; source as in cloud_event_print(). */
+void cloud_headers_print(
+    struct buf *headers, const struct entry *, struct slice source);
+
+#endif

@@ -1,0 +1,269 @@
+#include "config.h"
+
+#include <ctype.h>
+#include <inttypes.h>
+
+#include "fcgi/http/gossip.h"
+#include "fcgi/http/json_out.h"
+#include "fcgi/http/xml_out.h"
+#include "fcgi/server/header.h"
+#include "store/base/buf.h"
+#include "store/base/clock.h"
+#include "store/base/guid.h"
+
+/* What is told of a member; from IS_ALIVE on JSON has it without quotes. */
+enum value {
+	ID,
+	SEEN,
+	STATE,
+	TCP_HOST,
+	CLIENT_HOST,
+	HTTP_HOST,
+	NO_EPOCH,
+	IS_ALIVE,
+	TCP_PORT,
+	CLIENT_PORT,
+	SECURE_PORT,
+	HTTP_PORT,
+	POSITION,
+	PRIORITY,
+	ZERO,
+	VALUES
+};
+
+/* The names are those of JSON; in the others they begin with a capital. */
+static const struct field {
+	const char *name;
+	enum value value;
+} fields[] = {
+    {"instanceId", ID},
+    {"timeStamp", SEEN},
+    {"state", STATE},
+    {"isAlive", IS_ALIVE},
+    {"internalTcpIp", TCP_HOST},
+    {"internalTcpPort", TCP_PORT},
+    {"internalSecureTcpPort", ZERO},
+    {"externalTcpIp", CLIENT_HOST},
+    {"externalTcpPort", CLIENT_PORT},
+    {"externalSecureTcpPort", SECURE_PORT},
+    {"internalHttpIp", HTTP_HOST},
+    {"internalHttpPort", HTTP_PORT},
+    {"externalHttpIp", HTTP_HOST},
+    {"externalHttpPort", HTTP_PORT},
+    {"lastCommitPosition", POSITION},
+    {"writerCheckpoint", POSITION},
+    {"chaserCheckpoint", POSITION},
+    {"epochPosition", ZERO},
+    {"epochNumber", ZERO},
+    {"epochId", NO_EPOCH},
+    {"nodePriority", PRIORITY},
+};
+
+#define FIELDS (sizeof(fields) / sizeof(fields[0]))
+
+/* The reference's words; it has no read-only replicas, so that is KurrentDB's.
+ */
+static const char *const states[] = {[GOSSIP_UNKNOWN] = "Unknown",
+    [GOSSIP_MASTER] = "Master",
+    [GOSSIP_REPLICA] = "Slave",
+    [GOSSIP_READ_ONLY] = "ReadOnlyReplica"};
+
+/* Of one member, as JSON and XML have them. */
+struct values {
+	struct slice text[VALUES];
+	char id[GUID_TEXT_LEN + 1], seen[CLOCK_TEXT_SIZE];
+	char numbers[6][BUF_INT_SIZE];
+};
+
+static struct gossip_endpoint
+address_of(struct slice host_port, int64_t default_port)
+{
+	struct gossip_endpoint a = {host_port, default_port};
+	const char *end = memchr(host_port.p, ']', host_port.n), *colon;
+	size_t from = end == NULL ? 0 : (size_t)(end - host_port.p);
+
+	colon = memchr(host_port.p + from, ':', host_port.n - from);
+	if (colon != NULL) {
+		a.host.n = (size_t)(colon - host_port.p);
+		if (!header_number(
+			slice_from(host_port, a.host.n + 1), &a.port))
+			a.port = 0;
+	}
+	if (a.host.n >= 2 && a.host.p[0] == '[')
+		a.host = slice(a.host.p + 1, a.host.n - 2);
+	return a;
+}
+
+struct gossip_endpoint
+gossip_endpoint(struct slice url)
+{
+	bool is_https = url.n > 5 && url.p[4] == 's';
+	struct slice rest = slice_from(url, is_https ? 8 : 7);
+
+	return address_of(slice_take(&rest, '/'), is_https ? 443 : 80);
+}
+
+struct gossip_endpoint
+gossip_member_endpoint(const struct gossip_member *m)
+{
+	if (m->url.n > 0)
+		return gossip_endpoint(m->url);
+	return (struct gossip_endpoint){address_of(m->listen, 0).host, 0};
+}
+
+static struct slice
+print_number(char room[BUF_INT_SIZE], int64_t n)
+{
+	return slice(room, buf_print_int(room, n));
+}
+
+/* A member's id is made of its address, so each node prints the same one. */
+static void
+find_values(struct values *v, const struct gossip_member *m)
+{
+	struct gossip_endpoint http = gossip_member_endpoint(m),
+			       tcp = {http.host, 0};
+	struct guid id;
+
+	if (m->listen.n > 0)
+		tcp = address_of(m->listen, 0);
+	guid_from_name(&id, m->listen.n > 0 ? m->listen : m->url);
+	guid_print(v->id, &id);
+	v->text[ID] = slice(v->id, GUID_TEXT_LEN);
+	v->text[SEEN] = slice(v->seen, clock_print(v->seen, m->seen));
+	v->text[STATE] = slice_str(states[m->state]);
+	v->text[TCP_HOST] = tcp.host;
+	v->text[HTTP_HOST] = http.host;
+	v->text[NO_EPOCH] = slice_str("00000000-0000-0000-0000-000000000000");
+	v->text[IS_ALIVE] = slice_str(m->is_alive ? "true" : "false");
+	v->text[TCP_PORT] = print_number(v->numbers[0], tcp.port);
+	v->text[HTTP_PORT] = print_number(v->numbers[1], http.port);
+	v->text[POSITION] = print_number(v->numbers[2], m->position);
+	v->text[CLIENT_HOST] = m->tcp.host;
+	v->text[CLIENT_PORT] = print_number(v->numbers[3], m->tcp.port);
+	v->text[SECURE_PORT] = print_number(v->numbers[4], m->tcp.secure_port);
+	v->text[PRIORITY] = print_number(v->numbers[5], m->priority);
+	v->text[ZERO] = slice_str("0");
+}
+
+static void
+print_json_member(struct json_out *o, const struct gossip_member *m)
+{
+	struct values v;
+	size_t i;
+
+	find_values(&v, m);
+	json_out_open_item(o, '{');
+	for (i = 0; i < FIELDS; i++) {
+		json_out_name(o, fields[i].name);
+		if (fields[i].value < IS_ALIVE)
+			json_out_string(o, v.text[fields[i].value]);
+		else
+			buf_add_slice(o->buf, v.text[fields[i].value]);
+	}
+	json_out_close(o, '}');
+}
+
+static void
+print_json(struct buf *b, const struct gossip *g, struct gossip_endpoint self)
+{
+	struct json_out o = {.buf = b};
+	size_t i;
+
+	json_out_open(&o, '{');
+	json_out_open_member(&o, "members", '[');
+	for (i = 0; i < g->n; i++)
+		print_json_member(&o, &g->members[i]);
+	json_out_close(&o, ']');
+	json_out_string_member(&o, "serverIp", self.host);
+	json_out_int_member(&o, "serverPort", self.port);
+	json_out_close(&o, '}');
+}
+
+static void
+print_xml_member(struct buf *b, const struct gossip_member *m)
+{
+	struct values v;
+	size_t i;
+
+	find_values(&v, m);
+	buf_add_str(b, "<MemberInfoDto>");
+	for (i = 0; i < FIELDS; i++)
+		xml_out_member(b, fields[i].name, v.text[fields[i].value]);
+	buf_add_str(b, "</MemberInfoDto>");
+}
+
+static void
+print_xml(struct buf *b, const struct gossip *g, struct gossip_endpoint self)
+{
+	size_t i;
+
+	buf_add_str(b, XML_OUT_DECLARATION "<ClusterInfoDto><Members>");
+	for (i = 0; i < g->n; i++)
+		print_xml_member(b, &g->members[i]);
+	buf_add_str(b, "</Members>");
+	xml_out_element(b, "ServerIp", self.host);
+	buf_printf(b, "<ServerPort>%" PRId64 "</ServerPort></ClusterInfoDto>",
+	    self.port);
+}
+
+static void
+print_text_field(struct buf *b, const struct field *f, const struct values *v,
+    const struct gossip_member *m)
+{
+	struct slice text = v->text[f->value];
+
+	buf_printf(b, "%c%s: ", toupper(f->name[0]), f->name + 1);
+	if (f->value == ID || f->value == NO_EPOCH)
+		buf_printf(b, "{%s}", text.p);
+	else if (f->value == IS_ALIVE)
+		buf_add_str(b, m->is_alive ? "True" : "False");
+	else if (f->value == SEEN) /* such as 2026-11-22 03:08:36.019 */
+		buf_printf(b, "%.10s %.8s.%03" PRId64, text.p, text.p + 11,
+		    m->seen / (CLOCK_TICKS_PER_S / 1000) % 1000);
+	else
+		buf_add_slice(b, text);
+}
+
+static void
+print_text_member(struct buf *b, const struct gossip_member *m)
+{
+	struct values v;
+	size_t i;
+
+	find_values(&v, m);
+	for (i = 0; i < FIELDS; i++) {
+		if (i > 0)
+			buf_add_str(b, ", ");
+		print_text_field(b, &fields[i], &v, m);
+	}
+}
+
+static void
+print_text(struct buf *b, const struct gossip *g, struct gossip_endpoint self)
+{
+	size_t i;
+
+	buf_add_str(b, "Server: ");
+	buf_add_slice(b, self.host);
+	buf_printf(b, ":%" PRId64 ", Members: [", self.port);
+	for (i = 0; i < g->n; i++) {
+		if (i > 0)
+			buf_add_char(b, ',');
+		print_text_member(b, &g->members[i]);
+	}
+	buf_add_char(b, ']');
+}
+
+void
+gossip_print(struct buf *b, const struct gossip *g, enum media type)
+{
+	struct gossip_endpoint self = gossip_endpoint(g->url);
+
+	if (type == MEDIA_TEXT)
+		print_text(b, g, self);
+	else if (media_is_xml(type))
+		print_xml(b, g, self);
+	else
+		print_json(b, g, self);
+}

@@ -1,0 +1,466 @@
+/*
+ * groups - /subscriptions/<stream>/<name>: consumer groups, and the
+ * messages that their consumers are handed and answer for.
+ */
+#include "config.h"
+
+#include "fcgi/http/caching.h"
+#include "fcgi/http/feed.h"
+#include "fcgi/http/feed_doc.h"
+#include "fcgi/http/group_reply.h"
+#include "fcgi/http/json_line.h"
+#include "fcgi/http/options.h"
+#include "fcgi/http/routes.h"
+#include "fcgi/http/subscription_doc.h"
+#include "fcgi/http/xml_tree.h"
+#include "fcgi/server/header.h"
+#include "fcgi/server/intake.h"
+#include "fcgi/server/poll.h"
+#include "fcgi/server/request.h"
+#include "fcgi/server/server.h"
+#include "store/base/alloc.h"
+#include "store/base/clock.h"
+#include "store/events/name.h"
+#include "store/node/consume.h"
+#include "store/node/role.h"
+#include "store/node/store.h"
+#include "store/node/submit.h"
+
+#define MOST_SETTINGS 65536 /* bytes */
+#define LOOK_AGAIN_MS 1000  /* on a replica */
+
+/*
+ * How long a thread looks for a message where the group's filter leaves much
+ * out: for who does not wait, and for who does.
+ */
+#define SEEK_MS         1000
+#define SEEK_OFTEN_MS   100
+#define LONGEST_AFTER_S (TASK_MOST_MS / 1000)
+
+static bool
+refuse_request(struct request *r, const char *why)
+{
+	return reply_refuse_why(&r->reply, 400, "Bad Request", why);
+}
+
+/* mod_fcgid makes a redirect of a 200 with Location, so it names another. */
+static void
+add_location(struct request *r)
+{
+	struct slice name = request_header(r, HEADER_LOCATION_NAME);
+	struct buf *h = &r->reply.headers;
+
+	if (name.n == 0)
+		name = slice_str("Location");
+	buf_add_slice(h, name);
+	buf_add_str(h, ": ");
+	subscription_doc_url(h, buf_slice(&r->base), r->args[0], r->args[1]);
+	buf_add_str(h, "\r\n");
+}
+
+/* False: the reply says so. */
+static bool
+check_filter(struct request *r, const struct subscription_settings *s)
+{
+	return s->filter_len == 0 || slice_is(r->args[0], "$all") ||
+	       refuse_request(r,
+		   "Only groups on $all can have a \"filter\". For events "
+		   "of one type, use an index such as $et-order-placed.");
+}
+
+/* False: it would open nothing, and the reply says so. */
+static bool
+check_acl(struct request *r, const struct subscription_settings *s)
+{
+	return s->acl_len == 0 || !name_is_trusted(r->args[0]) ||
+	       refuse_request(r, "Only $admins can read this stream, so its "
+				 "groups cannot have an \"acl\".");
+}
+
+/* False: the reply says what is wrong. */
+static bool
+read_settings(struct request *r, struct task *task)
+{
+	struct subscription_settings *s = &task->settings;
+	struct subscription_text t = {.was_xml = r->sent == MEDIA_TEXT_XML};
+	char why[XML_WHY_SIZE];
+	struct buf json = {0};
+	enum err e = ERR_OK;
+
+	if (!intake_read(r, MOST_SETTINGS))
+		return false;
+	t.json = buf_slice(&r->body);
+	if (t.was_xml && slice_trim(t.json).n > 0) {
+		e = xml_tree_read(&json, t.json, why);
+		if (e == ERR_OK && buf_failed(&json))
+			e = ERR_NO_MEMORY;
+		t.json = buf_slice(&json);
+	}
+	if (e == ERR_INVALID)
+		refuse_request(r, why);
+	else if (e == ERR_OK &&
+		 (e = subscription_settings_read(s, &t)) == ERR_INVALID)
+		refuse_request(r, t.why);
+	else if (e != ERR_OK)
+		reply_error(&r->reply, e);
+	buf_fini(&json);
+	task->removes_acl = t.has_acl && s->acl_len == 0;
+	return e == ERR_OK && check_acl(r, s) && check_filter(r, s);
+}
+
+static void
+make_group(struct request *r)
+{
+	struct task t = {.kind = TASK_MAKE};
+	enum err e;
+
+	if (!read_settings(r, &t))
+		return;
+	if ((e = managing_run(r, &t)) == ERR_INVALID) {
+		refuse_request(r,
+		    "The names of a group and its stream must be UTF-8 without "
+		    "control characters, and at most 966 bytes together.");
+		return;
+	}
+	managing_reply(r, e);
+	if (e == ERR_OK)
+		reply_status(&r->reply, 201, "Created");
+	add_location(r);
+}
+
+static void
+change_group(struct request *r)
+{
+	struct task t = {.kind = TASK_CHANGE};
+	enum err e;
+
+	if (!read_settings(r, &t))
+		return;
+	if ((e = managing_run(r, &t)) == ERR_INVALID) {
+		refuse_request(r, "A group's filter cannot be changed. Create "
+				  "another group.");
+		return;
+	}
+	managing_reply(r, e);
+	add_location(r);
+}
+
+static void
+delete_group(struct request *r)
+{
+	managing_reply(r, managing_run(r, &(struct task){.kind = TASK_DELETE}));
+}
+
+/* A read whose result is printed; it may run more than once. */
+struct showing {
+	struct request *request;
+	struct subscription_doc doc;
+	bool is_list;
+};
+
+static enum err
+add_status(void *arg, const struct status *s)
+{
+	struct showing *sh = arg;
+
+	if (sh->is_list)
+		subscription_doc_add(&sh->doc, s);
+	else
+		subscription_doc_detail(&sh->doc, s);
+	return ERR_OK;
+}
+
+static void
+begin_reading(void *arg)
+{
+	struct showing *sh = arg;
+
+	buf_reset(&sh->request->reply.body);
+	sh->doc = managing_document(sh->request);
+	if (sh->is_list)
+		subscription_doc_begin_list(&sh->doc);
+}
+
+/* Of the groups that the path names: one, those of a stream, or all. */
+static void
+show_status(struct request *r)
+{
+	struct showing sh = {.request = r, .is_list = r->args[1].n == 0};
+	struct status_query q = {.stream = r->args[0],
+	    .name = r->args[1],
+	    .who = r->who,
+	    .begin = begin_reading,
+	    .each = add_status,
+	    .arg = &sh};
+	enum err e;
+
+	caching_never(r);
+	e = submit_query(r->server->store, &q);
+	if (sh.is_list && (e == ERR_OK || e == ERR_NO_EVENT))
+		subscription_doc_end_list(&sh.doc);
+	/* A list without groups is the body of a 404. */
+	if (e == ERR_NO_EVENT && sh.is_list)
+		reply_status(&r->reply, 404, "Not Found");
+	else if (e == ERR_NO_EVENT)
+		managing_refuse(r, e);
+	else if (e != ERR_OK)
+		reply_error(&r->reply, e);
+}
+
+/* The ids of all messages, in the order in which they are to be handled. */
+static void
+print_all(struct buf *b, const char *path, struct page *pg)
+{
+	char id[GUID_TEXT_LEN + 1];
+	size_t i;
+
+	buf_add_str(b, path);
+	for (i = 0; i < page_count(pg); i++) {
+		if (i > 0)
+			buf_add_char(b, ',');
+		guid_print(id, &page_entry(pg, i)->answer);
+		buf_add(b, id, GUID_TEXT_LEN);
+	}
+	buf_add_char(b, '\0');
+}
+
+/* The newest stands first, so links to answer for all name them backwards. */
+static void
+print_feed(struct request *r, struct feed *f, const struct task *t)
+{
+	struct buf ack = {0}, nack = {0};
+	char previous[BUF_INT_SIZE + 2] = "/";
+
+	previous[1 + buf_print_int(previous + 1, (int64_t)t->n)] = '\0';
+	if (page_count(t->page) > 0) {
+		print_all(&ack, "/ack?ids=", t->page);
+		print_all(&nack, "/nack?ids=", t->page);
+	}
+	if (ack.n > 0 && nack.n > 0) {
+		feed_add_link(f, "ackAll", ack.p);
+		feed_add_link(f, "nackAll", nack.p);
+		f->updated =
+		    entry_subject(page_entry(t->page, page_count(t->page) - 1))
+			->created;
+	}
+	feed_add_link(f, "previous", previous);
+	feed_add_link(f, "self", "");
+	page_reverse(t->page);
+	if (r->wanted.type == MEDIA_COMPETING_XML)
+		feed_xml_print(&r->reply.body, f);
+	else
+		feed_json_print(&r->reply.body, f);
+	buf_fini_part(&ack, &r->reply.body);
+	buf_fini_part(&nack, &r->reply.body);
+}
+
+static void
+print_messages(struct request *r, const struct task *t)
+{
+	struct buf url = {0}, title = {0};
+	struct feed f = {.updated = FEED_NO_TIME, .page = t->page};
+
+	subscription_doc_url(&url, buf_slice(&r->base), t->stream, t->name);
+	buf_add_str(&title, "Messages for '");
+	buf_add_slice(&title, t->stream);
+	buf_add_char(&title, '/');
+	buf_add_slice(&title, t->name);
+	buf_add_char(&title, '\'');
+	f.url = f.self = f.style.group = buf_slice(&url);
+	f.title = buf_slice(&title);
+	f.style.base = buf_slice(&r->base);
+	f.style.embed = embed_parse(request_query(r, "embed"));
+	print_feed(r, &f, t);
+	buf_fini_part(&url, &r->reply.body);
+	buf_fini_part(&title, &r->reply.body);
+}
+
+static void
+print_lines(struct request *r, const struct task *t)
+{
+	const struct entry *e;
+	size_t i;
+
+	for (i = 0; i < page_count(t->page); i++) {
+		e = page_entry(t->page, i);
+		json_line_print_message(&r->reply.body, e,
+		    slice_is(t->stream, "$all") ? (int64_t)e->event.position
+						: e->event.number);
+		buf_add_char(&r->reply.body, '\n');
+	}
+}
+
+/*
+ * In how many milliseconds there may be something, without a new event.  A
+ * replica is not told when somebody gives a message back.
+ */
+static int64_t
+time_to_look(struct request *r, const struct task *t)
+{
+	int64_t now = clock_now_ticks() / (CLOCK_TICKS_PER_S / 1000);
+	int64_t ms = t->next_ms == INT64_MAX ? INT64_MAX : t->next_ms - now;
+
+	if (ms > LOOK_AGAIN_MS &&
+	    !role_is_master(store_role(r->server->store), NULL))
+		return LOOK_AGAIN_MS;
+	return ms;
+}
+
+static void
+take_messages(struct request *r, int64_t count)
+{
+	struct task t = {.kind = TASK_TAKE,
+	    .stream = r->args[0],
+	    .name = r->args[1],
+	    .who = r->who,
+	    .n = (size_t)count,
+	    .page = r->page};
+	struct options o;
+	enum err e;
+
+	if (!options_for_poll(r, &o))
+		return;
+	poll_look(r, source_wakes(t.stream));
+	poll_look_also(r, task_parked_stream(&t));
+	e = consume_take(
+	    r->server->store, &t, o.poll_s > 0 ? SEEK_OFTEN_MS : SEEK_MS);
+	if (e == ERR_OK && page_count(t.page) == 0 && o.poll_s > 0 &&
+	    poll_wait_or_look(r, o.poll_s, time_to_look(r, &t)))
+		return;
+	if (e != ERR_OK)
+		managing_refuse(r, e);
+	else if (r->wanted.type == MEDIA_NDJSON)
+		print_lines(r, &t);
+	else
+		print_messages(r, &t);
+}
+
+/* HEAD must change nothing. */
+static bool
+check_method(struct request *r)
+{
+	return !r->reply.without_body ||
+	       reply_refuse_why(&r->reply, 405, "Method Not Allowed",
+		   "HEAD is not supported here, because fetching messages "
+		   "delivers them.");
+}
+
+static void
+take_one(struct request *r)
+{
+	if (check_method(r))
+		take_messages(r, 1);
+}
+
+static void
+take_some(struct request *r)
+{
+	int64_t n;
+
+	if (!check_method(r))
+		return;
+	if (header_positive(r->args[2], &n) && n <= TASK_MOST_MESSAGES)
+		take_messages(r, n);
+	else
+		refuse_request(r, "You can fetch 1 to 100 messages at a time.");
+}
+
+/* One id, or a list with commas.  False: the reply says what is wrong. */
+static bool
+read_ids(struct request *r, struct task *t, struct slice text)
+{
+	r->pending.ids = xcalloc(TASK_MOST_IDS, sizeof(*r->pending.ids));
+	t->ids = r->pending.ids;
+	do {
+		if (t->nids == TASK_MOST_IDS)
+			return refuse_request(r, "There are too many ids. Send "
+						 "at most 4096 at a time.");
+		if (!guid_parse(
+			&r->pending.ids[t->nids++], slice_take(&text, ',')))
+			return refuse_request(r,
+			    "Message ids must be GUIDs: .../ack/ID or "
+			    ".../ack?ids=ID,ID.");
+	} while (text.p != NULL);
+	return true;
+}
+
+/* Whatever became of the messages; but who may not answer is told so. */
+static void
+reply_accepted(struct request *r, enum err e)
+{
+	if (e == ERR_OK || e == ERR_NO_EVENT)
+		reply_status(&r->reply, 202, "Accepted");
+	else
+		managing_refuse(r, e);
+}
+
+static void
+leave_answer(struct request *r, enum task_answer what, int64_t after_ms)
+{
+	struct task t = {.kind = TASK_ANSWER,
+	    .stream = r->args[0],
+	    .name = r->args[1],
+	    .who = r->who,
+	    .answer = what,
+	    .after_ms = after_ms};
+
+	if (read_ids(
+		r, &t, r->args[2].n > 0 ? r->args[2] : request_query(r, "ids")))
+		pending_leave_task(r, &t, reply_accepted);
+	else
+		pending_forget(r);
+}
+
+static void
+ack_messages(struct request *r)
+{
+	leave_answer(r, TASK_DONE, 0);
+}
+
+/* An action that nobody knows is a retry. */
+static void
+nack_messages(struct request *r)
+{
+	struct slice action = request_query(r, "action"),
+		     after = request_query(r, "after");
+	int64_t s = 0;
+
+	if (header_is(action, "skip"))
+		leave_answer(r, TASK_DONE, 0);
+	else if (header_is(action, "park"))
+		leave_answer(r, TASK_PARK, 0);
+	else if (after.n == 0)
+		leave_answer(r, TASK_RETRY, 0);
+	else if (header_number(after, &s) && s <= LONGEST_AFTER_S)
+		leave_answer(r, TASK_LATER, s * 1000);
+	else
+		refuse_request(r, "\"after\" must be a number of seconds.");
+}
+
+/* Another word in the place of a number. */
+static void
+no_count(struct request *r)
+{
+	refuse_request(r, "Use POST to acknowledge or reject messages.");
+}
+
+const struct resource h_subscriptions_resources[] = {
+    {"/subscriptions", "GET, OPTIONS", {ASK(&media_jx, show_status)}},
+    {"/subscriptions/*", "GET, OPTIONS", {ASK(&media_jx, show_status)}},
+    {"/subscriptions/*/*", "GET, PUT, POST, DELETE, OPTIONS",
+	{ASK(&media_competing, take_one), PUT(&media_jx, &media_jx, make_group),
+	    POST(&media_jx, &media_jx, change_group),
+	    DELETE(&media_jx, delete_group)}},
+    {"/subscriptions/*/*/info", "GET, OPTIONS", {ASK(&media_jx, show_status)}},
+    {"/subscriptions/*/*/ack", "POST, GET, OPTIONS",
+	{POST(NULL, NULL, ack_messages), GET(&media_jx, no_count)}},
+    {"/subscriptions/*/*/nack", "POST, GET, OPTIONS",
+	{POST(NULL, NULL, nack_messages), GET(&media_jx, no_count)}},
+    {"/subscriptions/*/*/ack/*", "POST, OPTIONS",
+	{POST(NULL, NULL, ack_messages)}},
+    {"/subscriptions/*/*/nack/*", "POST, OPTIONS",
+	{POST(NULL, NULL, nack_messages)}},
+    {"/subscriptions/*/*/*", "GET, OPTIONS",
+	{ASK(&media_competing, take_some)}},
+    {.path = NULL},
+};

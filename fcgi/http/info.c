@@ -1,0 +1,315 @@
+/*
+ * info - /ping, /info, what the node is made of, and what these resources
+ * are.
+ *
+ * /openapi.json is fcgi/openapi.json, in the program so that it is there behind
+ * any front server.  The web UI is static files below /web/, which that has; /
+ * and /web lead there.
+ */
+#include "config.h"
+
+#include "fcgi/http/caching.h"
+#include "fcgi/http/json_out.h"
+#include "fcgi/http/media.h"
+#include "fcgi/http/routes.h"
+#include "fcgi/server/request.h"
+#include "fcgi/server/server.h"
+#include "fcgi/service/members.h"
+#include "fcgi/service/projector.h"
+#include "store/base/address.h"
+#include "store/base/conf.h"
+#include "store/base/identity.h"
+#include "store/node/role.h"
+#include "store/node/store.h"
+
+/* The release of the reference whose protocol this is. */
+#define PROTOCOL_VERSION "4.1.1.0"
+
+#define PING_TEXT "Ping request successfully handled"
+#define PING_ID   177 /* a counter of the reference */
+
+static void
+ping(struct request *r)
+{
+	struct json_out o = {.buf = &r->reply.body};
+
+	if (r->wanted.type == MEDIA_TEXT) {
+		buf_add_str(&r->reply.body, "Text: " PING_TEXT);
+		return;
+	}
+	if (media_is_xml(r->wanted.type)) {
+		buf_add_str(&r->reply.body,
+		    "<TextMessage><Text>" PING_TEXT "</Text></TextMessage>");
+		return;
+	}
+	json_out_open(&o, '{');
+	json_out_int_member(&o, "msgTypeId", PING_ID);
+	json_out_string_member(&o, "text", slice_str(PING_TEXT));
+	json_out_close(&o, '}');
+}
+
+/* In the words of the reference. */
+static const char *
+state_of(struct store *st)
+{
+	struct role_view v = {.kind = ROLE_NONE};
+
+	if (store_is_open(st))
+		role_look(store_role(st), &v);
+	switch (v.kind) {
+	case ROLE_MASTER:
+		return "master";
+	case ROLE_REPLICA:
+		return "slave";
+	case ROLE_NONE:
+		break;
+	}
+	return "unknown";
+}
+
+static void
+info(struct request *r)
+{
+	bool projects = projector_is_there(r->server->conf->data);
+	struct json_out o = {.buf = &r->reply.body};
+
+	/*
+	 * It is JSON whatever type was asked for, as in the reference: clients
+	 * that ask for text may compare all of it.
+	 */
+	json_out_open(&o, '{');
+	json_out_string_member(&o, "esVersion", slice_str(PROTOCOL_VERSION));
+	json_out_string_member(
+	    &o, "state", slice_str(state_of(r->server->store)));
+	/* The reference's own projections write what are indexes here. */
+	json_out_string_member(
+	    &o, "projectionsMode", slice_str(projects ? "All" : "System"));
+	if (r->wanted.type == MEDIA_JSON)
+		json_out_string_member(
+		    &o, "rillVersion", slice_str(PACKAGE_VERSION));
+	json_out_close(&o, '}');
+}
+
+static const char *const durabilities[] = {"disk", "os", NULL};
+static const char *const readers[] = {"all", "ops", NULL};
+
+enum kind { TEXT, NUMBER, BYTES, ADDRESSES, HOSTS, NODES, DURABILITY, READERS };
+
+/*
+ * What rill.json says, for /info/options, in the order in which it is told.
+ * There is no secret among them.
+ */
+static const struct option {
+	const char *name, *group, *text;
+	enum kind kind;
+	size_t at; /* in struct conf, of the first four kinds */
+	const char *const *choices;
+} options[] = {
+#define OPTION(name, kind, group, text)                                     \
+	{                                                                   \
+#name, group, text, kind, offsetof(struct conf, name), NULL \
+	}
+    OPTION(data, TEXT, "store", "The data folder."),
+    OPTION(cache_mb, NUMBER, "store", "Size of the Berkeley DB cache, in MiB."),
+    OPTION(scavenge_hours, NUMBER, "store",
+	"Hours between scavenges, which remove hidden events; 0: only on "
+	"request."),
+    OPTION(backup_log_mb, NUMBER, "store",
+	"Log kept for incremental backups, in MiB."),
+    OPTION(backup_folder, TEXT, "store",
+	"Folder for backups requested over HTTP."),
+    {"durability", "store",
+	"Whether an append is acknowledged once it is on disk or once the "
+	"operating system has it.",
+	DURABILITY, 0, durabilities},
+    OPTION(url, TEXT, "http", "The URL at which clients reach this node."),
+    OPTION(hosts, HOSTS, "http", "Host names this node accepts; empty: any."),
+    OPTION(threads, NUMBER, "http",
+	"Requests that a worker process handles at a time."),
+    OPTION(max_queued, NUMBER, "http",
+	"Maximum requests waiting for a thread, per worker."),
+    OPTION(max_waiting, NUMBER, "http", "Maximum long polls per worker."),
+    OPTION(max_feeds, NUMBER, "http", "Maximum live feeds per worker."),
+    OPTION(
+	max_event_bytes, BYTES, "http", "Maximum size of an event, in bytes."),
+    OPTION(max_body_bytes, BYTES, "http",
+	"Maximum size of a request body, in bytes."),
+    OPTION(tcp_port, NUMBER, "tcp", "TCP port advertised to clients; 0: none."),
+    OPTION(secure_tcp_port, NUMBER, "tcp",
+	"TCP port with TLS advertised to clients; 0: none."),
+    OPTION(password_cost, NUMBER, "access",
+	"Cost of password hashing; see crypt(5)."),
+    OPTION(trusted_auth, ADDRESSES, "access",
+	"Addresses whose ES-TrustedAuth header is trusted."),
+    OPTION(trusted_proxies, ADDRESSES, "access",
+	"Addresses whose X-Forwarded-For header is trusted."),
+    {"stats", "access", "Who can read the statistics.", READERS, 0, readers},
+    OPTION(cluster, NODES, "cluster",
+	"The nodes of the cluster; empty for a single node."),
+};
+
+static void
+add_to_list(struct buf *b, const char *item)
+{
+	if (b->n > 0)
+		buf_add_char(b, ',');
+	buf_add_str(b, item);
+}
+
+static void
+add_addresses(struct buf *b, const struct address_list *all)
+{
+	char item[ADDRESS_TEXT_SIZE];
+	size_t i;
+
+	for (i = 0; i < all->n; i++) {
+		address_print(item, &all->items[i]);
+		add_to_list(b, item);
+	}
+}
+
+static void
+add_nodes(struct buf *b, const struct request *r)
+{
+	struct gossip_member members[MEMBERS_MOST];
+	size_t i, n;
+
+	if (members_find(r, members, &n) != ERR_OK) {
+		buf_fail(b);
+		return;
+	}
+	for (i = 0; i < n; i++) {
+		if (i > 0)
+			buf_add_char(b, ',');
+		buf_add_slice(b, members[i].listen);
+	}
+}
+
+static void
+add_value(struct buf *b, const struct option *o, const struct request *r)
+{
+	const struct conf *c = r->server->conf;
+	const void *p = (const char *)c + o->at;
+	const char *text;
+	size_t i;
+
+	switch (o->kind) {
+	case TEXT:
+		text = *(const char *const *)p;
+		buf_add_str(b, text == NULL ? "" : text);
+		break;
+	case NUMBER:
+		buf_add_int(b, *(const unsigned *)p);
+		break;
+	case BYTES:
+		buf_add_int(b, (int64_t)((const size_t *)p)[0]);
+		break;
+	case ADDRESSES:
+		add_addresses(b, p);
+		break;
+	case HOSTS:
+		for (i = 0; i < c->nhosts; i++)
+			add_to_list(b, c->hosts[i]);
+		break;
+	case NODES:
+		add_nodes(b, r);
+		break;
+	case DURABILITY:
+		buf_add_str(b, durabilities[c->durability != CONF_DISK]);
+		break;
+	case READERS:
+		buf_add_str(b, readers[!c->stats_public]);
+		break;
+	}
+}
+
+static void
+print_option(
+    struct json_out *out, const struct option *o, const struct request *r)
+{
+	const char *const *choice = o->choices;
+	struct buf value = {0};
+
+	add_value(&value, o, r);
+	json_out_open_item(out, '{');
+	json_out_string_member(out, "name", slice_str(o->name));
+	json_out_string_member(out, "description", slice_str(o->text));
+	json_out_string_member(out, "group", slice_str(o->group));
+	json_out_string_member(out, "value", buf_slice(&value));
+	buf_fini_part(&value, out->buf);
+	if (choice != NULL) {
+		json_out_open_member(out, "possibleValues", '[');
+		for (; *choice != NULL; choice++) {
+			json_out_item(out);
+			json_out_string(out, slice_str(*choice));
+		}
+		json_out_close(out, ']');
+	}
+	json_out_close(out, '}');
+}
+
+/*
+ * In the reference's form, with possibleValues where there are few.  It is JSON
+ * whatever type was asked for, as above.
+ */
+static void
+show_options(struct request *r)
+{
+	struct json_out out = {.buf = &r->reply.body};
+	size_t i;
+
+	if (!identity_is_admin(r->who)) {
+		reply_refuse_why(&r->reply, 401, "Unauthorized",
+		    "Only members of $admins can read this.");
+		return;
+	}
+	caching_never(r);
+	json_out_open(&out, '[');
+	for (i = 0; i < sizeof(options) / sizeof(options[0]); i++)
+		print_option(&out, &options[i], r);
+	json_out_close(&out, ']');
+}
+
+/* The reference names here what may be left out. */
+static void
+subsystems(struct request *r)
+{
+	bool projects = projector_is_there(r->server->conf->data);
+
+	buf_add_str(&r->reply.body, projects ? "[\"Projections\"]" : "[]");
+}
+
+static void
+openapi(struct request *r)
+{
+	static const char document[] = {
+#include "fcgi/openapi.inc"
+	};
+
+	r->reply.content_type = "application/json; charset=utf-8";
+	buf_add(&r->reply.body, document, sizeof(document));
+}
+
+static void
+lead_to_web_ui(struct request *r)
+{
+	struct buf *h = &r->reply.headers;
+
+	reply_status(&r->reply, 302, "Found");
+	buf_add_str(h, "Location: ");
+	buf_add_slice(h, buf_slice(&r->base));
+	buf_add_str(h, "/web/index.html\r\n");
+	r->reply.content_type = "text/plain; charset=utf-8";
+	buf_add_str(&r->reply.body, "Moved");
+}
+
+const struct resource h_node_resources[] = {
+    {"/ping", "GET, OPTIONS", {GET(&media_info, ping)}},
+    {"/info", "GET, OPTIONS", {GET(&media_info, info)}},
+    {"/info/options", "GET, OPTIONS", {GET(&media_info, show_options)}},
+    {"/sys/subsystems", "GET, OPTIONS", {GET(&media_json, subsystems)}},
+    {"/openapi.json", "GET, OPTIONS", {GET(NULL, openapi)}},
+    {"/", "GET, OPTIONS", {GET(NULL, lead_to_web_ui)}},
+    {"/web", "GET, OPTIONS", {GET(NULL, lead_to_web_ui)}},
+    {.path = NULL},
+};

@@ -1,0 +1,23 @@
+/*
+ * live_feed - a feed that stays open: what there is, then what comes.
+ *
+ * See docs/live-feeds.md.  It is sent in pieces, as server-sent events, and
+ * waits without a thread in between.
+ */
+#ifndef FCGI_HTTP_LIVE_FEED_H
+#define FCGI_HTTP_LIVE_FEED_H
+
+#include "store/base/slice.h"
+
+struct request;
+
+/*
+ * Serve a request for a stream, or $all, from its start or on: it is answered,
+ * or waits in PARKING_LIVE.
+ */
+void live_serve(struct request *, struct slice stream);
+
+/* One that cannot go on, as its reply says: tell its client before the end. */
+void live_break_off(struct request *);
+
+#endif

@@ -1,0 +1,33 @@
+/*
+ * multi_append - one request that appends to several streams, whole or not at
+ * all.
+ *
+ * What rill-projector sends for a projection is written with the rights of who
+ * made that, but for the streams that projections have of their own.  Of the
+ * system's streams it writes to no others; to the metadata of ordinary ones
+ * only as their first, with "expectedVersion": -1.  What is refused is answered
+ * with 409 and "refused": true, so that it can be left out.
+ */
+#ifndef FCGI_HTTP_MULTI_APPEND_H
+#define FCGI_HTTP_MULTI_APPEND_H
+
+#include <stdbool.h>
+
+#include "store/base/slice.h"
+
+struct append;
+struct request;
+
+/* The handler of POST /streams. */
+void several_append(struct request *);
+
+/*
+ * False: such a request cannot name this stream, and the reply says why. Nobody
+ * can write to $all, nor expect a version of it.
+ */
+bool several_check_name(struct request *, struct slice stream);
+
+/* Say why a list of appends was ERR_INVALID. */
+void several_refuse_invalid(struct request *, const struct append *);
+
+#endif

@@ -1,0 +1,37 @@
+/*
+ * subscription_doc - what is told of consumer groups, in JSON or XML.
+ *
+ * Members and their order are the reference's; JSON has a few more.
+ */
+#ifndef FCGI_HTTP_SUBSCRIPTION_DOC_H
+#define FCGI_HTTP_SUBSCRIPTION_DOC_H
+
+#include <stdbool.h>
+
+#include "fcgi/http/json_out.h"
+#include "store/base/buf.h"
+#include "store/subscriptions/status.h"
+
+struct subscription_doc {
+	struct json_out out;
+	struct slice base; /* what links begin with */
+	bool is_xml;
+};
+
+/* The address of a group, escaped. */
+void subscription_doc_url(
+    struct buf *, struct slice base, struct slice stream, struct slice name);
+
+/* All of one group, as a document. */
+void subscription_doc_detail(struct subscription_doc *, const struct status *);
+
+/* A list, with a summary of each. */
+void subscription_doc_begin_list(struct subscription_doc *);
+void subscription_doc_add(struct subscription_doc *, const struct status *);
+void subscription_doc_end_list(struct subscription_doc *);
+
+/* What came of a command: the reference's name for it, and a sentence. */
+void subscription_doc_result(
+    struct subscription_doc *, const char *result, const char *reason);
+
+#endif

@@ -1,0 +1,435 @@
+/*
+ * users - /users/: accounts.
+ */
+#include "config.h"
+
+#include "fcgi/auth/auth.h"
+#include "fcgi/http/caching.h"
+#include "fcgi/http/json_out.h"
+#include "fcgi/http/media.h"
+#include "fcgi/http/routes.h"
+#include "fcgi/http/user_body.h"
+#include "fcgi/http/xml_out.h"
+#include "fcgi/server/intake.h"
+#include "fcgi/server/request.h"
+#include "fcgi/server/server.h"
+#include "fcgi/server/uri.h"
+#include "fcgi/service/accounts.h"
+#include "store/accounts/account.h"
+#include "store/accounts/users.h"
+#include "store/base/clock.h"
+#include "store/base/conf.h"
+#include "store/base/identity.h"
+
+/* How the reference answers what comes of a command; others are errors. */
+static const struct {
+	enum err err;
+	int status;
+	const char *reason;
+	const char *error;
+} outcomes[] = {
+    {ERR_OK, 200, "OK", "Success"},
+    {ERR_NO_STREAM, 404, "Not Found", "NotFound"},
+    {ERR_TAKEN, 409, "Conflict", "Conflict"},
+    {ERR_DENIED, 401, "Unauthorized", "Unauthorized"},
+    {ERR_CORRUPT, 500, "Internal Server Error", "Error"},
+};
+
+/* The reference's documents. */
+static const struct kind {
+	const char *root; /* in XML */
+	int64_t id;       /* a counter of the reference; clients ignore it */
+} update = {"UpdateResult", 50}, details = {"UserDetailsResult", 51},
+  all = {"AllUserDetailsResult", 52}, current = {"UserDetailsResult", 53};
+
+/* One that is printed into the reply, with its members in their order. */
+struct document {
+	struct request *request;
+	struct json_out out;
+};
+
+static struct document
+begin_document(struct request *r)
+{
+	struct document d = {r, {.buf = &r->reply.body}};
+
+	json_out_open(&d.out, '{');
+	return d;
+}
+
+static void
+end_document(struct document *d, const struct kind *kind, const char *error)
+{
+	struct request *r = d->request;
+
+	json_out_bool_member(
+	    &d->out, "success", slice_is(slice_str(error), "Success"));
+	json_out_string_member(&d->out, "error", slice_str(error));
+	json_out_int_member(&d->out, "msgTypeId", kind->id);
+	json_out_close(&d->out, '}');
+	r->reply.content_type = media_content_type(r->wanted);
+	if (r->wanted.type == MEDIA_TEXT_XML)
+		xml_out_replace(&r->reply.body, kind->root);
+}
+
+/* What became of a command, or why there is nothing to show. */
+static void
+answer_outcome(
+    struct request *r, const struct kind *kind, struct slice login, enum err e)
+{
+	const size_t n = sizeof(outcomes) / sizeof(outcomes[0]);
+	struct document d;
+	size_t i = 0;
+
+	while (i < n && outcomes[i].err != e)
+		i++;
+	if (i == n) {
+		reply_error(&r->reply, e);
+		return;
+	}
+	reply_status(&r->reply, outcomes[i].status, outcomes[i].reason);
+	if (e == ERR_DENIED)
+		reply_challenge(&r->reply);
+	buf_reset(&r->reply.body);
+	d = begin_document(r);
+	if (login.p != NULL)
+		json_out_string_member(&d.out, "loginName", login);
+	end_document(&d, kind, outcomes[i].error);
+}
+
+/* The address of an account, or of what can be done with it. */
+static void
+add_url(struct buf *b, const struct request *r, struct slice login,
+    const char *path)
+{
+	buf_add_slice(b, buf_slice(&r->base));
+	buf_add_str(b, "/users/");
+	uri_escape(b, login);
+	buf_add_str(b, path);
+}
+
+static void
+add_links(struct document *d, const struct account *a)
+{
+	const struct {
+		const char *path, *relation;
+	} links[] = {{"/command/reset-password", "reset-password"},
+	    {"/command/change-password", "change-password"}, {"", "edit"},
+	    {"", "delete"},
+	    {a->is_disabled ? "/command/enable" : "/command/disable",
+		a->is_disabled ? "enable" : "disable"}};
+	struct buf url = {0};
+	size_t i;
+
+	json_out_open_member(&d->out, "links", '[');
+	for (i = 0; i < sizeof(links) / sizeof(links[0]); i++) {
+		buf_reset(&url);
+		add_url(&url, d->request, a->login, links[i].path);
+		json_out_open_item(&d->out, '{');
+		json_out_string_member(&d->out, "href", buf_slice(&url));
+		json_out_string_member(
+		    &d->out, "rel", slice_str(links[i].relation));
+		json_out_close(&d->out, '}');
+	}
+	json_out_close(&d->out, ']');
+	buf_fini_part(&url, d->out.buf);
+}
+
+static void
+add_names(struct document *d, const struct account *a)
+{
+	size_t i;
+
+	json_out_open(&d->out, '{');
+	json_out_string_member(&d->out, "loginName", a->login);
+	if (a->full_name.p != NULL)
+		json_out_string_member(&d->out, "fullName", a->full_name);
+	if (a->groups == NULL)
+		return;
+	json_out_open_member(&d->out, "groups", '[');
+	for (i = 0; i < a->ngroups; i++) {
+		json_out_item(&d->out);
+		json_out_string(&d->out, a->groups[i]);
+	}
+	json_out_close(&d->out, ']');
+}
+
+/*
+ * An account, with the links by which it is changed.  That of who asks has
+ * none, but its time, such as 2018-08-23T09:08:40.499762+00:00; all other
+ * documents end theirs with a Z.
+ */
+static void
+add_account(struct document *d, const struct account *a, bool is_own)
+{
+	static const char zone[] = "+00:00";
+	char time[CLOCK_TEXT_SIZE + sizeof(zone)];
+
+	add_names(d, a);
+	if (is_own) {
+		memcpy(time + clock_print(time, a->mark.updated) - 1, zone,
+		    sizeof(zone));
+		json_out_string_member(
+		    &d->out, "dateLastUpdated", slice_str(time));
+	}
+	json_out_bool_member(&d->out, "disabled", a->is_disabled);
+	if (!is_own)
+		add_links(d, a);
+	json_out_close(&d->out, '}');
+}
+
+/* An account_each_f. */
+static void
+add_item(void *arg, const struct account *a)
+{
+	struct document *d = arg;
+
+	json_out_item(&d->out);
+	add_account(d, a, false);
+}
+
+/*
+ * No cache may keep the documents that follow: they are for who asked, and as
+ * things are now.
+ */
+static void
+list_accounts(struct request *r)
+{
+	struct document d = begin_document(r);
+	enum err e;
+
+	json_out_open_member(&d.out, "data", '[');
+	e = accounts_list(r, add_item, &d);
+	if (e != ERR_OK) {
+		answer_outcome(r, &details, slice(NULL, 0), e);
+		return;
+	}
+	json_out_close(&d.out, ']');
+	end_document(&d, &all, "Success");
+	caching_never(r);
+}
+
+/* The one that the path names, or of who asks: that is /users/$current. */
+static void
+show_account(struct request *r)
+{
+	struct slice login = r->args[0];
+	bool is_own = login.p == NULL;
+	struct document d;
+	struct account *a = NULL;
+	enum err e = ERR_DENIED;
+
+	if (!is_own || r->who != NULL)
+		e = accounts_read(
+		    r, is_own ? identity_login(r->who) : login, &a);
+	if (e != ERR_OK) {
+		answer_outcome(r, &details, slice(NULL, 0), e);
+		return;
+	}
+	d = begin_document(r);
+	json_out_name(&d.out, "data");
+	add_account(&d, a, is_own);
+	end_document(&d, is_own ? &current : &details, "Success");
+	caching_never(r);
+	account_free(&a);
+}
+
+/*
+ * The login in the path.  /users/$current is a resource of its own, which has
+ * no argument.
+ */
+static struct slice
+login_of(const struct request *r)
+{
+	return r->args[0].p != NULL ? r->args[0] : slice_str("$current");
+}
+
+typedef void command_f(struct request *, const struct user_body *);
+
+/*
+ * The right to do it is checked before the body is read, so who lacks it learns
+ * nothing of what is wrong there.
+ */
+static void
+run_with_body(struct request *r, command_f *run, bool is_for_all)
+{
+	struct user_body b = {.ngroups = 0};
+	enum err e;
+
+	if (!intake_read(r, USER_BODY_MAX))
+		return;
+	e = user_body_read(&b, buf_slice(&r->body), r->sent == MEDIA_TEXT_XML);
+	if (r->uri.nsegments > 1) /* the login in the path counts */
+		b.login = login_of(r);
+	if (!is_for_all && !identity_is_admin(r->who))
+		answer_outcome(r, &update, b.login, ERR_DENIED);
+	else if (e != ERR_OK && e != ERR_INVALID)
+		reply_error(&r->reply, e);
+	else if (e == ERR_INVALID)
+		reply_refuse_why(&r->reply, 400, "Bad Request", b.why);
+	else
+		run(r, &b);
+	user_body_fini(&b);
+	if (r->body.n > 0)
+		explicit_bzero(r->body.p, r->body.n);
+}
+
+static struct user_wish
+wish_of(const struct user_body *b)
+{
+	return (struct user_wish){.login = b->login,
+	    .full_name = b->full_name,
+	    .groups = b->has_groups ? b->groups : NULL,
+	    .ngroups = b->ngroups,
+	    .password = b->password};
+}
+
+static void
+run_create(struct request *r, const struct user_body *b)
+{
+	struct buf *h = &r->reply.headers;
+	struct user_wish w = wish_of(b);
+	enum err e;
+
+	if (!accounts_create(r, &w, &e))
+		return;
+	answer_outcome(r, &update, w.login, e);
+	if (e == ERR_OK) {
+		reply_status(&r->reply, 201, "Created");
+		buf_add_str(h, "Location: ");
+		add_url(h, r, w.login, "\r\n");
+	}
+}
+
+static void
+run_update(struct request *r, const struct user_body *b)
+{
+	struct user_wish w = wish_of(b);
+	enum err e;
+
+	if (accounts_update(r, &w, &e))
+		answer_outcome(r, &update, w.login, e);
+}
+
+static void
+run_reset(struct request *r, const struct user_body *b)
+{
+	enum err e;
+
+	if (accounts_reset_password(r, b->login, b->new_password, &e))
+		answer_outcome(r, &update, b->login, e);
+}
+
+static void
+run_change(struct request *r, const struct user_body *b)
+{
+	struct users_passwords p = {b->current_password, b->new_password};
+	enum err e;
+
+	if (p.current.p == NULL)
+		reply_refuse_why(&r->reply, 400, "Bad Request",
+		    "\"currentPassword\" and \"newPassword\" are required.");
+	else if (accounts_change_password(r, b->login, &p, &e))
+		answer_outcome(r, &update, b->login, e);
+}
+
+static void
+create_account(struct request *r)
+{
+	run_with_body(r, run_create, false);
+}
+
+static void
+update_account(struct request *r)
+{
+	run_with_body(r, run_update, false);
+}
+
+static void
+run_without_body(struct request *r, accounts_command_f *f)
+{
+	struct slice login = login_of(r);
+
+	answer_outcome(r, &update, login, accounts_command(r, login, f));
+}
+
+static void
+delete_account(struct request *r)
+{
+	run_without_body(r, users_delete);
+}
+
+/* The one that the last part of the path names. */
+static void
+run_command(struct request *r)
+{
+	struct slice name = r->uri.segments[3];
+
+	if (slice_is(name, "disable"))
+		run_without_body(r, users_disable);
+	else if (slice_is(name, "enable"))
+		run_without_body(r, users_enable);
+	else if (slice_is(name, "reset-password"))
+		run_with_body(r, run_reset, false);
+	else
+		run_with_body(r, run_change, true);
+}
+
+/* For the web UI, which warns of it. */
+static void
+look_for_default(struct request *r)
+{
+	bool is_there = false;
+	enum err e;
+
+	if (!identity_is_admin(r->who)) {
+		reply_refuse_why(&r->reply, 401, "Unauthorized",
+		    "Only members of $admins can read this.");
+		return;
+	}
+	if (!auth_enter(r, slice("", 0)))
+		return;
+	e = users_look_for_default(r->server->store, &is_there);
+	auth_leave(r, slice("", 0), AUTH_UNKNOWN);
+	if (e != ERR_OK) {
+		reply_error(&r->reply, e);
+		return;
+	}
+	r->reply.content_type = "application/json; charset=utf-8";
+	reply_header(&r->reply, "Cache-Control", "no-store");
+	buf_add_str(&r->reply.body,
+	    is_there ? "{\"isInUse\": true}" : "{\"isInUse\": false}");
+}
+
+/*
+ * Accounts are enabled and disabled by PUT as well, as the reference's newer
+ * documentation has it.
+ */
+const struct resource h_users_resources[] = {
+    {"/users", "GET, POST, OPTIONS",
+	{GET(&media_jx, list_accounts),
+	    POST(&media_jx, &media_jx, create_account)}},
+    {"/users/", "GET, POST, OPTIONS",
+	{GET(&media_jx, list_accounts),
+	    POST(&media_jx, &media_jx, create_account)}},
+    {"/users/$current", "GET, PUT, DELETE, OPTIONS",
+	{GET(&media_jx, show_account),
+	    PUT(&media_jx, &media_jx, update_account),
+	    DELETE(&media_jx, delete_account)}},
+    {"/users/*", "GET, PUT, DELETE, OPTIONS",
+	{GET(&media_jx, show_account),
+	    PUT(&media_jx, &media_jx, update_account),
+	    DELETE(&media_jx, delete_account)}},
+    {"/users/*/command/disable", "POST, OPTIONS",
+	{POST(NULL, &media_jx, run_command),
+	    PUT(NULL, &media_jx, run_command)}},
+    {"/users/*/command/enable", "POST, OPTIONS",
+	{POST(NULL, &media_jx, run_command),
+	    PUT(NULL, &media_jx, run_command)}},
+    {"/users/*/command/reset-password", "POST, OPTIONS",
+	{POST(&media_jx, &media_jx, run_command)}},
+    {"/users/*/command/change-password", "POST, OPTIONS",
+	{POST(&media_jx, &media_jx, run_command)}},
+    {"/admin/default-password", "GET, OPTIONS", {GET(NULL, look_for_default)}},
+    {.path = NULL},
+};

@@ -1,0 +1,130 @@
+#include "config.h"
+
+#include <stdlib.h>
+
+#include "fcgi/server/intake.h"
+#include "fcgi/server/parking.h"
+#include "fcgi/server/request.h"
+#include "fcgi/server/server.h"
+#include "fcgi/service/pending.h"
+#include "store/base/log.h"
+#include "store/node/role.h"
+#include "store/node/store.h"
+#include "store/node/submit.h"
+
+/*
+ * How long a web server may take nothing of an answer: other requests wait for
+ * this thread.  A socket has room for such an answer.
+ */
+#define ANSWERING_MS 100
+
+void
+pending_leave(struct request *r, pending_answer_f *answer)
+{
+	r->pending.answer = answer;
+	request_step(r, REQUEST_WRITING);
+}
+
+void
+pending_leave_append(
+    struct request *r, const struct append *a, pending_answer_f *answer)
+{
+	r->pending.append = *a;
+	r->pending.change = (struct change){.appends = &r->pending.append};
+	pending_leave(r, answer);
+}
+
+void
+pending_leave_task(
+    struct request *r, const struct task *t, pending_answer_f *answer)
+{
+	r->pending.task = *t;
+	r->pending.change = (struct change){.tasks = &r->pending.task};
+	pending_leave(r, answer);
+}
+
+void
+pending_forget(struct request *r)
+{
+	struct pending *p = &r->pending;
+
+	free(p->ids);
+	p->ids = NULL;
+	append_list_fini(&p->list);
+	body_fini(&p->body);
+	p->answers_slowly = false;
+}
+
+bool
+pending_may_park(struct server *server)
+{
+	return !role_has_peers(store_role(server->store)) &&
+	       parking_has_place(server->parking, PARKING_APPEND);
+}
+
+/* Called by the writer when it is through with the change. */
+static void
+note_result(void *arg, enum err e)
+{
+	struct request *r = arg;
+
+	r->pending.result = e;
+	parking_call(r);
+}
+
+/*
+ * Hand the change to the writer.  True: from now on it may be answered at any
+ * moment.  False: the writer takes no more.
+ */
+static bool
+hand_over(struct request *r)
+{
+	request_step(r, REQUEST_PARKED);
+	log_about(NULL);
+	if (submit_change_later(
+		r->server->store, &r->pending.change, note_result, r) == ERR_OK)
+		return true;
+	request_step(r, REQUEST_WRITING);
+	log_about(r->id);
+	return false;
+}
+
+/* Returns another request to go on with; NULL: this one is not parked. */
+static struct request *
+park_request(struct request *r)
+{
+	struct request *other;
+
+	if (!submit_would_wait(r->server->store) || r->pending.answers_slowly ||
+	    !intake_skip(r) ||
+	    (other = parking_swap(r, PARKING_APPEND)) == NULL)
+		return NULL;
+	request_pass_on(r, other);
+	if (hand_over(r))
+		return other;
+	parking_swap_back(r, other);
+	return NULL;
+}
+
+struct request *
+pending_carry_out(struct request *r)
+{
+	struct request *other = park_request(r);
+
+	if (other != NULL)
+		return other;
+	r->pending.answer(
+	    r, submit_change(r->server->store, &r->pending.change));
+	pending_forget(r);
+	return NULL;
+}
+
+void
+pending_answer(struct request *r)
+{
+	request_resume(r);
+	r->answering_ms = ANSWERING_MS;
+	r->pending.answer(r, r->pending.result);
+	pending_forget(r);
+	request_end(r);
+}

@@ -1,0 +1,38 @@
+/*
+ * projection_owner - who made a projection, and what follows from that.
+ *
+ * A definition keeps it as three texts: "maker", as fcgi/auth/maker.h has it,
+ * "login", for people, and "runAs", in which nodes of version 0.2 look for
+ * "login; group, group".
+ */
+#ifndef FCGI_SERVICE_PROJECTION_OWNER_H
+#define FCGI_SERVICE_PROJECTION_OWNER_H
+
+#include <stdbool.h>
+
+struct json_t; /* jansson's */
+struct request;
+
+/*
+ * Whether somebody may change a projection, or see it.  Members of $admins may
+ * change all, and others their own transient ones.  Everybody may see those
+ * that are not transient, and those that they may change.
+ */
+bool projection_may_change(const struct request *, const struct json_t *);
+bool projection_may_see(const struct request *, const struct json_t *);
+
+/* Note whoever asks as the maker of a definition. */
+void projection_set_maker(const struct request *, struct json_t *definition);
+
+/*
+ * The same if who made it asks, and came by ES-TrustedAuth: there is no account
+ * that tells his groups of now.  Or if a member of $admins may adopt it, asks,
+ * and it says of nobody, or of an account that cannot act any more.
+ */
+void projection_renew_maker(
+    const struct request *, struct json_t *definition, bool may_adopt);
+
+/* Who asks, for rill-projector; the caller drops it. */
+struct json_t *projection_asker(const struct request *);
+
+#endif

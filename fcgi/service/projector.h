@@ -1,0 +1,48 @@
+/*
+ * projector - asking rill-projector, which alone knows JavaScript.
+ *
+ * DATA/projector.socket is a Unix stream socket that only the node's user can
+ * open.  A connection carries one question, a line of JSON,
+ *
+ *   {"check": "fromAll().when(...)"}
+ *   {"try": "fromAll().when(...)", "emits": false, "as": "$account;7;ann"}
+ *
+ * and one answer, up to the connection's end:
+ *
+ *   {"definition": {...}}     to the first: what the source reads
+ *   {"outcome": "..."}        to the second: a document about what came of the
+ *                             newest events that "as" (maker.h) may read
+ *   {"fault": "Line 3: ..."}  the source cannot be run
+ *   {}                        there are too many questions
+ */
+#ifndef FCGI_SERVICE_PROJECTOR_H
+#define FCGI_SERVICE_PROJECTOR_H
+
+#include <stdbool.h>
+
+#include "store/base/err.h"
+
+struct json_t; /* jansson's */
+
+#define PROJECTOR_SOCKET "projector.socket"
+
+/* What is said where it does not answer. */
+#define PROJECTOR_MISSING                                                      \
+	"rill-projector is not running on this node; \"systemctl status "      \
+	"rill-projector\" shows why. If there is no such unit, install the "   \
+	"package rill-projections, or nodejs if you start the node with rill " \
+	"or make run."
+
+/* Whether it runs on this node: folder is the store's. */
+bool projector_is_there(const char *folder);
+
+/*
+ * Ask it, once it listens: a node that has just started is given two seconds.
+ * The question is dropped, *answer is the caller's to drop.  ERR_NO_STREAM: it
+ * has never run here.  ERR_UNAVAILABLE: it does not answer.  ERR_INVALID: the
+ * question is NULL, since a text in it was not UTF-8.
+ */
+enum err projector_ask(
+    const char *folder, struct json_t *question, struct json_t **answer);
+
+#endif

@@ -1,0 +1,107 @@
+#include "config.h"
+
+#include "fcgi/http/entry.h"
+#include "fcgi/tcp/messages.h"
+#include "store/base/clock.h"
+#include "store/events/message.h"
+#include "store/events/page.h"
+
+/* DateTime.ToBinary() of .NET at the beginning of 1970, in UTC. */
+#define DOTNET_1970 (INT64_C(621355968000000000) + (INT64_C(1) << 62))
+
+void
+tcp_answer_add(struct buf *b, struct relay head, const ProtobufCMessage *m)
+{
+	uint8_t *to;
+
+	head.payload.n = protobuf_c_message_get_packed_size(m);
+	relay_add_head(b, &head);
+	if ((to = (uint8_t *)buf_room(b, head.payload.n)) != NULL)
+		buf_end(b, (char *)to + protobuf_c_message_pack(m, to));
+}
+
+struct relay
+tcp_answer_to(const struct relay *request)
+{
+	return (struct relay){
+	    .command = request->command == TCP_READ_FILTERED_BACK
+			   ? TCP_READ_FILTERED_BACK_ANSWER
+			   : request->command + 1,
+	    .note = request->note};
+}
+
+void
+tcp_answer_refusal(struct buf *b, uint64_t note, struct slice why)
+{
+	relay_add(b, &(struct relay){TCP_BAD_REQUEST, 0, note, why});
+}
+
+void
+tcp_answer_dropped(struct buf *b, Pb__TcpDropped__Reason reason)
+{
+	Pb__TcpDropped m = PB__TCP_DROPPED__INIT;
+
+	m.reason = reason;
+	tcp_answer_add(b, (struct relay){.command = TCP_DROPPED}, &m.base);
+}
+
+int64_t
+tcp_answer_number(unsigned int flags, int64_t number)
+{
+	return (flags & RELAY_NARROW) != 0 && number == EVENT_NUMBER_TOMB
+		   ? INT32_MAX
+		   : number;
+}
+
+struct guid
+tcp_answer_guid(const unsigned char b[16])
+{
+	struct guid id = {{b[3], b[2], b[1], b[0], b[5], b[4], b[7], b[6]}};
+
+	memcpy(id.b + 8, b + 8, 8);
+	return id;
+}
+
+/* The id is room for that of the event. */
+static void
+set_record(Pb__TcpRecord *m, struct guid *id, const struct event *ev,
+    struct slice stream)
+{
+	*id = tcp_answer_guid(ev->id.b);
+	*m = (Pb__TcpRecord)PB__TCP_RECORD__INIT;
+	m->stream = message_bytes(stream);
+	m->number = ev->number;
+	m->id = message_bytes(slice(id->b, sizeof(id->b)));
+	m->type = message_bytes(ev->type);
+	m->is_json = m->metadata_is_json = entry_data_is_json(ev);
+	m->data = message_bytes(ev->data);
+	m->metadata = message_bytes(ev->metadata);
+	m->created = (int64_t)((uint64_t)DOTNET_1970 + (uint64_t)ev->created);
+	m->created_ms = ev->created / (CLOCK_TICKS_PER_S / 1000);
+}
+
+/* Of a link that was followed the event is what it leads to. */
+void
+tcp_answer_set_event(
+    struct tcp_event *t, unsigned int flags, const struct entry *e)
+{
+	t->message = (Pb__TcpEvent)PB__TCP_EVENT__INIT;
+	if (e->link != LINK_BROKEN) {
+		set_record(&t->event, &t->event_id, entry_subject(e),
+		    entry_subject_stream(e));
+		t->event.number = tcp_answer_number(flags, t->event.number);
+		t->message.event = &t->event;
+	}
+	if (e->link != LINK_NONE) {
+		set_record(&t->link, &t->link_id, &e->event, e->stream);
+		t->message.link = &t->link;
+	}
+}
+
+void
+tcp_answer_set_position(struct tcp_event *t, const struct entry *e)
+{
+	t->message.has_commit = t->message.has_prepare = true;
+	t->message.commit = t->message.prepare =
+	    (int64_t)MESSAGE_POSITION(e->event.position);
+}

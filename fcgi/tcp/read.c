@@ -1,0 +1,364 @@
+#include "config.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "fcgi/tcp/messages.h"
+#include "fcgi/tcp/read.h"
+#include "store/base/alloc.h"
+#include "store/events/expression.h"
+#include "store/events/message.h"
+#include "store/events/page.h"
+
+#define NEWEST (-1) /* as a number, and as a position */
+
+static void
+refuse_read(struct tcp_read *t, const char *why)
+{
+	t->outcome = ERR_INVALID;
+	snprintf(t->why, sizeof(t->why), "%s", why);
+}
+
+bool
+tcp_read_filter(const Pb__TcpFilter *m, struct filter *f, struct page *pg,
+    char why[PATTERN_WHY_SIZE])
+{
+	struct expression x = {.is_of_type = m != NULL && m->is_of_type};
+	struct slice *texts;
+	void *room;
+	size_t i;
+
+	if (m == NULL || m->n_texts == 0 ||
+	    page_alloc(pg, m->n_texts * sizeof(*texts), &room) != ERR_OK) {
+		snprintf(why, PATTERN_WHY_SIZE,
+		    "The filter has neither a regular expression nor "
+		    "prefixes.");
+		return false;
+	}
+	texts = room;
+	for (i = 0; i < m->n_texts; i++)
+		texts[i] = message_text(m->texts[i]);
+	x.prefixes = texts;
+	x.nprefixes = m->has_prefixes ? m->n_texts : 1;
+	if (!m->has_prefixes)
+		x.regex = texts[0];
+	return expression_to_filter(&x, f, why);
+}
+
+static void
+take_count(struct tcp_read *t, int32_t count)
+{
+	if (count < 1 || count > PAGE_MAX_EVENTS)
+		refuse_read(t, "A read must request 1 to 4096 events.");
+	else
+		t->reading.n = (size_t)count;
+}
+
+static void
+take_stream(struct tcp_read *t, ProtobufCBinaryData name, int64_t from)
+{
+	struct reading *rd = &t->reading;
+
+	buf_add_slice(&t->name, message_text(name));
+	rd->source.name = buf_slice(&t->name);
+	rd->from = from;
+	rd->at_end = from == NEWEST && rd->is_back;
+	if (from < 0 && !rd->at_end)
+		refuse_read(t, "The event number must be 0 or more, or -1 (the "
+			       "newest) when reading backward.");
+}
+
+static void
+take_position(struct tcp_read *t, int64_t commit, int64_t prepare)
+{
+	struct reading *rd = &t->reading;
+
+	t->is_all = rd->goes_on = true;
+	t->commit = commit;
+	t->prepare = prepare;
+	rd->source.name = slice_str("$all");
+	rd->at_end = commit == NEWEST && prepare == NEWEST;
+	if (commit >= 0 && prepare >= 0)
+		rd->from = message_place((uint64_t)commit, (uint64_t)prepare) -
+			   rd->is_back;
+	else if (!rd->at_end)
+		refuse_read(t, "A position must not be negative, except for "
+			       "(-1, -1), which means the end.");
+}
+
+static bool
+read_event(struct tcp_read *t, const Pb__TcpReadEvent *m)
+{
+	if (m == NULL)
+		return false;
+	t->reading.is_back = true;
+	t->reading.n = 1;
+	t->reading.source.follows_links = m->resolve_links;
+	t->needs_master = m->needs_master;
+	take_stream(t, m->stream, m->number);
+	return true;
+}
+
+static bool
+read_stream(struct tcp_read *t, const Pb__TcpReadStream *m)
+{
+	if (m == NULL)
+		return false;
+	t->reading.source.follows_links = m->resolve_links;
+	t->needs_master = m->needs_master;
+	take_stream(t, m->stream, m->from);
+	take_count(t, m->count);
+	return true;
+}
+
+static bool
+read_all(struct tcp_read *t, const Pb__TcpReadAll *m)
+{
+	if (m == NULL)
+		return false;
+	t->reading.source.follows_links = m->resolve_links;
+	t->needs_master = m->needs_master;
+	take_position(t, m->commit, m->prepare);
+	take_count(t, m->count);
+	return true;
+}
+
+static bool
+read_filtered(struct tcp_read *t, const Pb__TcpReadFiltered *m)
+{
+	if (m == NULL)
+		return false;
+	t->reading.source.follows_links = m->resolve_links;
+	t->needs_master = m->needs_master;
+	if (!tcp_read_filter(m->filter, &t->filter, t->reading.page, t->why))
+		t->outcome = ERR_INVALID;
+	take_position(t, m->commit, m->prepare);
+	take_count(t, m->count);
+	return true;
+}
+
+static bool
+read_request(struct tcp_read *t, struct slice s, struct page *pg)
+{
+	switch (t->request.command) {
+	case TCP_READ_EVENT:
+		return read_event(
+		    t, message_read(&pb__tcp_read_event__descriptor, s, pg));
+	case TCP_READ_STREAM:
+	case TCP_READ_STREAM_BACK:
+		return read_stream(
+		    t, message_read(&pb__tcp_read_stream__descriptor, s, pg));
+	case TCP_READ_ALL:
+	case TCP_READ_ALL_BACK:
+		return read_all(
+		    t, message_read(&pb__tcp_read_all__descriptor, s, pg));
+	case TCP_READ_FILTERED:
+	case TCP_READ_FILTERED_BACK:
+		return read_filtered(
+		    t, message_read(&pb__tcp_read_filtered__descriptor, s, pg));
+	default:
+		return false;
+	}
+}
+
+bool
+tcp_read_init(struct tcp_read *t, const struct relay *m, struct page *pg)
+{
+	bool is_read;
+
+	*t = (struct tcp_read){.request = *m,
+	    .reading = {.source.filter = &t->filter,
+		.is_back = m->command == TCP_READ_STREAM_BACK ||
+			   m->command == TCP_READ_ALL_BACK ||
+			   m->command == TCP_READ_FILTERED_BACK,
+		.page = pg}};
+	is_read = read_request(t, m->payload, pg);
+	page_reset(pg);
+	return is_read && !buf_failed(&t->name);
+}
+
+void
+tcp_read_fini(struct tcp_read *t)
+{
+	filter_fini(&t->filter);
+	buf_fini(&t->name);
+}
+
+/* The events of the page, in the order of the read; free both arrays. */
+struct told_events {
+	struct tcp_event *all;
+	Pb__TcpEvent **list;
+	size_t n;
+};
+
+static struct told_events
+list_events(const struct tcp_read *t)
+{
+	struct page *pg = t->reading.page;
+	struct told_events e = {.n = t->outcome == ERR_OK ? page_count(pg) : 0};
+	const struct entry *entry;
+	size_t i;
+
+	e.all = xmalloc((e.n + 1) * sizeof(*e.all));
+	e.list = xmalloc((e.n + 1) * sizeof(*e.list));
+	for (i = 0; i < e.n; i++) {
+		entry = page_entry(pg, t->reading.is_back ? e.n - 1 - i : i);
+		tcp_answer_set_event(&e.all[i], t->request.flags, entry);
+		if (t->is_all)
+			tcp_answer_set_position(&e.all[i], entry);
+		e.list[i] = &e.all[i].message;
+	}
+	return e;
+}
+
+static void
+answer_event(
+    struct buf *b, const struct tcp_read *t, const struct told_events *e)
+{
+	Pb__TcpEventRead m = PB__TCP_EVENT_READ__INIT;
+	Pb__TcpEvent none = PB__TCP_EVENT__INIT;
+
+	m.event = e->n > 0 ? e->list[0] : &none;
+	if (t->outcome == ERR_NO_EVENT)
+		m.result = PB__TCP_EVENT_READ__RESULT__NO_EVENT;
+	else if (t->outcome == ERR_NO_STREAM)
+		m.result = PB__TCP_EVENT_READ__RESULT__NO_STREAM;
+	else if (t->outcome == ERR_DELETED)
+		m.result = PB__TCP_EVENT_READ__RESULT__DELETED;
+	else if (t->outcome == ERR_DENIED)
+		m.result = PB__TCP_EVENT_READ__RESULT__DENIED;
+	else if (t->outcome != ERR_OK)
+		m.result = PB__TCP_EVENT_READ__RESULT__FAILED;
+	m.has_why = t->outcome == ERR_INVALID;
+	m.why = message_bytes(slice_str(t->why));
+	tcp_answer_add(b, tcp_answer_to(&t->request), &m.base);
+}
+
+/* Where to go on: not among numbers that are hidden, nor beyond the last. */
+static void
+set_next(Pb__TcpStreamRead *m, const struct reading *rd)
+{
+	int64_t next = rd->walk.next;
+
+	m->last = rd->source.stream.last;
+	if (rd->is_back) {
+		next = next < m->last ? next : m->last;
+		m->is_end = next < rd->begin;
+		m->next = m->is_end ? -1 : next;
+	} else {
+		next = next > rd->begin ? next : rd->begin;
+		m->is_end = next > m->last;
+		m->next = m->is_end ? m->last + 1 : next;
+	}
+}
+
+static void
+answer_stream(
+    struct buf *b, const struct tcp_read *t, const struct told_events *e)
+{
+	Pb__TcpStreamRead m = PB__TCP_STREAM_READ__INIT;
+
+	m.events = e->list;
+	m.n_events = e->n;
+	m.next = m.last = -1;
+	m.is_end = true;
+	m.last_position = (int64_t)t->end;
+	if (t->outcome == ERR_OK) {
+		set_next(&m, &t->reading);
+	} else if (t->outcome == ERR_NO_STREAM) {
+		m.result = PB__TCP_STREAM_READ__RESULT__NO_STREAM;
+		m.last = t->reading.source.stream.last; /* if it was deleted */
+	} else if (t->outcome == ERR_DELETED) {
+		m.result = PB__TCP_STREAM_READ__RESULT__DELETED;
+		m.last = tcp_answer_number(t->request.flags, EVENT_NUMBER_TOMB);
+	} else {
+		m.result = t->outcome == ERR_DENIED
+			       ? PB__TCP_STREAM_READ__RESULT__DENIED
+			       : PB__TCP_STREAM_READ__RESULT__FAILED;
+	}
+	m.has_why = t->outcome == ERR_INVALID;
+	m.why = message_bytes(slice_str(t->why));
+	tcp_answer_add(b, tcp_answer_to(&t->request), &m.base);
+}
+
+static void
+set_positions(Pb__TcpAllRead *m, const struct tcp_read *t, bool is_empty)
+{
+	const struct reading *rd = &t->reading;
+	int64_t next = rd->walk.next;
+
+	if (rd->at_end) {
+		m->prepare = rd->source.stream.last + 1;
+		m->commit = m->prepare + 1;
+	}
+	if (!rd->is_back) {
+		m->next_commit = next + 1;
+		m->next_prepare = next;
+	} else {
+		m->next_commit = m->next_prepare =
+		    next < 0 && is_empty ? 0 : next + 2;
+	}
+}
+
+/* With a filter a page may be empty before the end, so it says where that is.
+ */
+static void
+answer_filtered(
+    struct buf *b, const struct tcp_read *t, const Pb__TcpAllRead *all)
+{
+	Pb__TcpFilteredRead m = PB__TCP_FILTERED_READ__INIT;
+	const struct reading *rd = &t->reading;
+
+	m.commit = all->commit;
+	m.prepare = all->prepare;
+	m.events = all->events;
+	m.n_events = all->n_events;
+	m.next_commit = all->next_commit;
+	m.next_prepare = all->next_prepare;
+	m.is_end = t->outcome != ERR_OK ||
+		   (rd->is_back ? rd->walk.next < rd->source.stream.first
+				: rd->walk.next > rd->source.stream.last);
+	m.result = all->result;
+	m.has_why = all->has_why;
+	m.why = all->why;
+	tcp_answer_add(b, tcp_answer_to(&t->request), &m.base);
+}
+
+static void
+answer_all(struct buf *b, const struct tcp_read *t, const struct told_events *e)
+{
+	Pb__TcpAllRead m = PB__TCP_ALL_READ__INIT;
+
+	m.events = e->list;
+	m.n_events = e->n;
+	m.commit = t->commit;
+	m.prepare = t->prepare;
+	m.next_commit = m.next_prepare = -1;
+	if (t->outcome == ERR_OK)
+		set_positions(&m, t, e->n == 0);
+	else
+		m.result = t->outcome == ERR_DENIED
+			       ? PB__TCP_ALL_RESULT__TCP_ALL_DENIED
+			       : PB__TCP_ALL_RESULT__TCP_ALL_FAILED;
+	m.has_why = t->outcome == ERR_INVALID;
+	m.why = message_bytes(slice_str(t->why));
+	if (t->request.command >= TCP_READ_FILTERED)
+		answer_filtered(b, t, &m);
+	else
+		tcp_answer_add(b, tcp_answer_to(&t->request), &m.base);
+}
+
+void
+tcp_read_answer(struct buf *b, const struct tcp_read *t)
+{
+	struct told_events e = list_events(t);
+
+	if (t->is_all)
+		answer_all(b, t, &e);
+	else if (t->request.command == TCP_READ_EVENT)
+		answer_event(b, t, &e);
+	else
+		answer_stream(b, t, &e);
+	free(e.all);
+	free(e.list);
+}

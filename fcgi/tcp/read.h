@@ -1,0 +1,56 @@
+/*
+ * read - what a client of the TCP protocol asks to read, and its answer.
+ *
+ * Its positions are pairs, ordered by the first number and then the second.
+ * The event at our position P - 1 has (P, P), and a read goes on at (P + 1, P),
+ * between that event and the next: clients pass over the event at a position
+ * that they have noted, so the next one's own would lose it.  (P, P + 1) would
+ * do as well, but the clients of .NET and the JVM throw at a pair like that.
+ */
+#ifndef FCGI_TCP_READ_H
+#define FCGI_TCP_READ_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "protocol/relay.h"
+#include "protocol/tcp.pb-c.h"
+#include "store/base/pattern.h"
+#include "store/events/filter.h"
+#include "store/streams/reading.h"
+
+struct tcp_read {
+	struct relay request;
+	struct reading reading; /* all but who asks is filled in */
+	struct filter filter;
+	bool needs_master;
+	bool is_all;
+	int64_t commit, prepare; /* where a read of $all begins */
+	struct buf name;         /* of the stream */
+
+	/* What came of it: ERR_OK, ERR_NO_EVENT, ERR_NO_STREAM, ERR_DELETED,
+	 * ERR_DENIED, or ERR_INVALID, and why. */
+	enum err outcome;
+	char why[PATTERN_WHY_SIZE];
+	uint64_t end; /* behind the last event of all streams */
+};
+
+/*
+ * Take a request to read apart; the page is room for that, and then for the
+ * events.  False: it is malformed, or memory ran out.  Else the outcome may be
+ * ERR_INVALID already.  Pair with tcp_read_fini() in either case.
+ */
+bool tcp_read_init(struct tcp_read *, const struct relay *, struct page *);
+void tcp_read_fini(struct tcp_read *);
+
+/* Add its answer. */
+void tcp_read_answer(struct buf *, const struct tcp_read *);
+
+/*
+ * Fill a whole filter, as expression_to_filter() does; the page is room for
+ * that.
+ */
+bool tcp_read_filter(const Pb__TcpFilter *, struct filter *, struct page *,
+    char why[PATTERN_WHY_SIZE]);
+
+#endif
