@@ -1,7 +1,6 @@
 #include "config.h"
 
 #include <inttypes.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <unistd.h>
 
@@ -316,16 +315,13 @@ check_login(struct sign_in *l)
 	return e;
 }
 
-static void
+static bool
 refuse_early(struct request *r, int64_t wait_ms)
 {
-	int64_t seconds = (wait_ms + 999) / 1000;
-	char why[120];
-
-	snprintf(why, sizeof(why),
-	    "Too many failed logins; try again in %" PRId64 " s.", seconds);
-	reply_refuse_why(&r->reply, 401, "Unauthorized", why);
-	reply_header(&r->reply, "Retry-After", "%" PRId64, seconds);
+	r->failure.retry_after_s = (wait_ms + 999) / 1000;
+	return fail_format(r, ERR_UNAUTHENTICATED,
+	    "Too many failed logins; try again in %" PRId64 " s.",
+	    r->failure.retry_after_s);
 }
 
 /* Whether the login is wrong, and not merely unchecked. */
@@ -339,13 +335,13 @@ static void
 refuse_login(struct request *r, enum err e)
 {
 	if (is_failure(e))
-		reply_refuse_why(&r->reply, 401, "Unauthorized",
+		fail_because(r, ERR_UNAUTHENTICATED,
 		    "The login or password is wrong, or the account is "
 		    "disabled.");
 	else if (e == ERR_NO_STREAM) /* of whom rill-projector acts for */
-		reply_refuse_why(&r->reply, 403, "Forbidden", PROGRAM_NOBODY);
+		fail_because(r, ERR_NO_OWNER, PROGRAM_NOBODY);
 	else
-		reply_error(&r->reply, e);
+		fail_with(r, e);
 }
 
 /*
@@ -389,12 +385,8 @@ static void
 leave_credentials(struct sign_in *l, bool were_right)
 {
 	struct request *r = l->request;
-	bool may_wait = request_has(r, HEADER_ES_LONG_POLL) ||
-			request_has(r, HEADER_ES_MINIMUM_POSITION) ||
-			media_may_wait(request_header(r, HEADER_ACCEPT)) ||
-			r->reply.is_grpc;
 
-	if (!were_right || !may_wait)
+	if (!were_right || !r->protocol->may_wait(r))
 		request_wipe_header(r, HEADER_AUTHORIZATION);
 	else if (!has_waited(l))
 		hide_credentials(r, &l->basic);
@@ -403,7 +395,7 @@ leave_credentials(struct sign_in *l, bool were_right)
 
 /*
  * A browser sends other characters than ASCII in UTF-8 only when a challenge
- * has asked for it.  So a 401 for such a login asks, and the browser tries
+ * has asked for it.  So the refusal of such a login asks, and the browser tries
  * again.
  */
 static bool
@@ -429,7 +421,7 @@ check_basic(struct request *r)
 	struct sign_in l = {.request = r};
 	enum err e = check_credentials(&l);
 
-	r->reply.tells_charset =
+	r->has_non_ascii_login =
 	    !is_ascii(l.basic.login) || !is_ascii(l.basic.password);
 	leave_credentials(&l, e == ERR_OK);
 	if (e == ERR_OK)
@@ -459,9 +451,7 @@ check_again(struct request *r)
 	    r->server->store, identity_login(r->who), &r->account);
 	if (e == ERR_WRONG_VERSION)
 		return check_basic(r);
-	if (e != ERR_OK)
-		reply_error(&r->reply, e);
-	return e == ERR_OK;
+	return e == ERR_OK || fail_with(r, e);
 }
 
 static bool
@@ -512,7 +502,7 @@ auth_holds(struct request *r)
 	if (e == ERR_WRONG_VERSION)
 		e = compare_rights(r);
 	if (e == ERR_WRONG_VERSION)
-		reply_refuse_why(&r->reply, 503, "Server Is Not Ready",
+		fail_because(r, ERR_UNAVAILABLE,
 		    "Your account changed during this read; retry the "
 		    "request.");
 	else if (e != ERR_OK)
@@ -597,10 +587,8 @@ let_anybody(struct request *r)
 	    .groups = &admins,
 	    .ngroups = 1};
 
-	if (identity_new(&r->who, &parts) == ERR_OK)
-		return true;
-	reply_error(&r->reply, ERR_NO_MEMORY);
-	return false;
+	return identity_new(&r->who, &parts) == ERR_OK ||
+	       fail_with(r, ERR_NO_MEMORY);
 }
 
 bool
@@ -609,7 +597,7 @@ auth_check(struct request *r)
 	if (r->poll.waited > 0)
 		return check_again(r);
 	r->account.number = EVENT_NUMBER_NONE;
-	if (r->reply.is_grpc &&
+	if (r->protocol->is_rpc &&
 	    slice_is(request_header(r, HEADER_INSECURE), "1"))
 		return let_anybody(r);
 	if (!request_has(r, HEADER_AUTHORIZATION))
@@ -617,12 +605,12 @@ auth_check(struct request *r)
 		       read_trusted(&r->who,
 			   request_header(r, HEADER_ES_TRUSTED_AUTH)) ==
 			   ERR_OK ||
-		       reply_refuse_why(&r->reply, 401, "Unauthorized",
+		       fail_because(r, ERR_UNAUTHENTICATED,
 			   "ES-TrustedAuth must be a login that does not begin "
 			   "with $, optionally followed by a semicolon and a "
 			   "comma-separated list of groups.");
 	if (is_sent_by_another_site(r))
-		return reply_refuse_why(&r->reply, 400, "Bad Request",
+		return fail_because(r, ERR_INVALID,
 		    "A page on another site sent this request with "
 		    "credentials. If that is intended, have it send "
 		    "Content-Type: application/json.");
@@ -636,14 +624,10 @@ auth_enter(struct request *r, struct slice login)
 	struct auth *auth = r->server->auth;
 	int64_t wait_ms = login.n > 0 ? throttle_wait(auth->throttle, &at) : 0;
 
-	if (wait_ms > 0) {
-		refuse_early(r, wait_ms);
-		return false;
-	}
-	if (checks_enter(auth->checks, NULL) == CHECKS_OPEN)
-		return true;
-	reply_error(&r->reply, ERR_BUSY);
-	return false;
+	if (wait_ms > 0)
+		return refuse_early(r, wait_ms);
+	return checks_enter(auth->checks, NULL) == CHECKS_OPEN ||
+	       fail_with(r, ERR_BUSY);
 }
 
 void

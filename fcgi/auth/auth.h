@@ -20,23 +20,24 @@ struct auth *auth_new(const struct conf *);
 void auth_free(struct auth **);
 
 /*
- * Fill in request->who: NULL without credentials.  False: they are bad, or
- * cannot be checked now, and the reply says so.
+ * Fill in request->who: NULL without credentials.  Fails with
+ * ERR_UNAUTHENTICATED, ERR_NO_OWNER or ERR_INVALID, or with the store's error
+ * if they cannot be checked now.
  */
 bool auth_check(struct request *);
 
 /*
- * To be called after a read, which may show what was written since
- * auth_check(): whether the client's account still has the same rights.  False:
- * the reply refuses the request, or says to repeat it.
+ * Call this after a read, which may show what was written since auth_check().
+ * Fails with ERR_UNAUTHENTICATED if the account has been disabled since, and
+ * with ERR_UNAVAILABLE if its rights have changed.
  */
 bool auth_holds(struct request *);
 
 /*
- * For a handler that checks or hashes a password by itself: a place among
- * the few who do so at a time.  login is whose password is checked; empty:
- * none is.  False: too many want a place, or too many logins failed before,
- * and the reply says so.  Pair with auth_leave().
+ * For a handler that checks or hashes a password itself: take one of the few
+ * slots for that.  login is whose password is checked; empty: none is.  Fails
+ * with ERR_BUSY, or with ERR_UNAUTHENTICATED after too many failed logins.
+ * Pair with auth_leave().
  */
 bool auth_enter(struct request *, struct slice login);
 

@@ -4,108 +4,80 @@
 #include "config.h"
 
 #include <inttypes.h>
-#include <stdio.h>
 
 #include "fcgi/grpc/append_messages.h"
 #include "fcgi/grpc/call.h"
 #include "fcgi/grpc/errors.h"
-#include "fcgi/http/append.h"
-#include "fcgi/http/routes.h"
+#include "fcgi/grpc/services.h"
 #include "fcgi/server/request.h"
 #include "fcgi/server/server.h"
-#include "store/base/conf.h"
+#include "fcgi/service/append.h"
+#include "fcgi/service/pending.h"
 #include "store/events/message.h"
 #include "store/node/submit.h"
 
-/* Of a call that only names a stream. */
+/* The largest message of a deletion, in bytes. */
 #define MOST_OPTIONS 4096
 
-/* No event ever has it. */
+/* An expected version that no stream can have. */
 #define IMPOSSIBLE (INT64_MAX - 1)
 
-/*
- * Take what a call says of its stream; the name is copied to the request.
- * False: the reply says what is wrong.
- */
+/* The stream's name is copied to the request, since the message is not kept. */
 static bool
-take_options(struct request *r, const Pb__WriteOptions *o, struct append *a)
+decode_options(struct request *r, const Pb__WriteOptions *o, struct append *a)
 {
 	struct slice name = slice("", 0);
 
 	if (o != NULL && o->stream != NULL)
 		name = message_text(o->stream->name);
-	if (!write_check_name(r, name))
+	if (!append_check_name(r, name))
 		return false;
 	memcpy(r->meta_name, name.p, name.n);
 	a->stream = slice(r->meta_name, name.n);
 	a->who = r->who;
-	return proposed_expected(o, &a->expected) ||
-	       reply_refuse_why(&r->reply, 400, "Bad Request",
+	return append_read_expected(o, &a->expected) ||
+	       fail_because(r, ERR_INVALID,
 		   "The request does not specify an expected revision.");
 }
 
 static bool
 refuse_message(struct request *r, const void *message)
 {
-	return reply_refuse_why(&r->reply, 400, "Bad Request",
+	return fail_because(r, ERR_INVALID,
 	    message == NULL ? "A message in this call is malformed."
 			    : "The call must send options first, then events.");
 }
 
-static void
-add_number(struct request *r, const char *trailer, size_t n)
-{
-	char text[BUF_INT_SIZE];
-
-	grpc_trailer(
-	    &r->reply, trailer, slice(text, buf_print_int(text, (int64_t)n)));
-}
-
-/* Node's client ends its program when it does not find what it expects. */
-static void
-name_large_event(struct request *r, const Pb__ProposedEvent *p)
-{
-	size_t n = p->data.len + p->metadata.len;
-	char id[GUID_TEXT_LEN + 1];
-
-	grpc_refuse_as(&r->reply, GRPC_INVALID, NULL);
-	if (n <= r->pending.body.max_event_bytes)
-		return; /* there are too many of them */
-	grpc_refuse_as(
-	    &r->reply, GRPC_INVALID, "maximum-append-event-size-exceeded");
-	grpc_trailer(&r->reply, "event-id", message_guid_text(p->id, id));
-	add_number(
-	    r, "maximum-append-event-size", r->pending.body.max_event_bytes);
-	add_number(r, "proposed-append-event-size", n);
-}
-
-/* Add an event to the body.  False: the reply says why not. */
 static bool
-take_event(struct request *r, const Pb__ProposedEvent *p)
+decode_event(struct request *r, const Pb__ProposedEvent *p)
 {
-	struct body *b = &r->pending.body;
+	struct new_events *events = &r->pending->events;
+	struct failure *f = &r->failure;
+	size_t size = p->data.len + p->metadata.len;
+	char id[GUID_TEXT_LEN + 1];
 	enum err e;
 
-	if (!proposed_has_type(p)) {
-		reply_refuse_why(&r->reply, 400, "Bad Request",
+	if (!append_event_has_type(p))
+		return fail_because(r, ERR_NO_EVENT_TYPE,
 		    "The metadata of an event must have type and "
 		    "content-type.");
-		grpc_refuse_as(&r->reply, GRPC_INVALID,
-		    "missing-required-metadata-property");
-		grpc_trailer(&r->reply, "required-metadata-properties",
-		    slice_str("type,content-type"));
-		return false;
-	}
-	if ((e = proposed_add(b, p)) == ERR_OK)
+	if ((e = append_add_event(events, p)) == ERR_OK)
 		return true;
-	write_refuse_body(r, e);
-	if (e == ERR_TOO_LARGE)
-		name_large_event(r, p);
+	if (e != ERR_TOO_LARGE)
+		return new_events_fail(r, events, e);
+	if (size <= events->max_event_bytes) /* there are too many */
+		return new_events_fail(r, events, ERR_INVALID);
+	new_events_fail(r, events, ERR_EVENT_TOO_LARGE);
+	f->event_id = message_guid_text(p->id, id);
+	f->size = size;
+	f->limit = events->max_event_bytes;
+	grpc_report(r); /* while the id is there */
+	f->event_id = slice(NULL, 0);
 	return false;
 }
 
 static bool
-take_message(struct request *r, struct append *a)
+decode_message(struct request *r, struct append *a)
 {
 	Pb__AppendRequest *m;
 	bool is_taken;
@@ -115,75 +87,56 @@ take_message(struct request *r, struct append *a)
 	    &pb__append_request__descriptor, buf_slice(&r->body), r->page);
 	if (m != NULL && a->stream.n == 0 &&
 	    m->content_case == PB__APPEND_REQUEST__CONTENT_OPTIONS)
-		is_taken = take_options(r, m->options, a);
+		is_taken = decode_options(r, m->options, a);
 	else if (m != NULL && a->stream.n > 0 &&
 		 m->content_case == PB__APPEND_REQUEST__CONTENT_EVENT)
-		is_taken = take_event(r, m->event);
+		is_taken = decode_event(r, m->event);
 	else
 		is_taken = refuse_message(r, m);
 	page_reset(r->page);
 	return is_taken;
 }
 
-/* Read all messages.  False: the reply says what is wrong. */
+/* Read all messages of the call. */
 static bool
-take_call(struct request *r, struct append *a)
+read_messages(struct request *r, struct append *a)
 {
-	size_t left = r->server->conf->max_body_bytes;
-	enum call_read found;
+	enum received got;
+	size_t used = 0;
 
-	r->pending.body =
-	    (struct body){.max_event_bytes = r->server->conf->max_event_bytes};
-	while ((found = call_read(r, &left)) == CALL_MESSAGE)
-		if (!take_message(r, a))
+	while ((got = call_read_append(r, &used)) == RECEIVED_MESSAGE)
+		if (!decode_message(r, a))
 			return false;
-	if (found == CALL_REFUSED && r->reply.status == 413) {
-		grpc_refuse_as(
-		    &r->reply, GRPC_INVALID, "maximum-append-size-exceeded");
-		add_number(
-		    r, "maximum-append-size", r->server->conf->max_body_bytes);
-	}
-	if (found == CALL_REFUSED)
-		return false;
-	return a->stream.n > 0 || refuse_message(r, "");
-}
-
-static void
-refuse_write(struct request *r, const struct append *a, enum err e)
-{
-	write_refuse(r, a, e);
-	grpc_note_error(&r->reply, e);
-	if (e == ERR_WRONG_VERSION)
-		grpc_refuse_as(&r->reply, GRPC_EXISTS, NULL); /* the event */
-	grpc_trailer(&r->reply, "stream-name", a->stream);
+	return got == RECEIVED_END &&
+	       (a->stream.n > 0 || refuse_message(r, ""));
 }
 
 static void
 answer_append(struct request *r, enum err e)
 {
-	const struct append *a = &r->pending.append;
+	const struct append *a = &r->pending->append;
 
 	if (e == ERR_OK) {
-		write_await_here(r, a);
-		proposed_answer(&r->reply.body, a);
+		append_await_replica(r, a);
+		append_print_success(&r->reply.body, a);
 	} else if (e == ERR_WRONG_VERSION && a->known == 0) {
-		proposed_answer_wrong(&r->reply.body, a);
+		append_print_wrong_version(&r->reply.body, a);
 	} else {
-		refuse_write(r, a, e);
+		append_fail(r, a, e);
 	}
 }
 
 static void
 append_events(struct request *r)
 {
-	struct body *b = &r->pending.body;
+	struct new_events *b = &pending_begin(r)->events;
 	struct append a = {.kind = APPEND_EVENTS};
 
-	if (!take_call(r, &a)) {
+	if (!read_messages(r, &a)) {
 		pending_forget(r);
 		return;
 	}
-	/* Without events it only asks whether the stream is as expected. */
+	/* An append without events only checks the expected version. */
 	if (b->n == 0)
 		a.kind = APPEND_CONDITION;
 	a.events = b->events;
@@ -191,50 +144,42 @@ append_events(struct request *r)
 	pending_leave_append(r, &a, answer_append);
 }
 
-/*
- * Of a deletion that met another version than it expects.  Python's client
- * takes the sentence apart: it must end with the number.
- */
+/* Python's client parses this sentence, which must end with the number. */
 static void
 refuse_version(struct request *r, const struct append *a, int64_t expected)
 {
-	char why[STREAM_MAX_META_NAME + 120], number[BUF_INT_SIZE];
-
-	snprintf(why, sizeof(why),
+	append_fail(r, a, ERR_WRONG_VERSION);
+	r->failure.expected = expected;
+	fail_titled(r, ERR_WRONG_VERSION, "WrongExpectedVersion", NULL);
+	buf_printf(&r->failure.sentence,
 	    "Stream: %.*s, Expected version: %" PRId64
 	    ", Actual version: %" PRId64,
 	    (int)a->stream.n, a->stream.p, expected, a->current);
-	reply_refuse_why(&r->reply, 400, "WrongExpectedVersion", why);
-	grpc_refuse_as(&r->reply, GRPC_PRECONDITION, "wrong-expected-version");
-	grpc_trailer(&r->reply, "stream-name", a->stream);
-	grpc_trailer(&r->reply, "expected-version",
-	    slice(number, buf_print_int(number, expected)));
-	grpc_trailer(&r->reply, "actual-version",
-	    slice(number, buf_print_int(number, a->current)));
 }
 
 /*
- * A stream that never was cannot be deleted, whatever is expected, and one that
- * is deleted can be again, if any version will do.  So any is first taken as:
- * it must be there.
+ * KurrentDB refuses to delete a stream that never existed, but deletes a
+ * deleted one again if any version will do.  So a soft delete first expects the
+ * stream to exist, and is repeated as the client sent it if it finds it
+ * deleted.
  */
 static void
 answer_deletion(struct request *r, enum err e)
 {
-	struct append *a = &r->pending.append;
-	int64_t expected = r->pending.expected;
+	struct append *a = &r->pending->append;
+	int64_t expected = r->pending->expected;
 
 	if (e == ERR_DELETED && expected != a->expected) {
 		a->expected = expected;
-		e = submit_change(r->server->store, &r->pending.change);
+		e = submit_change(r->server->store, &r->pending->change);
 	}
 	if (e == ERR_OK) {
-		write_await_here(r, a);
-		proposed_answer_deletion(&r->reply.body, a);
+		append_await_replica(r, a);
+		append_print_deleted(&r->reply.body, a);
 	} else if (e == ERR_WRONG_VERSION) {
 		refuse_version(r, a, expected);
 	} else {
-		refuse_write(r, a, e);
+		append_fail(r, a, e);
 	}
 }
 
@@ -252,9 +197,9 @@ delete_stream(struct request *r, enum append_kind kind)
 		refuse_message(r, m);
 		return;
 	}
-	if (!take_options(r, m->options, &a))
+	if (!decode_options(r, m->options, &a))
 		return;
-	r->pending.expected = a.expected;
+	pending_begin(r)->expected = a.expected;
 	if (kind == APPEND_SOFT_DELETE && a.expected == EXPECT_ANY)
 		a.expected = EXPECT_STREAM;
 	else if (kind == APPEND_SOFT_DELETE && a.expected == EXPECT_NO_STREAM)
@@ -276,9 +221,9 @@ hard_delete(struct request *r)
 
 #define STREAMS "/event_store.client.streams.Streams/"
 
-const struct resource h_grpc_write_resources[] = {
-    {STREAMS "Append", WRITE_CALL(RESOURCE_APPENDS, append_events)},
-    {STREAMS "Delete", WRITE_CALL(RESOURCE_APPENDS, soft_delete)},
-    {STREAMS "Tombstone", WRITE_CALL(RESOURCE_APPENDS, hard_delete)},
+const struct grpc_method grpc_append_methods[] = {
+    {STREAMS "Append", append_events, HANDLER_APPENDS, true},
+    {STREAMS "Delete", soft_delete, HANDLER_APPENDS, true},
+    {STREAMS "Tombstone", hard_delete, HANDLER_APPENDS, true},
     {.path = NULL},
 };

@@ -1,13 +1,13 @@
 #include "config.h"
 
 #include "fcgi/grpc/append_messages.h"
-#include "fcgi/http/body.h"
-#include "store/base/json.h"
+#include "fcgi/service/new_events.h"
+#include "store/base/buf.h"
 #include "store/events/message.h"
 #include "store/streams/append.h"
 
 bool
-proposed_expected(const Pb__WriteOptions *o, int64_t *expected)
+append_read_expected(const Pb__WriteOptions *o, int64_t *expected)
 {
 	switch (o->expected_case) {
 	case PB__WRITE_OPTIONS__EXPECTED_NUMBER:
@@ -45,35 +45,22 @@ find_value(const Pb__ProposedEvent *p, const char *key)
 }
 
 bool
-proposed_has_type(const Pb__ProposedEvent *p)
+append_event_has_type(const Pb__ProposedEvent *p)
 {
 	return find_value(p, "type").n > 0 &&
 	       find_value(p, "content-type").n > 0;
 }
 
 enum err
-proposed_add_bytes(struct body *b, struct body_event *ev, bool is_json)
-{
-	struct json_value v;
-
-	ev->is_bytes = true;
-	if (is_json && json_parse(&v, ev->data, NULL))
-		ev->flags |= EVENT_DATA_IS_JSON;
-	if (json_is_container(ev->metadata))
-		ev->flags |= EVENT_METADATA_IS_JSON;
-	return body_add_event(b, ev);
-}
-
-enum err
-proposed_add(struct body *b, const Pb__ProposedEvent *p)
+append_add_event(struct new_events *b, const Pb__ProposedEvent *p)
 {
 	char id[GUID_TEXT_LEN + 1];
-	struct body_event ev = {.id = message_guid_text(p->id, id),
+	struct sent_event ev = {.id = message_guid_text(p->id, id),
 	    .type = find_value(p, "type"),
 	    .data = message_text(p->data),
 	    .metadata = message_text(p->metadata)};
 
-	return proposed_add_bytes(b, &ev,
+	return new_events_add_bytes(b, &ev,
 	    slice_is(find_value(p, "content-type"), "application/json"));
 }
 
@@ -91,7 +78,7 @@ position_of(const struct append *a)
  * own last event.
  */
 void
-proposed_set_done(struct proposed_done *d, const struct append *a)
+append_set_success(struct append_success *d, const struct append *a)
 {
 	Pb__Appended *m = &d->message;
 	int64_t last = a->n > 0 ? a->first + (int64_t)a->n - 1 : a->current;
@@ -114,12 +101,12 @@ proposed_set_done(struct proposed_done *d, const struct append *a)
 }
 
 void
-proposed_answer(struct buf *b, const struct append *a)
+append_print_success(struct buf *b, const struct append *a)
 {
 	Pb__AppendResponse m = PB__APPEND_RESPONSE__INIT;
-	struct proposed_done done;
+	struct append_success done;
 
-	proposed_set_done(&done, a);
+	append_set_success(&done, a);
 	m.result_case = PB__APPEND_RESPONSE__RESULT_APPENDED;
 	m.appended = &done.message;
 	message_add(b, &m.base);
@@ -155,7 +142,7 @@ set_expected(Pb__WrongVersion *w, int64_t expected, Pb__Nothing *nothing)
 }
 
 void
-proposed_answer_wrong(struct buf *b, const struct append *a)
+append_print_wrong_version(struct buf *b, const struct append *a)
 {
 	Pb__AppendResponse m = PB__APPEND_RESPONSE__INIT;
 	Pb__WrongVersion w = PB__WRONG_VERSION__INIT;
@@ -176,7 +163,7 @@ proposed_answer_wrong(struct buf *b, const struct append *a)
 }
 
 void
-proposed_answer_deletion(struct buf *b, const struct append *a)
+append_print_deleted(struct buf *b, const struct append *a)
 {
 	Pb__DeleteResponse m = PB__DELETE_RESPONSE__INIT;
 	Pb__Nothing nothing = PB__NOTHING__INIT;

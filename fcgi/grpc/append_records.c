@@ -8,51 +8,148 @@
 
 #include "fcgi/grpc/call.h"
 #include "fcgi/grpc/error_details.h"
-#include "fcgi/grpc/recorded.h"
-#include "fcgi/http/append.h"
-#include "fcgi/http/multi_append.h"
-#include "fcgi/http/routes.h"
+#include "fcgi/grpc/services.h"
+#include "fcgi/grpc/value.h"
 #include "fcgi/server/request.h"
 #include "fcgi/server/server.h"
+#include "fcgi/service/append.h"
+#include "fcgi/service/pending.h"
 #include "store/base/alloc.h"
-#include "store/base/conf.h"
+#include "store/base/json.h"
 #include "store/events/message.h"
 #include "store/node/submit.h"
 
+static enum err
+add_event(struct new_events *b, const Pb__Record *m, struct slice metadata)
+{
+	const Pb__RecordSchema *schema = m->schema;
+	struct sent_event ev = {.id = message_text(m->id),
+	    .data = message_text(m->data),
+	    .metadata = metadata,
+	    .flags = metadata.n > 0 ? EVENT_METADATA_IS_JSON : 0,
+	    .is_bytes = true};
+	char text[GUID_TEXT_LEN + 1];
+	struct json_value v;
+	struct guid id;
+
+	if (ev.id.n == 0) {
+		guid_random(&id);
+		guid_print(text, &id);
+		ev.id = slice_str(text);
+	}
+	if (schema != NULL)
+		ev.type = message_text(schema->type);
+	if (schema != NULL &&
+	    schema->format == PB__RECORD_FORMAT__RECORD_JSON &&
+	    json_parse(&v, ev.data, NULL))
+		ev.flags |= EVENT_DATA_IS_JSON;
+	return new_events_add(b, &ev);
+}
+
+/*
+ * Add a record with its properties as JSON metadata; one without an id gets
+ * one.  The page is scratch memory.  Fails as new_events_add().
+ */
+static enum err
+convert_record(struct new_events *b, const Pb__Record *m, struct page *pg)
+{
+	struct buf metadata = {.limit = b->max_event_bytes};
+	enum err e = ERR_OK;
+
+	if (m->n_properties > 0)
+		e = value_print_object(
+		    &metadata, m->properties, m->n_properties, pg);
+	if (e == ERR_INVALID)
+		new_events_refuse(b,
+		    "The properties of record %zu are malformed or nested too "
+		    "deeply.",
+		    b->n);
+	else if (buf_error(&metadata) == ERR_TOO_LARGE)
+		e = new_events_too_large(b);
+	else if (buf_failed(&metadata))
+		e = ERR_NO_MEMORY;
+	else
+		e = add_event(b, m, buf_slice(&metadata));
+	buf_fini(&metadata);
+	return e;
+}
+
+static Pb__WrittenStream
+written(const struct append *a, bool is_of_session)
+{
+	Pb__WrittenStream w = PB__WRITTEN_STREAM__INIT;
+
+	w.stream = message_bytes(a->stream);
+	w.last = a->first + (int64_t)a->n - 1;
+	if (is_of_session && a->has_position)
+		w.position = (int64_t)MESSAGE_POSITION(a->position);
+	return w;
+}
+
+/* Clients of AppendSession are also told each stream's position. */
+static void
+print_response(struct buf *b, const struct append *first, bool is_of_session)
+{
+	Pb__RecordsResponse m = PB__RECORDS_RESPONSE__INIT;
+	const struct append *a;
+	Pb__WrittenStream *all;
+	size_t n = 0;
+
+	for (a = first; a != NULL; a = a->next)
+		n += a->kind == APPEND_EVENTS;
+	all = xcalloc(n, sizeof(*all));
+	m.streams = xcalloc(n, sizeof(*m.streams));
+	for (a = first; a != NULL; a = a->next) {
+		if (a->kind != APPEND_EVENTS)
+			continue;
+		all[m.n_streams] = written(a, is_of_session);
+		m.streams[m.n_streams] = &all[m.n_streams];
+		m.n_streams++;
+		if (a->has_position &&
+		    (int64_t)MESSAGE_POSITION(a->position) > m.position)
+			m.position = (int64_t)MESSAGE_POSITION(a->position);
+	}
+	message_add(b, &m.base);
+	free(m.streams);
+	free(all);
+}
+
 /* A call while its messages are read. */
-struct taking {
+struct decoder {
 	struct request *r;
 	struct append **next; /* where one more append goes */
 	size_t n;             /* appends that there are */
 };
 
-/* False, as of all below: the reply refuses the call. */
-typedef bool take_f(struct taking *);
-
-static bool
-refuse_call(struct request *r, const char *why)
-{
-	return reply_refuse_why(&r->reply, 400, "Bad Request", why);
-}
+/* Decode the message in the request's body.  False: the request has failed. */
+typedef bool decode_f(struct decoder *);
 
 static bool
 refuse_malformed(struct request *r)
 {
-	return refuse_call(r, "A message in this call is malformed.");
+	return fail_because(
+	    r, ERR_INVALID, "A message in this call is malformed.");
 }
 
-/* Add an append without events; NULL: the reply refuses it. */
+static bool
+refuse_too_many(struct request *r, const char *things)
+{
+	struct new_events *events = &r->pending->events;
+
+	return new_events_fail(r, events, new_events_too_many(events, things));
+}
+
+/* Add an append without events.  NULL: the request has failed. */
 static struct recorded_append *
-add_append(struct taking *t, struct slice stream)
+add_append(struct decoder *t, struct slice stream)
 {
 	struct request *r = t->r;
 	struct recorded_append *a;
 
-	if (!several_check_name(r, stream))
+	if (!append_check_list_name(r, stream))
 		return NULL;
-	if (t->n++ == BODY_MAX_EVENTS) {
-		write_refuse_body(
-		    r, body_too_many(&r->pending.body, "streams"));
+	if (t->n++ == NEW_EVENTS_MAX) {
+		refuse_too_many(r, "streams");
 		return NULL;
 	}
 	a = xcalloc(1, sizeof(*a) + stream.n);
@@ -72,7 +169,7 @@ set_expected(struct request *r, struct append *a, int64_t expected)
 {
 	a->expected = expected;
 	return expected >= EXPECT_ANY || expected == EXPECT_STREAM ||
-	       refuse_call(r,
+	       fail_because(r, ERR_INVALID,
 		   "The expected state of a stream must be an event number, "
 		   "-1 (no stream), -2 (any) or -4 (the stream exists).");
 }
@@ -80,19 +177,28 @@ set_expected(struct request *r, struct append *a, int64_t expected)
 static bool
 add_record(struct request *r, const Pb__Record *m, struct slice stream)
 {
-	enum err e = recorded_add(&r->pending.body, m, r->page);
+	struct new_events *events = &r->pending->events;
+	enum err e = convert_record(events, m, r->page);
+	size_t i, size = m->data.len;
 
 	if (e == ERR_OK)
 		return true;
-	write_refuse_body(r, e);
-	if (e == ERR_TOO_LARGE)
-		records_refuse_record(r, m, stream);
+	for (i = 0; i < m->n_properties; i++)
+		size +=
+		    m->properties[i]->name.len + m->properties[i]->value.len;
+	if (e != ERR_TOO_LARGE || size <= events->max_event_bytes)
+		return new_events_fail(r, events, e);
+	new_events_fail(r, events, ERR_EVENT_TOO_LARGE);
+	r->failure.stream = stream;
+	r->failure.size = size;
+	r->failure.limit = events->max_event_bytes;
+	error_details_of_record(r, m);
 	return false;
 }
 
 /* AppendSession: a stream, with its records. */
 static bool
-take_stream(struct taking *t)
+decode_session(struct decoder *t)
 {
 	struct request *r = t->r;
 	const Pb__SessionRequest *m = message_read(
@@ -145,7 +251,7 @@ compare_places(const void *a, const void *b)
 				    : (x->i > y->i) - (x->i < y->i);
 }
 
-/* Put those of each stream together, in the order in which streams come. */
+/* Group the mentions by stream, keeping the streams in their first order. */
 static void
 sort_mentions(struct mention *all, size_t n)
 {
@@ -183,7 +289,7 @@ read_mentions(
 		    message_text(m->checks[i]), r->page);
 		if (check == NULL ||
 		    check->type_case != PB__RECORDS_CHECK__TYPE_STREAM)
-			return refuse_call(r,
+			return fail_because(r, ERR_INVALID,
 			    "Only checks of a stream's state are supported.");
 		all[i].i = m->n_records + i;
 		all[i].stream = message_text(check->stream->stream);
@@ -192,14 +298,11 @@ read_mentions(
 	return true;
 }
 
-/*
- * Make appends of what is said of each stream, and bring the body's events into
- * their order.
- */
+/* Make one append for each stream, and sort the events to match. */
 static bool
-make_appends(struct taking *t, const struct mention *all, size_t n)
+make_appends(struct decoder *t, const struct mention *all, size_t n)
 {
-	struct body *b = &t->r->pending.body;
+	struct new_events *b = &t->r->pending->events;
 	struct new_event *sorted = xcalloc(b->size, sizeof(*sorted));
 	struct recorded_append *a = NULL;
 	bool may = true;
@@ -214,8 +317,8 @@ make_appends(struct taking *t, const struct mention *all, size_t n)
 			sorted[k++] = b->events[all[i].i];
 			a->append.n++;
 		} else if (a->check != RECORDED_UNCHECKED) {
-			may = refuse_call(
-			    t->r, "Two checks name the same stream.");
+			may = fail_because(t->r, ERR_INVALID,
+			    "Two checks name the same stream.");
 		} else {
 			a->check = all[i].i - nrecords;
 			may = set_expected(t->r, &a->append, all[i].expected);
@@ -229,66 +332,60 @@ make_appends(struct taking *t, const struct mention *all, size_t n)
 
 /* AppendRecords: all in one message. */
 static bool
-take_records(struct taking *t)
+decode_records(struct decoder *t)
 {
 	struct request *r = t->r;
 	const Pb__RecordsRequest *m = message_read(
 	    &pb__records_request__descriptor, buf_slice(&r->body), r->page);
 	struct mention *all;
-	bool is_taken;
+	bool is_decoded;
 	size_t n;
 
 	if (m == NULL)
 		return refuse_malformed(r);
 	if (t->n > 0)
-		return refuse_call(r, "The call has more than one message.");
-	if (m->n_records > BODY_MAX_EVENTS || m->n_checks > BODY_MAX_EVENTS) {
-		write_refuse_body(
-		    r, body_too_many(&r->pending.body, "records or checks"));
-		return false;
-	}
+		return fail_because(
+		    r, ERR_INVALID, "The call has more than one message.");
+	if (m->n_records > NEW_EVENTS_MAX || m->n_checks > NEW_EVENTS_MAX)
+		return refuse_too_many(r, "records or checks");
 	n = m->n_records + m->n_checks;
 	all = xcalloc(n + 1, sizeof(*all));
-	is_taken = read_mentions(r, m, all);
-	if (is_taken) {
+	is_decoded = read_mentions(r, m, all);
+	if (is_decoded) {
 		sort_mentions(all, n);
-		is_taken = make_appends(t, all, n);
+		is_decoded = make_appends(t, all, n);
 	}
 	free(all);
-	return is_taken;
+	return is_decoded;
 }
 
 static bool
-take_call(struct request *r, take_f *take)
+read_messages(struct request *r, decode_f *decode)
 {
-	size_t left = r->server->conf->max_body_bytes, before = left;
-	struct taking t = {.r = r, .next = &r->pending.list.appends};
-	enum call_read found;
+	struct decoder t = {.r = r, .next = &pending_begin(r)->list.appends};
+	enum received got;
+	size_t used = 0;
 
-	r->pending.body =
-	    (struct body){.max_event_bytes = r->server->conf->max_event_bytes};
-	while ((found = call_read(r, &left)) == CALL_MESSAGE) {
+	while ((got = call_read_append(r, &used)) == RECEIVED_MESSAGE) {
 		page_reset(r->page);
-		if (!take(&t))
+		if (!decode(&t))
 			return false;
-		before = left;
 	}
-	if (found == CALL_REFUSED && r->reply.status == 413)
-		records_refuse_call(
-		    r, r->server->conf->max_body_bytes - before + left);
-	return found == CALL_END &&
-	       (r->pending.body.n > 0 ||
-		   refuse_call(r, "There are no records."));
+	if (got == RECEIVED_FAILURE)
+		error_details_of_call(r);
+	return got == RECEIVED_END &&
+	       (r->pending->events.n > 0 ||
+		   fail_because(r, ERR_INVALID, "There are no records."));
 }
 
-/* The body has the events in the order of the appends. */
+/* The events are in the order of the appends, so each gets the next n. */
 static void
-give_events(struct request *r)
+assign_events(struct request *r)
 {
-	struct new_event *next = r->pending.body.events;
+	struct new_event *next = r->pending->events.events;
 	struct append *a;
 
-	for (a = r->pending.list.appends; a != NULL; a = a->next) {
+	for (a = r->pending->list.appends; a != NULL; a = a->next) {
 		if (a->n == 0)
 			continue;
 		a->kind = APPEND_EVENTS;
@@ -298,42 +395,41 @@ give_events(struct request *r)
 }
 
 static void
-append_list(struct request *r, take_f *take, pending_answer_f *answer)
+append_list(struct request *r, decode_f *decode, pending_answer_f *answer)
 {
-	bool is_taken = take_call(r, take);
+	bool is_decoded = read_messages(r, decode);
 
 	page_reset(r->page);
-	if (!is_taken) {
+	if (!is_decoded) {
 		pending_forget(r);
 		return;
 	}
-	give_events(r);
-	r->pending.change = (struct change){r->pending.list.appends, NULL};
+	assign_events(r);
+	r->pending->change = (struct change){r->pending->list.appends, NULL};
 	pending_leave(r, answer);
 }
 
 static void
 answer_list(struct request *r, enum err e, bool is_session)
 {
-	const struct append *a = r->pending.change.appends;
+	const struct append *a = r->pending->change.appends;
 
 	if (e == ERR_OK) {
-		write_await_here(r, a);
-		recorded_answer(&r->reply.body, a, is_session);
-	} else {
-		records_refuse(r, e);
+		append_await_replica(r, a);
+		print_response(&r->reply.body, a, is_session);
+	} else if ((a = append_fail_list(r, a, e)) != NULL) {
+		error_details_of_append(r, a);
 	}
 }
 
 /*
- * Leave out the checks that any state will do, or that there is no stream, of
- * those that were deleted for good: they hold from now on.  True: there were
- * any.
+ * A check for "any" or "no stream" holds forever on a hard-deleted stream,
+ * though the store refuses it.  Remove those checks.  True: there were any.
  */
 static bool
 drop_tombstones(struct request *r)
 {
-	struct append **at = &r->pending.list.appends, *a;
+	struct append **at = &r->pending->list.appends, *a;
 	bool are_any = false;
 
 	while ((a = *at) != NULL) {
@@ -347,7 +443,7 @@ drop_tombstones(struct request *r)
 		free(a);
 		are_any = true;
 	}
-	r->pending.change.appends = r->pending.list.appends;
+	r->pending->change.appends = r->pending->list.appends;
 	return are_any;
 }
 
@@ -355,7 +451,7 @@ static void
 answer_records(struct request *r, enum err e)
 {
 	if ((e == ERR_DELETED || e == ERR_WRONG_VERSION) && drop_tombstones(r))
-		e = submit_change(r->server->store, &r->pending.change);
+		e = submit_change(r->server->store, &r->pending->change);
 	answer_list(r, e, false);
 }
 
@@ -368,19 +464,19 @@ answer_session(struct request *r, enum err e)
 static void
 append_records(struct request *r)
 {
-	append_list(r, take_records, answer_records);
+	append_list(r, decode_records, answer_records);
 }
 
 static void
 append_session(struct request *r)
 {
-	append_list(r, take_stream, answer_session);
+	append_list(r, decode_session, answer_session);
 }
 
 #define STREAMS "/kurrentdb.protocol.v2.streams.StreamsService/"
 
-const struct resource h_grpc_records_resources[] = {
-    {STREAMS "AppendRecords", WRITE_CALL(RESOURCE_APPENDS, append_records)},
-    {STREAMS "AppendSession", WRITE_CALL(RESOURCE_APPENDS, append_session)},
+const struct grpc_method grpc_append_records_methods[] = {
+    {STREAMS "AppendRecords", append_records, HANDLER_APPENDS, true},
+    {STREAMS "AppendSession", append_session, HANDLER_APPENDS, true},
     {.path = NULL},
 };

@@ -1,5 +1,8 @@
 /*
- * call - the messages that a gRPC client sends.
+ * call - the framing of a gRPC call: messages in, messages and trailers out.
+ *
+ * The reply is printed as CGI, in chunks that end with trailers, or as headers
+ * alone if it has no messages.  The server in front makes HTTP/2 of that.
  */
 #ifndef FCGI_GRPC_CALL_H
 #define FCGI_GRPC_CALL_H
@@ -8,32 +11,35 @@
 #include <stdbool.h>
 #include <stddef.h>
 
-struct request;
+#include "fcgi/server/protocol.h"
 
-enum call_read {
-	CALL_MESSAGE,
-	CALL_END,    /* there is no more */
-	CALL_REFUSED /* the reply says why */
-};
+extern const struct protocol grpc_protocol;
+
+/* Whether a request's Content-Type says that it is a call. */
+bool grpc_is_call(const struct request *);
+
+/* Whether the web server in front can carry one.  Fails with ERR_NO_ROUTE. */
+bool grpc_check_front(struct request *);
 
 /*
- * Read the next message to the request's body, in place of the one before.
- * *left is how many bytes the client may still send, which goes down.  One that
- * is too long is refused before any of it is read; *left is then its length.
+ * Read the next message of an append into request->body; *used counts the
+ * call's bytes.  A message that would take it beyond max_body_bytes is refused
+ * unread, with ERR_APPEND_TOO_LARGE.  Other failures: ERR_INVALID,
+ * ERR_UNSUPPORTED, ERR_UNAVAILABLE, ERR_NO_MEMORY.
  */
-enum call_read call_read(struct request *, size_t *left);
+enum received call_read_append(struct request *, size_t *used);
 
 /*
- * The same of a call that has one message, of at most so many bytes.  False:
- * the reply says what is wrong.
+ * Read the only message of a call.  Fails likewise, but with ERR_TOO_LARGE
+ * beyond max bytes.
  */
-bool call_read_only(struct request *, size_t most);
+bool call_read_only(struct request *, size_t max);
 
 /*
- * The same, taken apart as message_read() does.  NULL: the reply says what is
- * wrong.
+ * The same, and decode it as message_read() does.  NULL: the request has
+ * failed.
  */
 void *call_message(
-    struct request *, const ProtobufCMessageDescriptor *, size_t most);
+    struct request *, const ProtobufCMessageDescriptor *, size_t max);
 
 #endif

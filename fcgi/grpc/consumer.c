@@ -1,17 +1,17 @@
 /*
- * consumer - PersistentSubscriptions.Read: a consumer is handed messages
- * and answers for them.
+ * consumer - PersistentSubscriptions.Read: a consumer receives a group's
+ * messages, and acks or nacks them.
  */
 #include "config.h"
 
 #include "fcgi/grpc/read_response.h"
-#include "fcgi/http/routes.h"
+#include "fcgi/grpc/services.h"
 #include "fcgi/server/request.h"
-#include "fcgi/service/consumer_call.h"
+#include "fcgi/service/consumer.h"
 #include "protocol/groups.pb-c.h"
 #include "store/events/message.h"
 
-/* The form of a wish is whether it wants UUIDs as bits. */
+/* The options' form is whether the client wants UUIDs as bits. */
 static const char *
 read_options(struct consumer *c, const Pb__ConsumerOptions *o)
 {
@@ -21,7 +21,7 @@ read_options(struct consumer *c, const Pb__ConsumerOptions *o)
 	if (o->feed_case == PB__CONSUMER_OPTIONS__FEED__NOT_SET)
 		return "The request must name a stream or $all.";
 	return consumer_join(c,
-	    &(struct consumer_wish){
+	    &(struct consumer_options){
 		.stream = o->feed_case == PB__CONSUMER_OPTIONS__FEED_ALL
 			      ? slice_str("$all")
 			      : message_text(o->stream->name),
@@ -45,7 +45,7 @@ note_answers(struct consumer *c, const Pb__Answers *a, enum task_answer answer)
 }
 
 static const char *
-hear_request(struct consumer *c, struct slice message, struct page *pg)
+decode_request(struct consumer *c, struct slice message, struct page *pg)
 {
 	const Pb__ConsumerRequest *m =
 	    message_read(&pb__consumer_request__descriptor, message, pg);
@@ -57,28 +57,29 @@ hear_request(struct consumer *c, struct slice message, struct page *pg)
 		return note_answers(c, m->ack, TASK_DONE);
 	if (m != NULL && m->content_case == PB__CONSUMER_REQUEST__CONTENT_NACK)
 		return note_answers(
-		    c, m->nack, consumer_meaning((int)m->nack->action));
+		    c, m->nack, consumer_nack_action((int)m->nack->action));
 	return "A message in this call is malformed.";
 }
 
 static void
-print_confirmation(struct request *r, const char *id)
+print_confirmation(struct request *r, struct slice stream, const char *id)
 {
-	read_answer_consumer(&r->reply.body, id);
+	(void)stream;
+	read_response_consumer(&r->reply.body, id);
 }
 
 static void
 consume(struct request *r)
 {
-	static const struct consumer_voice voice = {
-	    hear_request, print_confirmation, read_answer_message};
+	static const struct consumer_codec codec = {
+	    decode_request, print_confirmation, read_response_message};
 
-	consumer_call_serve(r, &voice);
+	consumer_serve(r, &codec);
 }
 
-const struct resource h_grpc_consume_resources[] = {
+const struct grpc_method grpc_consumer_methods[] = {
     {"/event_store.client.persistent_subscriptions.PersistentSubscriptions/"
      "Read",
-	CALL(RESOURCE_WAITS, consume)},
+	consume, HANDLER_WAITS, false},
     {.path = NULL},
 };

@@ -8,8 +8,6 @@
 
 #include "fcgi/grpc/call.h"
 #include "fcgi/grpc/services.h"
-#include "fcgi/http/media.h"
-#include "fcgi/http/routes.h"
 #include "fcgi/server/request.h"
 #include "fcgi/service/members.h"
 #include "store/events/message.h"
@@ -83,7 +81,7 @@ first_table(const struct request *r)
 	return slice_is(
 		   request_header(r, HEADER_SERVER_SOFTWARE), "rill-gateway")
 		   ? 0
-		   : SERVICES_TWO_WAY;
+		   : GRPC_DUPLEX_SERVICES;
 }
 
 static void
@@ -92,13 +90,13 @@ supported_methods(struct request *r)
 	Pb__SupportedMethods m = PB__SUPPORTED_METHODS__INIT;
 	Pb__SupportedMethod *list[MOST_CALLS];
 	struct method methods[MOST_CALLS];
-	const struct resource *res;
+	const struct grpc_method *res;
 	size_t i;
 
 	if (!call_read_only(r, MOST_EMPTY))
 		return;
-	for (i = first_table(r); i < SERVICES; i++)
-		for (res = services[i]; res->path != NULL; res++) {
+	for (i = first_table(r); i < GRPC_SERVICES; i++)
+		for (res = grpc_services[i]; res->path != NULL; res++) {
 			if (strchr(res->path, '*') != NULL)
 				continue; /* those that are not there */
 			assert(m.n_methods < MOST_CALLS);
@@ -119,16 +117,15 @@ struct told {
 };
 
 static const Pb__NodeState states[] = {
-    [GOSSIP_UNKNOWN] = PB__NODE_STATE__NODE_UNKNOWN,
-    [GOSSIP_MASTER] = PB__NODE_STATE__NODE_LEADER,
-    [GOSSIP_REPLICA] = PB__NODE_STATE__NODE_FOLLOWER,
-    [GOSSIP_READ_ONLY] = PB__NODE_STATE__NODE_READ_ONLY_REPLICA};
+    [MEMBER_UNKNOWN] = PB__NODE_STATE__NODE_UNKNOWN,
+    [MEMBER_MASTER] = PB__NODE_STATE__NODE_LEADER,
+    [MEMBER_REPLICA] = PB__NODE_STATE__NODE_FOLLOWER,
+    [MEMBER_READ_ONLY] = PB__NODE_STATE__NODE_READ_ONLY_REPLICA};
 
 static void
-set_member(
-    struct told *t, const struct request *r, const struct gossip_member *m)
+set_member(struct told *t, const struct request *r, const struct member *m)
 {
-	struct gossip_endpoint at = gossip_member_endpoint(m);
+	struct host_port at = host_port_of_member(m);
 	struct guid id;
 
 	if (m->url.n > 0)
@@ -150,7 +147,7 @@ static void
 gossip(struct request *r)
 {
 	Pb__ClusterInfo m = PB__CLUSTER_INFO__INIT;
-	struct gossip_member members[MEMBERS_MOST];
+	struct member members[MEMBERS_MOST];
 	Pb__Member *list[MEMBERS_MOST];
 	struct told told[MEMBERS_MOST];
 	enum err e;
@@ -159,7 +156,7 @@ gossip(struct request *r)
 	if (!call_read_only(r, MOST_EMPTY))
 		return;
 	if ((e = members_find(r, members, &m.n_members)) != ERR_OK) {
-		reply_error(&r->reply, e);
+		fail_with(r, e);
 		return;
 	}
 	for (i = 0; i < m.n_members; i++) {
@@ -170,9 +167,9 @@ gossip(struct request *r)
 	message_add(&r->reply.body, &m.base);
 }
 
-const struct resource h_grpc_node_resources[] = {
+const struct grpc_method grpc_discovery_methods[] = {
     {"/event_store.client.server_features.ServerFeatures/GetSupportedMethods",
-	CALL(RESOURCE_READS, supported_methods)},
-    {"/event_store.client.gossip.Gossip/Read", CALL(RESOURCE_READS, gossip)},
+	supported_methods, HANDLER_READS, false},
+    {"/event_store.client.gossip.Gossip/Read", gossip, HANDLER_READS, false},
     {.path = NULL},
 };

@@ -1,8 +1,6 @@
 /*
- * error_details - why appends to several streams were refused, as KurrentDB's
- * clients of AppendRecords and AppendSession are told.
- *
- * They look for details beside the status: the trailer grpc-status-details-bin.
+ * error_details - the typed details with which AppendRecords and AppendSession
+ * fail.  Each function reports the request's failure: see errors.h.
  */
 #ifndef FCGI_GRPC_ERROR_DETAILS_H
 #define FCGI_GRPC_ERROR_DETAILS_H
@@ -10,27 +8,23 @@
 #include <stddef.h>
 
 #include "protocol/records.pb-c.h"
-#include "store/base/err.h"
 #include "store/streams/append.h"
 
 struct request;
 
-/* One of a call's appends.  The name of its stream stands behind it. */
+/* One of a call's appends, followed by the name of its stream. */
 struct recorded_append {
 	struct append append;
-	size_t check; /* the place of the one that says what is expected */
+	size_t check; /* the index of its consistency check */
 	char name[];
 };
-#define RECORDED_UNCHECKED SIZE_MAX /* none: the append itself says it */
+#define RECORDED_UNCHECKED SIZE_MAX /* it has none */
 
-/* For what came of the change that was left. */
-void records_refuse(struct request *, enum err);
+/* For the append that append_fail_list() returned. */
+void error_details_of_append(struct request *, const struct append *);
 
-/* A record is too large, or one too many, as the reply says. */
-void records_refuse_record(
-    struct request *, const Pb__Record *, struct slice stream);
-
-/* The call has this many bytes, which is too many, as the reply says. */
-void records_refuse_call(struct request *, size_t size);
+/* For ERR_EVENT_TOO_LARGE; and for any failure to read the call. */
+void error_details_of_record(struct request *, const Pb__Record *);
+void error_details_of_call(struct request *);
 
 #endif

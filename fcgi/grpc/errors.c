@@ -1,93 +1,136 @@
 #include "config.h"
 
+#include <inttypes.h>
+#include <nettle/base64.h>
 #include <stdio.h>
 
 #include "fcgi/grpc/errors.h"
-#include "fcgi/server/reply.h"
+#include "fcgi/server/request.h"
+#include "fcgi/service/members.h"
+#include "protocol/records.pb-c.h"
+#include "store/events/message.h"
 
-#define HEAD                 \
-	"Status: 200 OK\r\n" \
-	"Content-Type: application/grpc\r\n"
+enum code {
+	CANCELLED = 1,
+	UNKNOWN = 2,
+	INVALID_ARGUMENT = 3,
+	DEADLINE_EXCEEDED = 4,
+	NOT_FOUND = 5,
+	ALREADY_EXISTS = 6,
+	PERMISSION_DENIED = 7,
+	RESOURCE_EXHAUSTED = 8,
+	FAILED_PRECONDITION = 9,
+	ABORTED = 10,
+	OUT_OF_RANGE = 11,
+	UNIMPLEMENTED = 12,
+	INTERNAL = 13,
+	UNAVAILABLE = 14,
+	UNAUTHENTICATED = 16
+};
 
 #define INSECURE_HINT                                                         \
 	" You are not signed in: most clients send no password without TLS. " \
 	"For development, rill --insecure (make run INSECURE=1) gives "       \
 	"everyone full access."
 
-/* What an HTTP status is to a gRPC client; 404 and 405: there is no such call.
+#define V2_DOMAIN "kurrentdb.protocol.v2.streams"
+
+/*
+ * Clients retry a batched append that timed out, which is safe for all these.
  */
-static const struct {
-	int http;
-	enum grpc_status grpc;
-} statuses[] = {
-    {200, GRPC_OK},
-    {400, GRPC_INVALID},
-    {401, GRPC_UNAUTHENTICATED},
-    {403, GRPC_DENIED},
-    {404, GRPC_UNIMPLEMENTED},
-    {405, GRPC_UNIMPLEMENTED},
-    {411, GRPC_INVALID},
-    {413, GRPC_EXHAUSTED},
-    {414, GRPC_INVALID},
-    {415, GRPC_UNIMPLEMENTED},
-    {503, GRPC_UNAVAILABLE},
-};
+#define BATCH_TIMEOUT .batch = {DEADLINE_EXCEEDED, "Timeout"}
 
-static const struct {
-	enum err err;
-	enum grpc_status status;
+/* An error that is not listed is INTERNAL, and UNKNOWN in a batch. */
+static const struct grpc_error {
+	enum code code;
 	const char *exception;
-	const char *told; /* what Python's client looks for; NULL: as HTTP */
-} errors[] = {
-    {ERR_NO_STREAM, GRPC_NOT_FOUND, "stream-not-found", NULL},
-    {ERR_NO_EVENT, GRPC_NOT_FOUND, NULL, NULL},
-    {ERR_DELETED, GRPC_PRECONDITION, "stream-deleted",
-	"The stream is deleted."},
-    {ERR_DENIED, GRPC_DENIED, "access-denied", NULL},
-    {ERR_NOT_ACKED, GRPC_ABORTED, NULL, NULL},
+	const char *sentence; /* Python's client looks for it */
+	struct grpc_batch_error batch;
+	struct {
+		enum code code;
+		const char *reason, *type;
+	} v2;
+} errors[ERR_COUNT] = {
+    [ERR_INVALID] = {INVALID_ARGUMENT,
+	.batch = {INVALID_ARGUMENT, "BadRequest"}},
+    [ERR_TOO_COMPLEX] = {.code = INVALID_ARGUMENT},
+    [ERR_URI_TOO_LONG] = {.code = INVALID_ARGUMENT},
+    [ERR_TOO_LARGE] = {RESOURCE_EXHAUSTED,
+	.batch = {INVALID_ARGUMENT, "MaximumAppendSizeExceeded"}},
+    [ERR_NO_ROUTE] = {.code = UNIMPLEMENTED},
+    [ERR_BAD_METHOD] = {.code = UNIMPLEMENTED},
+    [ERR_UNSUPPORTED] = {.code = UNIMPLEMENTED},
+    [ERR_UNAUTHENTICATED] = {.code = UNAUTHENTICATED},
+    [ERR_NO_OWNER] = {.code = PERMISSION_DENIED},
+    [ERR_DENIED] = {PERMISSION_DENIED, "access-denied",
+	.batch = {PERMISSION_DENIED, "AccessDenied"}},
+
+    [ERR_REDIRECT] = {NOT_FOUND, "not-leader",
+	.sentence = "Leader info available"},
+    [ERR_NOT_ACKED] = {ABORTED, BATCH_TIMEOUT},
+    [ERR_NO_MASTER] = {UNAVAILABLE, BATCH_TIMEOUT},
+    [ERR_UNAVAILABLE] = {UNAVAILABLE, BATCH_TIMEOUT},
+    [ERR_BUSY] = {UNAVAILABLE, BATCH_TIMEOUT},
+    [ERR_NOT_MASTER] = {.code = UNAVAILABLE},
+    [ERR_LAGGING] = {.code = UNAVAILABLE},
+    [ERR_BEHIND] = {.code = UNAVAILABLE},
+    [ERR_DISK_FULL] = {.code = UNAVAILABLE},
+    [ERR_NO_MEMORY] = {.code = UNAVAILABLE},
+
+    [ERR_NO_STREAM] = {NOT_FOUND, .exception = "stream-not-found"},
+    [ERR_NO_EVENT] = {.code = NOT_FOUND},
+    [ERR_PAST_END] = {.code = OUT_OF_RANGE},
+    [ERR_DELETED] = {FAILED_PRECONDITION, "stream-deleted",
+	"The stream is deleted.", {NOT_FOUND, "StreamDeleted"},
+	{FAILED_PRECONDITION, "STREAM_TOMBSTONED", "StreamTombstoned"}},
+    [ERR_SOFT_DELETED] = {.v2 = {FAILED_PRECONDITION, "STREAM_DELETED",
+			      "StreamDeleted"}},
+    [ERR_WRONG_VERSION] = {FAILED_PRECONDITION, "wrong-expected-version", NULL,
+	{ALREADY_EXISTS, "WrongExpectedVersion"},
+	{FAILED_PRECONDITION, "STREAM_REVISION_CONFLICT",
+	    "StreamRevisionConflict"}},
+    [ERR_CHECK_FAILED] = {.v2 = {FAILED_PRECONDITION,
+			      "APPEND_CONSISTENCY_VIOLATION",
+			      "AppendConsistencyViolation"}},
+    [ERR_STREAM_TWICE] = {.v2 = {ABORTED, "STREAM_ALREADY_IN_APPEND_SESSION",
+			      "StreamAlreadyInAppendSession"}},
+    [ERR_DUPLICATE_EVENT] = {.code = ALREADY_EXISTS},
+    [ERR_NO_EVENT_TYPE] = {INVALID_ARGUMENT,
+	.exception = "missing-required-metadata-property"},
+    [ERR_EVENT_TOO_LARGE] = {INVALID_ARGUMENT,
+	"maximum-append-event-size-exceeded", NULL,
+	{INVALID_ARGUMENT, "MaximumAppendEventSizeExceeded"},
+	{INVALID_ARGUMENT, "APPEND_RECORD_SIZE_EXCEEDED",
+	    "AppendRecordSizeExceeded"}},
+    [ERR_APPEND_TOO_LARGE] = {INVALID_ARGUMENT, "maximum-append-size-exceeded",
+	.v2 = {ABORTED, "APPEND_TRANSACTION_SIZE_EXCEEDED",
+	    "AppendTransactionSizeExceeded"}},
+
+    [ERR_NO_GROUP] = {NOT_FOUND,
+	.exception = "persistent-subscription-does-not-exist"},
+    [ERR_GROUP_EXISTS] = {ALREADY_EXISTS,
+	.exception = "persistent-subscription-exists"},
+    /* The client's fault, but this is the error that clients know for it. */
+    [ERR_GROUP_SETTINGS] = {INTERNAL,
+	.exception = "persistent-subscription-failed"},
+    [ERR_GROUP_FULL] = {FAILED_PRECONDITION,
+	.exception = "maximum-subscribers-reached"},
+    [ERR_GROUP_CHANGED] = {CANCELLED,
+	.exception = "persistent-subscription-dropped"},
+    [ERR_NO_ACCOUNT] = {NOT_FOUND, .exception = "user-not-found"},
+    [ERR_ACCOUNT_EXISTS] = {FAILED_PRECONDITION, .exception = "user-conflict"},
+    [ERR_NO_PROJECTION] = {.code = NOT_FOUND},
+    [ERR_PROJECTION_EXISTS] = {.code = ALREADY_EXISTS},
+    [ERR_NO_PROJECTOR] = {.code = UNIMPLEMENTED},
+    [ERR_CONFLICT] = {.code = FAILED_PRECONDITION},
 };
 
-static enum grpc_status
-status_of(const struct reply *r)
+struct grpc_batch_error
+grpc_batch_error_of(enum err e)
 {
-	const size_t n = sizeof(statuses) / sizeof(statuses[0]);
-	size_t i = 0;
-
-	if (r->grpc_status != 0)
-		return (enum grpc_status)r->grpc_status;
-	while (i < n && statuses[i].http != r->status)
-		i++;
-	return i < n ? statuses[i].grpc : GRPC_INTERNAL;
-}
-
-void
-grpc_refuse_as(struct reply *r, enum grpc_status status, const char *exception)
-{
-	r->grpc_status = (int)status;
-	r->exception = exception;
-}
-
-void
-grpc_take_back(struct reply *r)
-{
-	reply_status(r, 200, "OK");
-	grpc_refuse_as(r, GRPC_OK, NULL);
-	buf_reset(&r->body);
-}
-
-void
-grpc_note_error(struct reply *r, enum err e)
-{
-	const size_t n = sizeof(errors) / sizeof(errors[0]);
-	size_t i = 0;
-
-	while (i < n && errors[i].err != e)
-		i++;
-	if (i == n)
-		return;
-	if (errors[i].told != NULL)
-		reply_refuse_why(r, r->status, r->reason, errors[i].told);
-	grpc_refuse_as(r, errors[i].status, errors[i].exception);
+	return errors[e].batch.type != NULL
+		   ? errors[e].batch
+		   : (struct grpc_batch_error){UNKNOWN, "Unknown"};
 }
 
 /* Escaped as grpc-message is: %XX for all but printable ASCII, and for %. */
@@ -106,80 +149,164 @@ add_escaped(struct buf *b, struct slice s, bool with_percent)
 	}
 }
 
-void
-grpc_trailer(struct reply *r, const char *name, struct slice value)
-{
-	buf_add_str(&r->trailers, name);
-	buf_add_str(&r->trailers, ": ");
-	add_escaped(&r->trailers, value, false);
-	buf_add_str(&r->trailers, "\r\n");
-}
-
-struct slice
-grpc_message(const struct reply *r)
-{
-	static const char *const phrases[] = {
-	    "Bad Request. ", "Conflict. ", "Not Found. "};
-	struct slice told = slice_trim(buf_slice(&r->body));
-	size_t i;
-
-	for (i = 0; i < sizeof(phrases) / sizeof(phrases[0]); i++)
-		if (slice_starts(told, phrases[i]))
-			return slice_from(told, strlen(phrases[i]));
-	return told;
-}
-
+/* Adds nothing if the value's p is NULL. */
 static void
-print_end(const struct reply *r, struct buf *out)
+add_trailer(struct buf *b, const char *name, struct slice value)
 {
-	enum grpc_status status = status_of(r);
-
-	buf_add_str(out, "grpc-status: ");
-	buf_add_int(out, status);
-	buf_add_str(out, "\r\n");
-	if (status == GRPC_OK)
+	if (value.p == NULL)
 		return;
-	buf_add_str(out, "grpc-message: ");
-	add_escaped(out, grpc_message(r), true);
-	if (status == GRPC_DENIED && r->is_anybodys)
-		buf_add_str(out, INSECURE_HINT);
-	buf_add_str(out, "\r\n");
-	if (r->exception != NULL) {
-		buf_add_str(out, "exception: ");
-		buf_add_str(out, r->exception);
-		buf_add_str(out, "\r\n");
+	buf_printf(b, "%s: ", name);
+	add_escaped(b, value, false);
+	buf_add_str(b, "\r\n");
+}
+
+/* Python's client and Node's fail on an exception that lacks its facts. */
+static void
+add_facts(struct request *r, struct buf *b)
+{
+	const struct failure *f = &r->failure;
+	struct host_port leader;
+
+	add_trailer(b, "stream-name", f->stream);
+	add_trailer(b, "group-name", f->group);
+	add_trailer(b, "login-name", f->login);
+	add_trailer(b, "event-id", f->event_id);
+	if (f->err == ERR_REDIRECT) {
+		leader = members_endpoint(r, slice_str(f->master_url));
+		add_trailer(b, "leader-endpoint-host", leader.host);
+		buf_printf(
+		    b, "leader-endpoint-port: %" PRId64 "\r\n", leader.port);
+	} else if (f->err == ERR_WRONG_VERSION) {
+		buf_printf(b,
+		    "expected-version: %" PRId64 "\r\nactual-version: %" PRId64
+		    "\r\n",
+		    f->expected, f->actual);
+	} else if (f->err == ERR_EVENT_TOO_LARGE) {
+		buf_printf(b,
+		    "maximum-append-event-size: "
+		    "%zu\r\nproposed-append-event-size: %zu\r\n",
+		    f->limit, f->size);
+	} else if (f->err == ERR_APPEND_TOO_LARGE) {
+		buf_printf(b, "maximum-append-size: %zu\r\n", f->limit);
+	} else if (f->err == ERR_NO_EVENT_TYPE) {
+		buf_add_str(
+		    b, "required-metadata-properties: type,content-type\r\n");
+	} else if (f->err == ERR_GROUP_SETTINGS) {
+		add_trailer(b, "reason", buf_slice(&f->sentence));
 	}
-	buf_add_slice(out, buf_slice(&r->trailers));
-	buf_add_slice(out, buf_slice(&r->own_headers));
 }
 
 void
-grpc_print_end(const struct reply *r, struct buf *out)
+grpc_print_message(struct buf *b, const struct request *r)
 {
-	buf_add_str(out, "0\r\n");
-	print_end(r, out);
-	buf_add_str(out, "\r\n");
+	const struct failure *f = &r->failure;
+	const char *own = errors[f->err].sentence;
+	struct slice sentence =
+	    own != NULL ? slice_str(own) : slice_trim(buf_slice(&f->sentence));
+
+	failure_print(b,
+	    f->title == NULL && sentence.n == 0 ? "Bad Request" : f->title,
+	    sentence);
+	buf_fail_with(b, &f->sentence);
 }
 
-struct answer
-grpc_print(const struct reply *r, struct buf *out)
+/* Start the trailers, in place of all messages that have not been sent. */
+static struct buf *
+add_status(struct request *r, enum code code, const struct buf *message)
 {
-	struct slice none = slice("", 0);
-	size_t head;
+	struct buf *b = &r->reply.trailers;
 
-	buf_add_str(out, HEAD);
-	if (r->status != 200 || (r->body.n == 0 && !r->goes_on)) {
-		print_end(r, out);
-		buf_add_str(out, "\r\n");
-		return (struct answer){buf_slice(out), none, none};
+	r->failure.is_reported = true;
+	buf_reset(&r->reply.body);
+	buf_reset(b);
+	buf_printf(b,
+	    "grpc-status: %d\r\ngrpc-message: ", code != 0 ? code : INTERNAL);
+	add_escaped(b, buf_slice(message), true);
+	buf_add_str(b, "\r\n");
+	return b;
+}
+
+void
+grpc_report(struct request *r)
+{
+	const struct grpc_error *e = &errors[r->failure.err];
+	struct buf message = {0}, *b;
+
+	if (r->failure.err == ERR_OK || r->failure.is_reported)
+		return;
+	grpc_print_message(&message, r);
+	if (r->failure.err == ERR_DENIED && r->who == NULL)
+		buf_add_str(&message, INSECURE_HINT);
+	b = add_status(r, e->code, &message);
+	if (e->exception != NULL)
+		add_trailer(b, "exception", slice_str(e->exception));
+	add_facts(r, b);
+	buf_fini_part(&message, b);
+}
+
+static Pb__Any
+pack_any(const char *type, const ProtobufCMessage *m, struct buf *room)
+{
+	Pb__Any any = PB__ANY__INIT;
+
+	message_add_bare(room, m);
+	any.type_url = (char *)(uintptr_t)type;
+	any.value = message_bytes(buf_slice(room));
+	return any;
+}
+
+/*
+ * A google.rpc.Status.  Some clients read only its first detail and others only
+ * the last; Python's compares its message with grpc-message.
+ */
+static void
+pack_status(struct buf *to, const struct grpc_error *e, struct slice message,
+    const ProtobufCMessage *details)
+{
+	Pb__ErrorStatus status = PB__ERROR_STATUS__INIT;
+	Pb__ErrorInfo info = PB__ERROR_INFO__INIT;
+	struct buf first = {0}, last = {0};
+	Pb__Any all[2], *list[] = {&all[0], &all[1]};
+	char type[128];
+
+	snprintf(type, sizeof(type),
+	    "type.googleapis.com/" V2_DOMAIN ".errors.%sErrorDetails",
+	    e->v2.type);
+	info.reason = (char *)(uintptr_t)e->v2.reason;
+	info.domain = (char *)(uintptr_t)V2_DOMAIN;
+	all[0] = pack_any(
+	    "type.googleapis.com/google.rpc.ErrorInfo", &info.base, &first);
+	all[1] = pack_any(type, details, &last);
+	status.code = (int32_t)e->v2.code;
+	status.message = message_bytes(message);
+	status.details = list;
+	status.n_details = 2;
+	message_add_bare(to, &status.base);
+	buf_fini_part(&first, to);
+	buf_fini_part(&last, to);
+}
+
+void
+grpc_report_details(struct request *r, const ProtobufCMessage *details)
+{
+	const struct grpc_error *e = &errors[r->failure.err];
+	struct buf message = {0}, status = {0}, *b;
+	char *to;
+
+	if (e->v2.type == NULL) {
+		grpc_report(r);
+		return;
 	}
-	buf_add_str(out, "Transfer-Encoding: chunked\r\n\r\n");
-	if (r->goes_on)
-		return (struct answer){buf_slice(out), none, none};
-	buf_printf(out, "%zx\r\n", r->body.n);
-	head = out->n;
-	buf_add_str(out, "\r\n");
-	grpc_print_end(r, out);
-	return (struct answer){slice(out->p, head), buf_slice(&r->body),
-	    slice_from(buf_slice(out), head)};
+	failure_print(
+	    &message, r->failure.title, buf_slice(&r->failure.sentence));
+	pack_status(&status, e, buf_slice(&message), details);
+	b = add_status(r, e->v2.code, &message);
+	buf_add_str(b, "grpc-status-details-bin: ");
+	if ((to = buf_room(b, BASE64_ENCODE_RAW_LENGTH(status.n))) != NULL) {
+		base64_encode_raw(to, status.n, (const uint8_t *)status.p);
+		buf_end(b, to + (status.n * 8 + 5) / 6); /* without padding */
+	}
+	buf_add_str(b, "\r\n");
+	buf_fini_part(&message, b);
+	buf_fini_part(&status, b);
 }

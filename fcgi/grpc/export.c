@@ -5,8 +5,7 @@
 #include "config.h"
 
 #include "fcgi/grpc/call.h"
-#include "fcgi/http/options.h"
-#include "fcgi/http/routes.h"
+#include "fcgi/grpc/services.h"
 #include "fcgi/server/request.h"
 #include "fcgi/service/export.h"
 #include "fcgi/service/read.h"
@@ -16,16 +15,16 @@
 
 #define MOST_BYTES 2048 /* of a message, which has a stream's name */
 
-/* False: the request waits, or the reply says why there are no lines. */
+/* False: the request has failed. */
 static bool
 read_lines(struct request *r, run_body_f *body, void *arg)
 {
-	struct options options = {.min_position = -1};
+	struct read_options options = {.min_position = -1};
 	struct consistent_read read = {
 	    .options = &options, .body = body, .arg = arg};
 
-	return exporting_may(r) && options_for_call(r, &options) &&
-	       consistent_read_whole(r, &read);
+	return export_check_admin(r) && grpc_await_leader(r, &options) &&
+	       read_or_fail(r, &read);
 }
 
 static void
@@ -61,13 +60,13 @@ groups(struct request *r)
 	struct buf lines = {0};
 
 	if (call_read_only(r, MOST_BYTES) &&
-	    read_lines(r, exporting_groups, &lines))
+	    read_lines(r, export_all_groups, &lines))
 		answer_lines(r, &lines, slice("", 0));
 	buf_fini_part(&lines, &r->reply.body);
 }
 
-const struct resource h_grpc_export_resources[] = {
-    {"/rill.Export/EmptyStreams", CALL(RESOURCE_WAITS, empty_streams)},
-    {"/rill.Export/Groups", CALL(RESOURCE_WAITS, groups)},
+const struct grpc_method grpc_export_methods[] = {
+    {"/rill.Export/EmptyStreams", empty_streams, HANDLER_WAITS, false},
+    {"/rill.Export/Groups", groups, HANDLER_WAITS, false},
     {.path = NULL},
 };

@@ -1,20 +1,22 @@
 #include "config.h"
 
-#include <inttypes.h>
 #include <stdio.h>
 
 #include "fcgi/grpc/group_settings.h"
+#include "fcgi/server/request.h"
+#include "fcgi/service/groups.h"
 #include "store/base/buf.h"
 #include "store/base/clock.h"
-#include "store/base/json_string.h"
+#include "store/base/json.h"
 #include "store/events/expression.h"
 #include "store/events/message.h"
+#include "store/subscriptions/task.h"
 
 #define TICKS_PER_MS (CLOCK_TICKS_PER_S / 1000)
 
 /* Always false, as a check that is not passed. */
 static bool
-fail_with(char why[SUBSCRIPTION_WHY_SIZE], const char *sentence)
+reject(char why[SUBSCRIPTION_WHY_SIZE], const char *sentence)
 {
 	snprintf(why, SUBSCRIPTION_WHY_SIZE, "%s", sentence);
 	return false;
@@ -118,27 +120,6 @@ read_numbers(const Pb__GroupSettings *s, int64_t *n)
 	n[SUBSCRIPTION_CONSUMERS] = s->consumers;
 }
 
-static bool
-check_numbers(const int64_t *n, char why[SUBSCRIPTION_WHY_SIZE])
-{
-	const struct subscription_member *m;
-	unsigned int i;
-
-	for (i = 0; i < SUBSCRIPTION_SETTINGS; i++) {
-		m = subscription_member(i);
-		if (i == SUBSCRIPTION_START ||
-		    (n[i] >= m->least && n[i] <= INT32_MAX))
-			continue;
-		snprintf(why, SUBSCRIPTION_WHY_SIZE,
-		    "%s is %" PRId64 ", but must be from %" PRId64 " to %d.",
-		    m->name, n[i], m->least, INT32_MAX);
-		return false;
-	}
-	return n[SUBSCRIPTION_BUFFER] > n[SUBSCRIPTION_BATCH] ||
-	       fail_with(why, "The group's buffer size must be greater than "
-			      "its read batch size.");
-}
-
 /* As a regular expression: beginnings, of which one must be there. */
 static void
 print_prefixes(struct buf *b, const Pb__Expression *x)
@@ -192,37 +173,7 @@ begin_settings(const Pb__GroupOptions *o, struct subscription_settings *s,
 	if (!buf_failed(&json))
 		e = subscription_settings_read(s, &t);
 	buf_fini(&json);
-	return e == ERR_OK || fail_with(why, t.why);
-}
-
-/*
- * The name counts if there is one.  What pins by correlation pins by stream
- * here, which keeps the order of each.
- */
-static bool
-read_strategy(const Pb__GroupSettings *s, enum subscription_strategy *strategy)
-{
-	static const enum subscription_strategy old[] = {
-	    [PB__GROUP_STRATEGY__TO_SINGLE] = SUBSCRIPTION_TO_SINGLE,
-	    [PB__GROUP_STRATEGY__BY_TURNS] = SUBSCRIPTION_BY_TURNS,
-	    [PB__GROUP_STRATEGY__PINNED] = SUBSCRIPTION_PINNED};
-	struct slice name = message_text(s->strategy);
-	enum subscription_strategy i = 0;
-
-	if (name.n == 0) {
-		if ((unsigned int)s->old_strategy >=
-		    sizeof(old) / sizeof(old[0]))
-			return false;
-		*strategy = old[s->old_strategy];
-		return true;
-	}
-	if (slice_is(name, "PinnedByCorrelation"))
-		name = slice_str("Pinned");
-	while (i < SUBSCRIPTION_STRATEGIES &&
-	       !slice_is(name, subscription_strategy_name(i)))
-		i++;
-	*strategy = i;
-	return i < SUBSCRIPTION_STRATEGIES;
+	return e == ERR_OK || reject(why, t.why);
 }
 
 static bool
@@ -230,31 +181,33 @@ read_settings(const Pb__GroupOptions *o, struct subscription_settings *s,
     char why[SUBSCRIPTION_WHY_SIZE])
 {
 	if (o->settings == NULL)
-		return fail_with(
+		return reject(
 		    why, "The request has no settings for the group.");
 	if (!begin_settings(o, s, why))
 		return false;
 	read_times(o->settings, s->numbers);
 	read_numbers(o->settings, s->numbers);
 	return read_start(o, &s->numbers[SUBSCRIPTION_START]) ||
-	       fail_with(
+	       reject(
 		   why, "The request does not specify where the group starts.");
 }
 
-enum group_call_verdict
-group_call_settings(const Pb__GroupOptions *o, struct subscription_settings *s,
-    char why[SUBSCRIPTION_WHY_SIZE])
+bool
+group_settings_read(
+    struct request *r, const Pb__GroupOptions *o, struct task *t)
 {
-	int64_t *n = s->numbers;
+	static const enum subscription_strategy by_number[] = {
+	    [PB__GROUP_STRATEGY__TO_SINGLE] = SUBSCRIPTION_TO_SINGLE,
+	    [PB__GROUP_STRATEGY__BY_TURNS] = SUBSCRIPTION_BY_TURNS,
+	    [PB__GROUP_STRATEGY__PINNED] = SUBSCRIPTION_PINNED};
+	char why[SUBSCRIPTION_WHY_SIZE];
+	unsigned int n;
 
-	if (!read_settings(o, s, why))
-		return GROUP_CALL_MALFORMED;
-	if (!read_strategy(o->settings, &s->strategy)) {
-		fail_with(why,
-		    "The strategy must be RoundRobin, DispatchToSingle, Pinned "
-		    "or PinnedByCorrelation.");
-		return GROUP_CALL_UNFIT;
-	}
-	n[SUBSCRIPTION_ROUND_ROBIN] = s->strategy == SUBSCRIPTION_BY_TURNS;
-	return check_numbers(n, why) ? GROUP_CALL_FIT : GROUP_CALL_UNFIT;
+	if (!read_settings(o, &t->settings, why))
+		return fail_because(r, ERR_INVALID, why);
+	n = (unsigned int)o->settings->old_strategy;
+	t->settings.strategy = n < sizeof(by_number) / sizeof(by_number[0])
+				   ? by_number[n]
+				   : SUBSCRIPTION_STRATEGIES;
+	return groups_check_settings(r, t, message_text(o->settings->strategy));
 }

@@ -1,23 +1,21 @@
 /*
- * group_settings - what a gRPC client asks of a consumer group.
+ * group_settings - a consumer group's settings, as gRPC clients send them.
  */
 #ifndef FCGI_GRPC_GROUP_SETTINGS_H
 #define FCGI_GRPC_GROUP_SETTINGS_H
 
+#include <stdbool.h>
+
 #include "protocol/groups.pb-c.h"
-#include "store/settings/subscription_settings.h"
+
+struct request;
+struct task;
 
 /*
- * The settings that a group gets, and its start as a place of source.h.  What
- * is not said is as HTTP has it.  Unless they are fit, why is a sentence on
- * what is wrong.
+ * Fill in the task's settings; those that are not sent have HTTP's defaults.
+ * Fails with ERR_INVALID, or as groups_check_settings().
  */
-enum group_call_verdict {
-	GROUP_CALL_FIT,
-	GROUP_CALL_MALFORMED,
-	GROUP_CALL_UNFIT /* no group can work with such numbers, or strategy */
-};
-enum group_call_verdict group_call_settings(const Pb__GroupOptions *,
-    struct subscription_settings *, char why[SUBSCRIPTION_WHY_SIZE]);
+bool group_settings_read(
+    struct request *, const Pb__GroupOptions *, struct task *);
 
 #endif

@@ -1,37 +1,28 @@
 /*
- * operations - Operations and Monitoring: gRPC clients look after the
- * node, and see how it does.
+ * operations - Operations and Monitoring: scavenging, the node's role, and its
+ * statistics.
  */
 #include "config.h"
 
+#include <stdlib.h>
+
 #include "fcgi/grpc/call.h"
-#include "fcgi/grpc/errors.h"
-#include "fcgi/http/routes.h"
+#include "fcgi/grpc/services.h"
 #include "fcgi/server/request.h"
 #include "fcgi/service/operations.h"
-#include "fcgi/service/sending.h"
 #include "fcgi/service/statistics.h"
 #include "protocol/operations.pb-c.h"
+#include "store/base/alloc.h"
 #include "store/base/clock.h"
-#include "store/base/json.h"
 #include "store/events/message.h"
 
-#define MOST_BYTES      1024 /* of a message */
-#define MOST_STATISTICS 64
+#define MOST_BYTES 1024 /* of a message */
 
 /* Between two answers with statistics, in milliseconds. */
 #define LEAST_PERIOD 100
 #define MOST_PERIOD  86400000
 
-/* Who asks lacks a right: the reply says so as HTTP does. */
-static void
-refuse_right(struct request *r)
-{
-	if (r->reply.status == 401)
-		grpc_refuse_as(&r->reply, GRPC_DENIED, "access-denied");
-}
-
-/* What the client says of threads and chunks means nothing here. */
+/* The client's options for threads and chunks have no meaning here. */
 static void
 start_scavenge(struct request *r)
 {
@@ -41,10 +32,8 @@ start_scavenge(struct request *r)
 
 	if (!call_read_only(r, MOST_BYTES))
 		return;
-	if (!operating_scavenge(r, &pass)) {
-		refuse_right(r);
+	if (!operations_scavenge(r, &pass))
 		return;
-	}
 	if (pass == 0)
 		m.state = PB__SCAVENGE_STATE__SCAVENGE_UNDER_WAY;
 	else
@@ -52,27 +41,19 @@ start_scavenge(struct request *r)
 	message_add(&r->reply.body, &m.base);
 }
 
-/* There is nothing to restart: a consumer group is what its rows say. */
+/* There is nothing to restart: all of a group's state is in the store. */
 static void
 restart_groups(struct request *r)
 {
-	if (!call_read_only(r, MOST_BYTES))
-		return;
-	if (operating_may(r))
+	if (call_read_only(r, MOST_BYTES) && operations_check_right(r))
 		message_add_nothing(&r->reply.body);
-	else
-		refuse_right(r);
 }
 
 static void
 resign(struct request *r)
 {
-	if (!call_read_only(r, MOST_BYTES))
-		return;
-	if (operating_may(r) && operating_resign(r))
+	if (call_read_only(r, MOST_BYTES) && operations_resign(r))
 		message_add_nothing(&r->reply.body);
-	else
-		refuse_right(r);
 }
 
 static void
@@ -81,15 +62,11 @@ set_priority(struct request *r)
 	const Pb__PriorityRequest *m =
 	    call_message(r, &pb__priority_request__descriptor, MOST_BYTES);
 
-	if (m == NULL)
-		return;
-	if (operating_may(r) && operating_set_priority(r, m->priority))
+	if (m != NULL && operations_set_priority(r, m->priority))
 		message_add_nothing(&r->reply.body);
-	else
-		refuse_right(r);
 }
 
-/* Say what to do instead of what Rill does not do by gRPC. */
+/* Refuse an operation that Rill does not have, and say what to do instead. */
 static void
 refuse_operation(struct request *r)
 {
@@ -106,96 +83,73 @@ refuse_operation(struct request *r)
 
 	while (i < n && !slice_is(r->args[0], others[i].name))
 		i++;
-	reply_refuse(&r->reply, 404,
+	fail_because(r, ERR_NO_ROUTE,
 	    i < n ? others[i].why : "There is no such operation.");
 }
 
-/* All of them; a text among them needs no escapes. */
 static void
 add_statistics(struct request *r)
 {
-	const struct statistics_form form = {.is_flat = true};
 	Pb__StatsResponse m = PB__STATS_RESPONSE__INIT;
-	Pb__Pair pairs[MOST_STATISTICS], *list[MOST_STATISTICS];
-	struct json_value all, v;
-	struct json_iter it;
-	struct buf json = {0};
-	struct slice name;
+	Pb__Pair pairs[STATISTICS_MAX], *list[STATISTICS_MAX];
+	struct statistics s;
+	size_t i;
 
-	statistics_print(&json, r->server, &form);
-	if (json_parse(&all, buf_slice(&json), NULL))
-		json_iter_init(&it, all);
-	else
-		buf_fail(&json);
-	while (!buf_failed(&json) && m.n_stats < MOST_STATISTICS &&
-	       json_iter_member(&it, &name, &v)) {
-		if (v.kind == JSON_STRING)
-			v.text = slice(v.text.p + 1, v.text.n - 2);
-		list[m.n_stats] = &pairs[m.n_stats];
-		pairs[m.n_stats] = (Pb__Pair)PB__PAIR__INIT;
-		pairs[m.n_stats].key = message_bytes(name);
-		pairs[m.n_stats].value = message_bytes(v.text);
-		m.n_stats++;
+	statistics_read(&s, r->server);
+	for (i = 0; i < s.n; i++) {
+		list[i] = &pairs[i];
+		pairs[i] = (Pb__Pair)PB__PAIR__INIT;
+		pairs[i].key = message_bytes(slice_str(s.all[i].key));
+		pairs[i].value = message_bytes(slice_str(s.all[i].value));
 	}
 	m.stats = list;
+	m.n_stats = s.n;
 	message_add(&r->reply.body, &m.base);
-	buf_fini_part(&json, &r->reply.body);
 }
 
-/* Read the call; the request remembers how often its client wants to hear. */
+/* The request's context is the period at which the client wants them. */
 static bool
 begin_statistics(struct request *r)
 {
 	const Pb__StatsRequest *m =
 	    call_message(r, &pb__stats_request__descriptor, MOST_BYTES);
-	uint64_t period;
+	int64_t *period;
 
 	if (m == NULL)
 		return false;
-	period = m->period_ms;
-	r->pieces.next = period < LEAST_PERIOD  ? LEAST_PERIOD
-			 : period > MOST_PERIOD ? MOST_PERIOD
-						: (int64_t)period;
+	r->context = period = xmalloc(sizeof(*period));
+	r->free_context = free;
+	*period =
+	    m->period_ms > MOST_PERIOD ? MOST_PERIOD : (int64_t)m->period_ms;
+	if (*period < LEAST_PERIOD)
+		*period = LEAST_PERIOD;
 	return true;
 }
 
-/*
- * Runs once for each answer, and waits in between without a thread, for as long
- * as the client listens.
- */
+/* Runs once for each message, for as long as the client listens. */
 static void
-tell_statistics(struct request *r)
+stream_statistics(struct request *r)
 {
-	if (!r->pieces.has_begun && !begin_statistics(r))
-		return;
-	if (!statistics_may_look(r)) {
-		refuse_right(r);
-		return;
-	}
-	if (!sending_has_place(r, PARKING_LIVE))
+	if ((r->context == NULL && !begin_statistics(r)) ||
+	    !statistics_may_look(r) || !streaming_take_place(r, PARKING_LIVE))
 		return;
 	add_statistics(r);
-	pieces_send(r);
-	if (!parking_may_wait(r)) {
-		reply_refuse_why(&r->reply, 503, "Server Is Not Ready",
+	streaming_send(r);
+	if (!streaming_wait(r, clock_mono_ms() + *(int64_t *)r->context))
+		fail_because(r, ERR_UNAVAILABLE,
 		    "The node is restarting. Retry the request.");
-		return;
-	}
-	r->wait.deadline = clock_mono_ms() + r->pieces.next;
-	r->poll.waited++;
-	request_step(r, REQUEST_WAITING);
 }
 
 #define OPERATIONS "/event_store.client.operations.Operations/"
 
-const struct resource h_grpc_operations_resources[] = {
-    {OPERATIONS "StartScavenge", CALL(RESOURCE_WAITS, start_scavenge)},
-    {OPERATIONS "RestartPersistentSubscriptions",
-	CALL(RESOURCE_READS, restart_groups)},
-    {OPERATIONS "ResignNode", CALL(RESOURCE_WAITS, resign)},
-    {OPERATIONS "SetNodePriority", CALL(RESOURCE_WAITS, set_priority)},
-    {OPERATIONS "*", CALL(RESOURCE_READS, refuse_operation)},
-    {"/event_store.client.monitoring.Monitoring/Stats",
-	CALL(RESOURCE_READS, tell_statistics)},
+const struct grpc_method grpc_operations_methods[] = {
+    {OPERATIONS "StartScavenge", start_scavenge, HANDLER_WAITS, false},
+    {OPERATIONS "RestartPersistentSubscriptions", restart_groups, HANDLER_READS,
+	false},
+    {OPERATIONS "ResignNode", resign, HANDLER_WAITS, false},
+    {OPERATIONS "SetNodePriority", set_priority, HANDLER_WAITS, false},
+    {OPERATIONS "*", refuse_operation, HANDLER_READS, false},
+    {"/event_store.client.monitoring.Monitoring/Stats", stream_statistics,
+	HANDLER_READS, false},
     {.path = NULL},
 };

@@ -1,13 +1,12 @@
 /*
- * projections - Projections: gRPC clients make them, change them, and
- * ask how they are and what they have computed.
+ * projections - Projections: creating and changing them, their status, state
+ * and results.
  */
 #include "config.h"
 
 #include "fcgi/grpc/call.h"
-#include "fcgi/grpc/errors.h"
+#include "fcgi/grpc/services.h"
 #include "fcgi/grpc/value.h"
-#include "fcgi/http/routes.h"
 #include "fcgi/server/request.h"
 #include "fcgi/service/projection_status.h"
 #include "fcgi/service/projections.h"
@@ -19,51 +18,23 @@
 
 #define MOST_BYTES (PROJECTION_MAX_SOURCE + 4096) /* of a message */
 
-/* Of a refusal, what its HTTP status is to clients of this service. */
-static const struct {
-	int http;
-	enum grpc_status status;
-	const char *exception;
-} statuses[] = {
-    {401, GRPC_DENIED, "access-denied"},
-    {404, GRPC_NOT_FOUND, NULL},
-    {409, GRPC_PRECONDITION, NULL},
-    {501, GRPC_UNIMPLEMENTED, NULL},
-};
-
-static void
-settle_status(struct request *r)
-{
-	const size_t n = sizeof(statuses) / sizeof(statuses[0]);
-	size_t i = 0;
-
-	while (i < n && statuses[i].http != r->reply.status)
-		i++;
-	if (i < n)
-		grpc_refuse_as(
-		    &r->reply, statuses[i].status, statuses[i].exception);
-}
-
 static void
 answer_done(struct request *r, bool is_done)
 {
 	if (is_done)
 		message_add_nothing(&r->reply.body);
-	else
-		settle_status(r);
 }
 
-/* NULL: the reply says that the call has none. */
+/* Returns the options; fails with ERR_INVALID if the call has none. */
 static const void *
 check_options(struct request *r, const void *options)
 {
 	if (options == NULL)
-		reply_refuse_why(&r->reply, 400, "Bad Request",
-		    "The request has no options.");
+		fail_because(r, ERR_INVALID, "The request has no options.");
 	return options;
 }
 
-/* Of a one-time projection there is only the source: it gets a name. */
+/* A one-time projection comes without a name; it gets a generated one. */
 static struct projection_wanted
 wanted_by(const Pb__NewProjection *o)
 {
@@ -99,8 +70,6 @@ create_projection(struct request *r)
 		  (w.name = projections_name(r, w.mode, w.name, text)).n > 0 &&
 		  projections_make(r, &w);
 	answer_done(r, is_made);
-	if (r->reply.status == 409)
-		grpc_refuse_as(&r->reply, GRPC_EXISTS, NULL);
 }
 
 static void
@@ -125,7 +94,10 @@ update_projection(struct request *r)
 			   : NULL));
 }
 
-/* Of a call for an existing projection; NULL: the reply refuses it. */
+/*
+ * The options of a call for an existing projection.  NULL: the request has
+ * failed.
+ */
 static const Pb__ProjectionOptions *
 read_options(struct request *r)
 {
@@ -173,14 +145,7 @@ reset_projection(struct request *r)
 	command_projection(r, PROJECTION_RESET);
 }
 
-static void
-refuse_shown(struct request *r, enum err e)
-{
-	projection_refuse(r, e);
-	settle_status(r);
-}
-
-/* What has no state yet has an empty one. */
+/* A projection without a state yet has an empty object. */
 static void
 answer_computed(struct request *r, struct slice json)
 {
@@ -197,7 +162,7 @@ answer_computed(struct request *r, struct slice json)
 }
 
 static void
-tell_computed(struct request *r, bool wants_result)
+get_computed(struct request *r, bool wants_result)
 {
 	const Pb__ComputedRequest *m =
 	    call_message(r, &pb__computed_request__descriptor, MOST_BYTES);
@@ -213,20 +178,20 @@ tell_computed(struct request *r, bool wants_result)
 	if (e == ERR_OK)
 		answer_computed(r, buf_slice(&json));
 	else
-		refuse_shown(r, e);
+		projection_fail(r, e);
 	buf_fini_part(&json, &r->reply.body);
 }
 
 static void
-tell_state(struct request *r)
+get_state(struct request *r)
 {
-	tell_computed(r, false);
+	get_computed(r, false);
 }
 
 static void
-tell_result(struct request *r)
+get_result(struct request *r)
 {
-	tell_computed(r, true);
+	get_computed(r, true);
 }
 
 static void
@@ -250,7 +215,7 @@ add_standing(void *arg, const struct projection_standing *s)
 }
 
 static void
-tell_statistics(struct request *r)
+get_statistics(struct request *r)
 {
 	static const enum projections_kind kinds[] = {
 	    [PB__STANDING_OPTIONS__WHICH_ALL] = PROJECTIONS_ANY,
@@ -269,10 +234,10 @@ tell_statistics(struct request *r)
 		? projection_tell(r, message_text(o->name), &t)
 		: projections_each(r, kinds[o->which_case], &t);
 	if (e != ERR_OK)
-		refuse_shown(r, e);
+		projection_fail(r, e);
 }
 
-/* They run in a program that the system starts anew when it has to be. */
+/* There is nothing to do: the system restarts rill-projector when needed. */
 static void
 restart_subsystem(struct request *r)
 {
@@ -281,21 +246,21 @@ restart_subsystem(struct request *r)
 	if (identity_is_admin(r->who))
 		message_add_nothing(&r->reply.body);
 	else
-		reply_error(&r->reply, ERR_DENIED);
+		fail_with(r, ERR_DENIED);
 }
 
 #define PROJECTIONS "/event_store.client.projections.Projections/"
 
-const struct resource h_grpc_projections_resources[] = {
-    {PROJECTIONS "Create", WRITE_CALL(RESOURCE_WAITS, create_projection)},
-    {PROJECTIONS "Update", WRITE_CALL(RESOURCE_WAITS, update_projection)},
-    {PROJECTIONS "Delete", WRITE_CALL(RESOURCE_WAITS, delete_projection)},
-    {PROJECTIONS "Disable", WRITE_CALL(RESOURCE_WAITS, disable_projection)},
-    {PROJECTIONS "Enable", WRITE_CALL(RESOURCE_WAITS, enable_projection)},
-    {PROJECTIONS "Reset", WRITE_CALL(RESOURCE_WAITS, reset_projection)},
-    {PROJECTIONS "State", CALL(RESOURCE_READS, tell_state)},
-    {PROJECTIONS "Result", CALL(RESOURCE_READS, tell_result)},
-    {PROJECTIONS "Statistics", CALL(RESOURCE_READS, tell_statistics)},
-    {PROJECTIONS "RestartSubsystem", CALL(RESOURCE_READS, restart_subsystem)},
+const struct grpc_method grpc_projections_methods[] = {
+    {PROJECTIONS "Create", create_projection, HANDLER_WAITS, true},
+    {PROJECTIONS "Update", update_projection, HANDLER_WAITS, true},
+    {PROJECTIONS "Delete", delete_projection, HANDLER_WAITS, true},
+    {PROJECTIONS "Disable", disable_projection, HANDLER_WAITS, true},
+    {PROJECTIONS "Enable", enable_projection, HANDLER_WAITS, true},
+    {PROJECTIONS "Reset", reset_projection, HANDLER_WAITS, true},
+    {PROJECTIONS "State", get_state, HANDLER_READS, false},
+    {PROJECTIONS "Result", get_result, HANDLER_READS, false},
+    {PROJECTIONS "Statistics", get_statistics, HANDLER_READS, false},
+    {PROJECTIONS "RestartSubsystem", restart_subsystem, HANDLER_READS, false},
     {.path = NULL},
 };

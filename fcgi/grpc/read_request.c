@@ -14,7 +14,7 @@
 
 /* Always false, as a check that is not passed. */
 static bool
-fail_with(char why[READ_CALL_WHY], const char *sentence)
+reject(char why[READ_CALL_WHY], const char *sentence)
 {
 	snprintf(why, READ_CALL_WHY, "%s", sentence);
 	return false;
@@ -37,7 +37,7 @@ read_stream(
 	int64_t number;
 
 	if (f->stream == NULL)
-		return fail_with(why, "The stream name is empty.");
+		return reject(why, "The stream name is empty.");
 	c->stream = message_text(f->stream->name);
 	switch (f->from_case) {
 	case PB__STREAM_FROM__FROM_NUMBER:
@@ -54,7 +54,7 @@ read_stream(
 	case _PB__STREAM_FROM__FROM__CASE_IS_INT_SIZE:
 		break;
 	}
-	return fail_with(
+	return reject(
 	    why, "The request does not specify where to start reading.");
 }
 
@@ -90,7 +90,7 @@ read_all(struct read_call *c, const Pb__AllFrom *f, char why[READ_CALL_WHY])
 	case _PB__ALL_FROM__FROM__CASE_IS_INT_SIZE:
 		break;
 	}
-	return fail_with(
+	return reject(
 	    why, "The request does not specify where to start reading.");
 }
 
@@ -120,18 +120,18 @@ read_filter(struct read_call *c, const Pb__FilterOptions *f, struct page *pg,
 	struct expression x = {.is_of_type = is_of_type};
 
 	if (f->subject_case == PB__FILTER_OPTIONS__SUBJECT__NOT_SET)
-		return fail_with(why, "The filter must specify whether it "
-				      "matches stream names or event types.");
+		return reject(why, "The filter must specify whether it "
+				   "matches stream names or event types.");
 	if (!c->is_all)
-		return fail_with(
+		return reject(
 		    why, "A filter can only be used when reading $all.");
 	x.regex = message_text(e->regex);
 	x.prefixes = list_prefixes(e, pg);
 	x.nprefixes = e->n_prefixes;
 	if (x.prefixes == NULL)
-		return fail_with(why, "");
+		return reject(why, "");
 	if (x.regex.n == 0 && x.nprefixes == 0)
-		return fail_with(why,
+		return reject(why,
 		    "The filter has neither a regular expression nor "
 		    "prefixes.");
 	c->window =
@@ -152,10 +152,10 @@ read_extent(
 	if (o->extent_case == PB__READ_OPTIONS__EXTENT_COUNT)
 		c->count = o->count;
 	else if (!c->subscribes)
-		return fail_with(why, "The request must specify either a count "
-				      "or a subscription.");
+		return reject(why, "The request must specify either a count "
+				   "or a subscription.");
 	return !(c->subscribes && c->is_back) ||
-	       fail_with(why, "A subscription cannot read backward.");
+	       reject(why, "A subscription cannot read backward.");
 }
 
 static bool
@@ -163,10 +163,10 @@ read_options(struct read_call *c, const Pb__ReadOptions *o, struct page *pg,
     char why[READ_CALL_WHY])
 {
 	if (o == NULL)
-		return fail_with(why, "The request has no options.");
+		return reject(why, "The request has no options.");
 	if (o->uuid_form == NULL ||
 	    o->uuid_form->form_case == PB__UUID_FORM__FORM__NOT_SET)
-		return fail_with(
+		return reject(
 		    why, "The request does not specify a UUID format.");
 	c->guid_as_bits = o->uuid_form->form_case == PB__UUID_FORM__FORM_BITS;
 	c->resolve_links = o->resolve_links;
@@ -175,8 +175,7 @@ read_options(struct read_call *c, const Pb__ReadOptions *o, struct page *pg,
 	if (!read_extent(c, o, why))
 		return false;
 	if (o->feed_case == PB__READ_OPTIONS__FEED__NOT_SET)
-		return fail_with(
-		    why, "The request must name a stream or $all.");
+		return reject(why, "The request must name a stream or $all.");
 	if (!(o->feed_case == PB__READ_OPTIONS__FEED_ALL
 		    ? read_all(c, o->all, why)
 		    : read_stream(c, o->stream, why)))
@@ -194,12 +193,12 @@ read_call_new(struct slice message, struct page *pg, char why[READ_CALL_WHY])
 	bool is;
 
 	is = m != NULL ? read_options(c, m->options, pg, why)
-		       : fail_with(why, "The request is malformed.");
+		       : reject(why, "The request is malformed.");
 	c->checkpoint = c->at_end ? -1 : c->from - 1;
 	if (is) {
 		buf_add_slice(&c->name, c->stream);
 		c->stream = buf_slice(&c->name);
-		is = !buf_failed(&c->name) || fail_with(why, "");
+		is = !buf_failed(&c->name) || reject(why, "");
 	}
 	if (!is)
 		read_call_free(&c);

@@ -9,6 +9,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "fcgi/service/subscriber.h"
 #include "store/base/buf.h"
 #include "store/base/slice.h"
 #include "store/events/filter.h"
@@ -34,14 +35,13 @@ struct read_call {
 	bool guid_as_bits;
 	bool tells_last;  /* the client takes a stream's newest number */
 	bool tells_flags; /* and those of each event: it is rillctl migrate */
-	unsigned int
-	    relay_flags; /* if it is a subscription of the TCP protocol */
 
-	/* How far the answer is, for who makes it. */
+	/* How far the response is. */
+	struct subscriber subscriber; /* if it subscribes */
 	bool has_begun, has_caught_up;
 	int64_t end;        /* the last place that there was at the beginning */
 	int64_t checkpoint; /* the last place that it was told */
-	size_t at_once;     /* events to read next; 0: not known yet */
+	size_t page_size;   /* events to read next */
 };
 
 /*

@@ -2,7 +2,7 @@
 
 #include "fcgi/grpc/read_request.h"
 #include "fcgi/grpc/read_response.h"
-#include "fcgi/http/entry.h"
+#include "fcgi/server/request.h"
 #include "protocol/groups.pb-c.h"
 #include "store/base/buf.h"
 #include "store/base/clock.h"
@@ -36,7 +36,7 @@ set_recorded(struct recorded *r, bool id_as_bits, struct slice stream,
 	message_guid_set(&r->id, &ev->id, id_as_bits);
 	set_pair(r, 0, "type", ev->type);
 	set_pair(r, 1, "content-type",
-	    slice_str(entry_data_is_json(ev) ? "application/json"
+	    slice_str(event_data_is_json(ev) ? "application/json"
 					     : "application/octet-stream"));
 	set_pair(r, 2, "created",
 	    slice(r->created, buf_print_int(r->created, ev->created)));
@@ -63,7 +63,7 @@ add_response(struct buf *b, Pb__ReadResponse__ContentCase content, void *part)
 
 /* Of a link that was followed the event is what it leads to. */
 void
-read_answer_event(
+read_response_event(
     struct buf *b, const struct read_call *c, const struct entry *e)
 {
 	Pb__ReadEvent m = PB__READ_EVENT__INIT;
@@ -88,7 +88,7 @@ read_answer_event(
 }
 
 void
-read_answer_message(
+read_response_message(
     struct buf *b, unsigned int id_as_bits, const struct entry *e)
 {
 	Pb__ConsumerResponse m = PB__CONSUMER_RESPONSE__INIT;
@@ -114,7 +114,7 @@ read_answer_message(
 }
 
 void
-read_answer_consumer(struct buf *b, const char *id)
+read_response_consumer(struct buf *b, const char *id)
 {
 	Pb__ConsumerResponse m = PB__CONSUMER_RESPONSE__INIT;
 	Pb__Confirmation told = PB__CONFIRMATION__INIT;
@@ -126,7 +126,7 @@ read_answer_consumer(struct buf *b, const char *id)
 }
 
 void
-read_answer_confirmation(struct buf *b, const char *id)
+read_response_confirmation(struct buf *b, const char *id)
 {
 	Pb__Confirmation m = PB__CONFIRMATION__INIT;
 
@@ -135,7 +135,7 @@ read_answer_confirmation(struct buf *b, const char *id)
 }
 
 void
-read_answer_not_found(struct buf *b, const struct read_call *c)
+read_response_not_found(struct buf *b, const struct read_call *c)
 {
 	Pb__StreamNotFound m = PB__STREAM_NOT_FOUND__INIT;
 	Pb__StreamName name = PB__STREAM_NAME__INIT;
@@ -156,13 +156,13 @@ add_number(struct buf *b, Pb__ReadResponse__ContentCase content, int64_t n)
 }
 
 void
-read_answer_first(struct buf *b, int64_t number)
+read_response_first(struct buf *b, int64_t number)
 {
 	add_number(b, PB__READ_RESPONSE__CONTENT_FIRST_NUMBER, number);
 }
 
 void
-read_answer_last(struct buf *b, int64_t number)
+read_response_last(struct buf *b, int64_t number)
 {
 	add_number(b, PB__READ_RESPONSE__CONTENT_LAST_NUMBER, number);
 }
@@ -180,7 +180,7 @@ time_now(void)
 }
 
 void
-read_answer_checkpoint(struct buf *b, int64_t place)
+read_response_checkpoint(struct buf *b, int64_t place)
 {
 	Pb__Checkpoint m = PB__CHECKPOINT__INIT;
 	Pb__Time now = time_now();
@@ -191,7 +191,7 @@ read_answer_checkpoint(struct buf *b, int64_t place)
 }
 
 void
-read_answer_caught_up(struct buf *b, const struct read_call *c, int64_t place)
+read_response_caught_up(struct buf *b, const struct read_call *c, int64_t place)
 {
 	Pb__CaughtUp m = PB__CAUGHT_UP__INIT;
 	Pb__Position position = PB__POSITION__INIT;

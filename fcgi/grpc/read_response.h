@@ -14,25 +14,25 @@ struct buf;
 struct entry;
 struct read_call;
 
-void read_answer_event(
+void read_response_event(
     struct buf *, const struct read_call *, const struct entry *);
 
 /* One of a group, and that its consumer is one from now on. */
-void read_answer_message(
+void read_response_message(
     struct buf *, unsigned int id_as_bits, const struct entry *);
-void read_answer_consumer(struct buf *, const char *id);
+void read_response_consumer(struct buf *, const char *id);
 
 /* That a subscription has begun; the id is any text. */
-void read_answer_confirmation(struct buf *, const char *id);
-void read_answer_not_found(struct buf *, const struct read_call *);
+void read_response_confirmation(struct buf *, const char *id);
+void read_response_not_found(struct buf *, const struct read_call *);
 
 /* A stream's first number that is there, and its last. */
-void read_answer_first(struct buf *, int64_t number);
-void read_answer_last(struct buf *, int64_t number);
+void read_response_first(struct buf *, int64_t number);
+void read_response_last(struct buf *, int64_t number);
 
 /* Both name the place up to which all was sent. */
-void read_answer_checkpoint(struct buf *, int64_t place);
-void read_answer_caught_up(
+void read_response_checkpoint(struct buf *, int64_t place);
+void read_response_caught_up(
     struct buf *, const struct read_call *, int64_t place);
 
 #endif

@@ -1,30 +1,65 @@
 #include "config.h"
 
 #include "fcgi/grpc/services.h"
-#include "fcgi/http/routes.h"
+#include "fcgi/server/header.h"
+#include "fcgi/server/request.h"
+#include "fcgi/service/master.h"
+#include "fcgi/service/read.h"
 
-extern const struct resource h_grpc_batch_resources[];
-extern const struct resource h_grpc_consume_resources[];
-extern const struct resource h_grpc_export_resources[];
-extern const struct resource h_grpc_groups_resources[];
-extern const struct resource h_grpc_node_resources[];
-extern const struct resource h_grpc_operations_resources[];
-extern const struct resource h_grpc_projections_resources[];
-extern const struct resource h_grpc_read_resources[];
-extern const struct resource h_grpc_records_resources[];
-extern const struct resource h_grpc_users_resources[];
-extern const struct resource h_grpc_write_resources[];
+extern const struct grpc_method grpc_batch_append_methods[],
+    grpc_consumer_methods[], grpc_export_methods[], grpc_groups_methods[],
+    grpc_discovery_methods[], grpc_operations_methods[],
+    grpc_projections_methods[], grpc_read_methods[],
+    grpc_append_records_methods[], grpc_users_methods[], grpc_append_methods[];
 
-const struct resource *const services[SERVICES] = {
-    h_grpc_batch_resources,
-    h_grpc_consume_resources,
-    h_grpc_export_resources,
-    h_grpc_groups_resources,
-    h_grpc_node_resources,
-    h_grpc_operations_resources,
-    h_grpc_projections_resources,
-    h_grpc_read_resources,
-    h_grpc_records_resources,
-    h_grpc_users_resources,
-    h_grpc_write_resources,
-};
+const struct grpc_method *const grpc_services[GRPC_SERVICES] = {
+    grpc_batch_append_methods, grpc_consumer_methods, grpc_export_methods,
+    grpc_groups_methods, grpc_discovery_methods, grpc_operations_methods,
+    grpc_projections_methods, grpc_read_methods, grpc_append_records_methods,
+    grpc_users_methods, grpc_append_methods};
+
+const struct grpc_method *
+grpc_find_method(struct request *r, const struct grpc_method *m)
+{
+	while (m->path != NULL && !uri_match(&r->uri, m->path, r->args))
+		m++;
+	return m->path != NULL ? m : NULL;
+}
+
+const struct grpc_method *
+grpc_find_service(struct request *r)
+{
+	const struct grpc_method *m = NULL;
+	size_t i;
+
+	for (i = 0; i < GRPC_SERVICES && m == NULL; i++)
+		m = grpc_find_method(r, grpc_services[i]);
+	return m;
+}
+
+static bool
+read_requires_leader(struct request *r, bool *required)
+{
+	return !request_has(r, HEADER_REQUIRES_LEADER) ||
+	       header_bool(
+		   request_header(r, HEADER_REQUIRES_LEADER), required) ||
+	       fail_because(
+		   r, ERR_INVALID, "requires-leader must be true or false.");
+}
+
+bool
+grpc_check_leader(struct request *r)
+{
+	bool required = false;
+
+	return read_requires_leader(r, &required) &&
+	       (!required || !master_is_elsewhere(r, NULL) ||
+		   master_redirect(r));
+}
+
+bool
+grpc_await_leader(struct request *r, struct read_options *o)
+{
+	return read_requires_leader(r, &o->require_master) &&
+	       read_catch_up(r, o);
+}

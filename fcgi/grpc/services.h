@@ -1,14 +1,50 @@
 /*
- * services - what gRPC clients can call: the tables of all h_grpc_*.c.
+ * services - the methods that gRPC clients can call.
+ *
+ * Each file of handlers ends with a table of them, which services.c lists.  A
+ * handler returns with its messages in the reply's body or with a failure (see
+ * failure.h), or leaves a write or a wait behind.
  */
 #ifndef FCGI_GRPC_SERVICES_H
 #define FCGI_GRPC_SERVICES_H
 
-struct resource;
+#include <stdbool.h>
 
-/* The first are of calls that go both ways at once. */
-#define SERVICES_TWO_WAY 2
-#define SERVICES         11
-extern const struct resource *const services[SERVICES];
+#include "fcgi/server/protocol.h"
+
+struct read_options;
+
+struct grpc_method {
+	const char *path; /* see uri_match(); NULL ends a table */
+	void (*handle)(struct request *);
+	enum handler_need need;
+	bool writes; /* grpc_check_leader() comes first */
+};
+
+/* All tables.  The first two hold the duplex calls. */
+#define GRPC_DUPLEX_SERVICES 2
+#define GRPC_SERVICES        11
+extern const struct grpc_method *const grpc_services[GRPC_SERVICES];
+
+/*
+ * The method at the request's path, in one table or in all; NULL: there is
+ * none.
+ */
+const struct grpc_method *grpc_find_method(
+    struct request *, const struct grpc_method *table);
+const struct grpc_method *grpc_find_service(struct request *);
+
+/*
+ * For a write with requires-leader: a replica fails with ERR_REDIRECT, so that
+ * the client moves.  While no master is known, the write goes ahead and waits
+ * for one.  A malformed header is ERR_INVALID.
+ */
+bool grpc_check_leader(struct request *);
+
+/*
+ * For a read with that header, which most clients send unasked: as
+ * read_catch_up().
+ */
+bool grpc_await_leader(struct request *, struct read_options *);
 
 #endif

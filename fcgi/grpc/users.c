@@ -1,61 +1,28 @@
 /*
- * users - Users: gRPC clients make accounts, change them and look at
- * them.
+ * users - Users: creating, changing and listing accounts.
  */
 #include "config.h"
 
 #include "fcgi/grpc/call.h"
-#include "fcgi/grpc/errors.h"
-#include "fcgi/http/routes.h"
+#include "fcgi/grpc/services.h"
 #include "fcgi/server/request.h"
 #include "fcgi/service/accounts.h"
 #include "protocol/users.pb-c.h"
-#include "store/base/identity.h"
 #include "store/events/message.h"
 
 #define MOST_BYTES 131072 /* of a message */
 
-/* How clients know what comes of a call; others are as everywhere. */
-static const struct {
-	enum err err;
-	enum grpc_status status;
-	const char *exception, *why;
-} refusals[] = {
-    {ERR_NO_STREAM, GRPC_NOT_FOUND, "user-not-found",
-	"There is no such account."},
-    {ERR_TAKEN, GRPC_PRECONDITION, "user-conflict",
-	"The account already exists with a different password."},
-    {ERR_DENIED, GRPC_DENIED, "access-denied",
-	"Only members of $admins can manage accounts; other users can view "
-	"their own account and change a password that they know."},
-};
-
 static void
-answer_outcome(struct request *r, struct slice login, enum err e)
+answer_done(struct request *r, bool is_done)
 {
-	const size_t n = sizeof(refusals) / sizeof(refusals[0]);
-	size_t i = 0;
-
-	if (e == ERR_OK) {
+	if (is_done)
 		message_add_nothing(&r->reply.body);
-		return;
-	}
-	while (i < n && refusals[i].err != e)
-		i++;
-	if (i < n) {
-		reply_refuse(&r->reply, 400, refusals[i].why);
-		grpc_refuse_as(
-		    &r->reply, refusals[i].status, refusals[i].exception);
-	} else {
-		reply_error(&r->reply, e);
-	}
-	grpc_trailer(&r->reply, "login-name", login);
 }
 
 /*
- * Read a message that may have a password.  There is room for it, and for the
- * byte that call_read_only() looks for behind it: no copy of it stays where it
- * would have been moved from.
+ * Read a message that may contain a password.  The buffer gets its full size
+ * first, with the extra byte that call_read_only() probes for, so that no
+ * reallocation leaves a copy behind.
  */
 static void *
 read_secret(struct request *r, const ProtobufCMessageDescriptor *kind)
@@ -63,16 +30,22 @@ read_secret(struct request *r, const ProtobufCMessageDescriptor *kind)
 	buf_reset(&r->body);
 	if (buf_reserve(&r->body, MOST_BYTES + 1))
 		return call_message(r, kind, MOST_BYTES);
-	reply_error(&r->reply, ERR_NO_MEMORY);
+	fail_with(r, ERR_NO_MEMORY);
 	return NULL;
+}
+
+/* A field that the call leaves out counts as empty, not as absent. */
+static struct slice
+text_or_empty(ProtobufCBinaryData d)
+{
+	return d.len == 0 ? slice("", 0) : message_text(d);
 }
 
 static bool
 check_options(struct request *r, const void *options)
 {
-	return options != NULL ||
-	       reply_refuse_why(&r->reply, 400, "Bad Request",
-		   "The request does not name an account.");
+	return options != NULL || fail_because(r, ERR_INVALID,
+				      "The request does not name an account.");
 }
 
 static void
@@ -89,42 +62,34 @@ wipe_text(ProtobufCBinaryData d)
 		explicit_bzero(d.data, d.len);
 }
 
-/* False: the call was not tried, and the reply says why. */
-typedef bool account_call_f(
-    struct request *, const Pb__AccountOptions *, enum err *outcome);
+/* False: the request has failed. */
+typedef bool account_call_f(struct request *, const Pb__AccountOptions *);
 
-/* Who lacks the right learns nothing of what is wrong with the call. */
+/* The right is checked first, so that other users learn nothing from errors. */
 static void
 run_call(struct request *r, account_call_f *run)
 {
 	const Pb__AccountRequest *m =
 	    read_secret(r, &pb__account_request__descriptor);
-	enum err e = ERR_DENIED;
 
 	if (m != NULL && check_options(r, m->options)) {
-		if (!identity_is_admin(r->who) || run(r, m->options, &e))
-			answer_outcome(r, message_text(m->options->login), e);
+		answer_done(r,
+		    accounts_check_admin(r, text_or_empty(m->options->login)) &&
+			run(r, m->options));
 		wipe_text(m->options->password);
 	}
 	wipe_body(r);
 }
 
-/* What a call leaves out is empty. */
-static struct slice
-text_or_empty(ProtobufCBinaryData d)
-{
-	return d.len == 0 ? slice("", 0) : message_text(d);
-}
-
-/* False: the reply says what is wrong.  The groups are written to room. */
+/* The account's groups are written to room. */
 static bool
-read_wish(struct request *r, const Pb__AccountOptions *o, struct user_wish *w,
-    struct slice room[USERS_MAX_GROUPS])
+read_account(struct request *r, const Pb__AccountOptions *o,
+    struct user_wish *w, struct slice room[USERS_MAX_GROUPS])
 {
 	size_t i;
 
 	if (o->n_groups > USERS_MAX_GROUPS)
-		return reply_refuse_why(&r->reply, 400, "Bad Request",
+		return fail_because(r, ERR_INVALID,
 		    "An account can belong to at most 256 groups.");
 	for (i = 0; i < o->n_groups; i++)
 		room[i] = message_text(o->groups[i]);
@@ -137,28 +102,28 @@ read_wish(struct request *r, const Pb__AccountOptions *o, struct user_wish *w,
 }
 
 static bool
-run_create(struct request *r, const Pb__AccountOptions *o, enum err *outcome)
+run_create(struct request *r, const Pb__AccountOptions *o)
 {
 	struct slice groups[USERS_MAX_GROUPS];
 	struct user_wish w;
 
-	return read_wish(r, o, &w, groups) && accounts_create(r, &w, outcome);
+	return read_account(r, o, &w, groups) && accounts_create(r, &w);
 }
 
 static bool
-run_update(struct request *r, const Pb__AccountOptions *o, enum err *outcome)
+run_update(struct request *r, const Pb__AccountOptions *o)
 {
 	struct slice groups[USERS_MAX_GROUPS];
 	struct user_wish w;
 
-	return read_wish(r, o, &w, groups) && accounts_update(r, &w, outcome);
+	return read_account(r, o, &w, groups) && accounts_update(r, &w);
 }
 
 static bool
-run_reset(struct request *r, const Pb__AccountOptions *o, enum err *outcome)
+run_reset(struct request *r, const Pb__AccountOptions *o)
 {
 	return accounts_reset_password(
-	    r, text_or_empty(o->login), text_or_empty(o->password), outcome);
+	    r, text_or_empty(o->login), text_or_empty(o->password));
 }
 
 static void
@@ -189,7 +154,7 @@ run_command(struct request *r, accounts_command_f *f)
 	if (m == NULL || !check_options(r, m->options))
 		return;
 	login = text_or_empty(m->options->login);
-	answer_outcome(r, login, accounts_command(r, login, f));
+	answer_done(r, accounts_command(r, login, f));
 }
 
 static void
@@ -217,14 +182,12 @@ change_password(struct request *r)
 	    read_secret(r, &pb__password_request__descriptor);
 	struct users_passwords p;
 	struct slice login;
-	enum err e;
 
 	if (m != NULL && check_options(r, m->options)) {
 		login = text_or_empty(m->options->login);
 		p = (struct users_passwords){text_or_empty(m->options->current),
 		    text_or_empty(m->options->wanted)};
-		if (accounts_change_password(r, login, &p, &e))
-			answer_outcome(r, login, e);
+		answer_done(r, accounts_change_password(r, login, &p));
 		wipe_text(m->options->current);
 		wipe_text(m->options->wanted);
 	}
@@ -257,38 +220,35 @@ add_account(void *arg, const struct account *a)
 
 /* One account, or all if the call names none. */
 static void
-tell_details(struct request *r)
+get_details(struct request *r)
 {
 	const Pb__AccountRequest *m =
 	    call_message(r, &pb__account_request__descriptor, MOST_BYTES);
 	struct slice login = slice("", 0);
 	struct account *a = NULL;
-	enum err e;
 
 	if (m == NULL)
 		return;
 	if (m->options != NULL)
 		login = text_or_empty(m->options->login);
 	if (login.n == 0) {
-		e = accounts_list(r, add_account, &r->reply.body);
-	} else if ((e = accounts_read(r, login, &a)) == ERR_OK) {
+		accounts_list(r, add_account, &r->reply.body);
+	} else if (accounts_read(r, login, &a)) {
 		add_account(&r->reply.body, a);
 		account_free(&a);
 	}
-	if (e != ERR_OK)
-		answer_outcome(r, login, e);
 }
 
 #define USERS "/event_store.client.users.Users/"
 
-const struct resource h_grpc_users_resources[] = {
-    {USERS "Create", WRITE_CALL(RESOURCE_WAITS, create_account)},
-    {USERS "Update", WRITE_CALL(RESOURCE_WAITS, update_account)},
-    {USERS "Delete", WRITE_CALL(RESOURCE_WAITS, delete_account)},
-    {USERS "Enable", WRITE_CALL(RESOURCE_WAITS, enable_account)},
-    {USERS "Disable", WRITE_CALL(RESOURCE_WAITS, disable_account)},
-    {USERS "Details", CALL(RESOURCE_READS, tell_details)},
-    {USERS "ChangePassword", WRITE_CALL(RESOURCE_WAITS, change_password)},
-    {USERS "ResetPassword", WRITE_CALL(RESOURCE_WAITS, reset_password)},
+const struct grpc_method grpc_users_methods[] = {
+    {USERS "Create", create_account, HANDLER_WAITS, true},
+    {USERS "Update", update_account, HANDLER_WAITS, true},
+    {USERS "Delete", delete_account, HANDLER_WAITS, true},
+    {USERS "Enable", enable_account, HANDLER_WAITS, true},
+    {USERS "Disable", disable_account, HANDLER_WAITS, true},
+    {USERS "Details", get_details, HANDLER_READS, false},
+    {USERS "ChangePassword", change_password, HANDLER_WAITS, true},
+    {USERS "ResetPassword", reset_password, HANDLER_WAITS, true},
     {.path = NULL},
 };

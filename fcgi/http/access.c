@@ -16,7 +16,7 @@
 
 struct serving {
 	struct request *request;
-	struct options options;
+	struct read_options options;
 	struct rights rights;
 };
 
@@ -74,7 +74,7 @@ check_name(struct request *r)
 			  "and $mw of the stream it describes.";
 
 	return (!name_is_meta(r->args[0]) && name_check(r->args[0], &why)) ||
-	       reply_refuse_why(&r->reply, 400, "Bad Request", why);
+	       fail_because(r, ERR_INVALID, why);
 }
 
 static void
@@ -86,13 +86,13 @@ serve_rights(struct request *r)
 	    .options = &s.options, .body = read_rights, .arg = &s};
 
 	if (!check_name(r) || !options_for_read(r, &s.options) ||
-	    !consistent_read_whole(r, &read))
+	    !read_or_fail(r, &read))
 		return;
 	caching_never(r);
 	print_rights(&s);
 }
 
-const struct resource h_access_resources[] = {
+const struct resource http_access_routes[] = {
     {"/streams/*/access", "GET, OPTIONS", {GET(&media_json, serve_rights)}},
     {.path = NULL},
 };

@@ -13,6 +13,7 @@
 #include "fcgi/http/live_feed.h"
 #include "fcgi/http/media.h"
 #include "fcgi/http/redirect.h"
+#include "fcgi/http/response.h"
 #include "fcgi/http/routes.h"
 #include "fcgi/server/header.h"
 #include "fcgi/server/request.h"
@@ -63,18 +64,16 @@ parse_pair(struct slice text, struct pair *out)
 static bool
 read_position(struct all_page *a, struct slice text)
 {
-	char why[240], quoted[LOG_QUOTE_SIZE];
+	char quoted[LOG_QUOTE_SIZE];
 	struct feed_query *q = &a->page.query;
 
 	q->at_head = !q->forward && slice_is(text, "head");
 	if (q->at_head || parse_pair(text, &a->asked))
 		return true;
-	snprintf(why, sizeof(why),
+	return fail_format(a->page.request, ERR_INVALID,
 	    "Invalid position argument: %.80s. It must be a number (as in "
 	    "ES-Position) or 32 hexadecimal digits (as in links)%s.",
 	    log_quote(quoted, text), q->forward ? "" : ", or head");
-	return reply_refuse_why(
-	    &a->page.request->reply, 400, "Bad Request", why);
 }
 
 /* The least p with (p, p) >= from. */
@@ -291,10 +290,10 @@ head(struct request *r)
 	struct all_page a = {
 	    .page = {.request = r, .query = {.at_head = true}}};
 
-	if (r->wanted.type == MEDIA_EVENT_STREAM)
-		live_serve(r, slice_str(NAME));
-	else if (r->wanted.type == MEDIA_CLOUD_BATCH)
-		http_feed_serve(r, slice_str(NAME));
+	if (r->http->wanted.type == MEDIA_EVENT_STREAM)
+		live_feed_serve(r, slice_str(NAME));
+	else if (r->http->wanted.type == MEDIA_CLOUD_BATCH)
+		cloud_feed_serve(r, slice_str(NAME));
 	else
 		serve_page(&a);
 }
@@ -324,11 +323,11 @@ forward_page(struct request *r)
 static void
 refuse_write(struct request *r)
 {
-	reply_refuse_why(&r->reply, 401, "Unauthorized",
+	fail_because(r, ERR_DENIED,
 	    "$all is read-only: it combines the events of all streams.");
 }
 
-const struct resource h_all_resources[] = {
+const struct resource http_all_routes[] = {
     {"/streams/$all", "POST, DELETE, GET, OPTIONS",
 	{APPEND(&media_atom, refuse_write), DELETE(&media_atom, refuse_write),
 	    GET(&media_live, head)}},

@@ -1,7 +1,5 @@
 #include "config.h"
 
-#include <stdlib.h>
-
 #include "fcgi/http/append_list.h"
 #include "fcgi/http/body.h"
 #include "fcgi/server/header.h"
@@ -15,7 +13,7 @@
 /* The document while it is read. */
 struct reading {
 	struct append_list *list;
-	struct body *body;
+	struct new_events *body;
 	struct slice text;
 	struct append **next;   /* where one more item goes */
 	size_t nitems, ngroups; /* that there are */
@@ -27,7 +25,7 @@ static enum err
 refuse_at(struct reading *rd, struct slice at, const char *why)
 {
 	struct place p = place_of(rd->text, (size_t)(at.p - rd->text.p));
-	enum err e = body_refuse(rd->body, "%s", why);
+	enum err e = new_events_refuse(rd->body, "%s", why);
 
 	body_refuse_at(rd->body, &p);
 	return e;
@@ -86,8 +84,8 @@ read_item(struct reading *rd, struct json_value item)
 		return refuse_at(rd, item.text,
 		    "An item must be an object: {\"stream\": ..., "
 		    "\"expectedVersion\": ..., \"events\": [...]}.");
-	if (rd->nitems++ == BODY_MAX_EVENTS)
-		return body_too_many(rd->body, "streams");
+	if (rd->nitems++ == NEW_EVENTS_MAX)
+		return new_events_too_many(rd->body, "streams");
 	a = *rd->next = xcalloc(1, sizeof(*a));
 	a->expected = EXPECT_ANY;
 	rd->next = &a->next;
@@ -250,7 +248,7 @@ read_document(struct reading *rd, struct json_value document)
 }
 
 enum err
-append_list_read(struct append_list *l, struct body *b, struct slice text)
+append_list_read(struct append_list *l, struct new_events *b, struct slice text)
 {
 	struct reading rd = {
 	    .list = l, .body = b, .text = text, .next = &l->appends};
@@ -270,22 +268,4 @@ append_list_read(struct append_list *l, struct body *b, struct slice text)
 		next += a->n;
 	}
 	return ERR_OK;
-}
-
-void
-append_list_fini(struct append_list *l)
-{
-	struct append *a;
-	struct task *t;
-
-	while ((a = l->appends) != NULL) {
-		l->appends = a->next;
-		free(a);
-	}
-	while ((t = l->tasks) != NULL) {
-		l->tasks = t->next;
-		free((void *)(uintptr_t)t->ids); /* its own */
-		free(t);
-	}
-	buf_fini(&l->names);
 }

@@ -1,9 +1,7 @@
 #include "config.h"
 
 #include <nettle/base64.h>
-#include <stdarg.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
 #include "fcgi/http/body.h"
@@ -21,20 +19,8 @@ struct members {
 	bool is_json; /* said of data: it is JSON, also if it is a string */
 };
 
-enum err
-body_refuse_as(struct body *b, const char *reason, const char *fmt, ...)
-{
-	va_list ap;
-
-	va_start(ap, fmt);
-	vsnprintf(b->why, sizeof(b->why), fmt, ap);
-	va_end(ap);
-	b->reason = reason;
-	return ERR_INVALID;
-}
-
 void
-body_refuse_at(struct body *b, const struct place *p)
+body_refuse_at(struct new_events *b, const struct place *p)
 {
 	char at[64];
 	size_t n = (size_t)snprintf(
@@ -47,164 +33,19 @@ body_refuse_at(struct body *b, const struct place *p)
 }
 
 static enum err
-refuse_text(struct body *b, struct slice text, size_t at, const char *why)
+refuse_text(struct new_events *b, struct slice text, size_t at, const char *why)
 {
 	struct place p = place_of(text, at);
 
-	return body_refuse(
+	return new_events_refuse(
 	    b, "Line %zu, column %zu: %s.", p.line, p.column, why);
 }
 
 static enum err
-refuse_json(struct body *b, struct slice text, const struct json_fault *fault)
+refuse_json(
+    struct new_events *b, struct slice text, const struct json_fault *fault)
 {
 	return refuse_text(b, text, fault->at, json_cause(text, fault));
-}
-
-enum err
-body_too_large(struct body *b)
-{
-	b->reason = "Too large events received. Limit is 4mb";
-	snprintf(b->why, sizeof(b->why),
-	    "Event %zu has more than %zu bytes of data and metadata.", b->n,
-	    b->max_event_bytes);
-	return ERR_TOO_LARGE;
-}
-
-static enum err
-refuse_id(struct body *b)
-{
-	return body_refuse(
-	    b, "The \"eventId\" of event %zu is not a GUID.", b->n);
-}
-
-static enum err
-check_id(struct body *b, struct slice text, struct guid *id)
-{
-	if (text.n == 0)
-		return body_refuse_as(b, "Empty eventId provided.",
-		    "Event %zu needs an \"eventId\", a GUID.", b->n);
-	if (!guid_parse(id, text))
-		return refuse_id(b);
-	if (guid_is_zero(id))
-		return body_refuse_as(b, "Empty eventId provided.",
-		    "The \"eventId\" of event %zu must not be all zeros.",
-		    b->n);
-	return ERR_OK;
-}
-
-static enum err
-check_type(struct body *b, struct slice type)
-{
-	if (type.n == 0)
-		return body_refuse_as(b, "Empty eventType provided.",
-		    "Event %zu needs an \"eventType\".", b->n);
-	if (type.n > EVENT_MAX_TYPE)
-		return body_refuse(b,
-		    "The \"eventType\" of event %zu is longer than %d bytes.",
-		    b->n, EVENT_MAX_TYPE);
-	return ERR_OK;
-}
-
-enum err
-body_too_many(struct body *b, const char *things)
-{
-	body_refuse_as(b, "Request Entity Too Large",
-	    "A batch may have at most %d %s.", BODY_MAX_EVENTS, things);
-	return ERR_TOO_LARGE;
-}
-
-static enum err
-check_room(struct body *b)
-{
-	if (b->n == BODY_MAX_EVENTS)
-		return body_too_many(b, "events");
-	if (b->n == b->size) {
-		b->size = b->size == 0 ? 8 : 2 * b->size;
-		b->events = xrealloc(b->events, b->size * sizeof(*b->events));
-	}
-	return ERR_OK;
-}
-
-/*
- * Some clients send JSON as a string of JSON.  Text that is an object or array
- * is marked as JSON.
- */
-static void
-judge_text(struct event *ev, struct slice *part, unsigned int flag)
-{
-	struct slice text = encoding_without_mark(*part);
-
-	if ((ev->flags & flag) != 0 || !json_is_container(text))
-		return;
-	*part = text;
-	ev->flags |= flag;
-}
-
-static bool
-is_old_member(struct slice raw_name)
-{
-	static const char *const names[] = {"readRole", "writeRole",
-	    "deleteRole", "metaReadRole", "metaWriteRole"};
-	size_t i;
-
-	for (i = 0; i < sizeof(names) / sizeof(names[0]); i++)
-		if (slice_is(raw_name, names[i]))
-			return true;
-	return false;
-}
-
-/*
- * Whether an event that is posted to a metadata resource is a document of 2013:
- * of the type $user-updated, with members such as readRole and no others.  The
- * reference's documentation of then reads it back as one of the type $metadata.
- * It is kept, and has no effect on access: $acl has.
- */
-static bool
-is_old_metadata(struct slice type, struct slice json)
-{
-	struct json_value document, v;
-	struct json_iter it;
-	struct slice name;
-	size_t n = 0;
-
-	if (!slice_is(type, "$user-updated") ||
-	    !json_parse(&document, json, NULL) || document.kind != JSON_OBJECT)
-		return false;
-	json_iter_init(&it, document);
-	while (json_iter_member(&it, &name, &v)) {
-		if (!is_old_member(name))
-			return false;
-		n++;
-	}
-	return n > 0;
-}
-
-enum err
-body_add_event(struct body *b, const struct body_event *v)
-{
-	struct event ev = {.type = v->type,
-	    .data = v->data,
-	    .metadata = v->metadata,
-	    .flags = v->flags};
-	enum err e;
-
-	if ((e = check_room(b)) != ERR_OK ||
-	    (e = check_id(b, v->id, &ev.id)) != ERR_OK ||
-	    (e = check_type(b, v->type)) != ERR_OK)
-		return e;
-	if (v->data.n > b->max_event_bytes ||
-	    v->metadata.n > b->max_event_bytes - v->data.n)
-		return body_too_large(b);
-	if (!v->is_bytes) {
-		judge_text(&ev, &ev.data, EVENT_DATA_IS_JSON);
-		judge_text(&ev, &ev.metadata, EVENT_METADATA_IS_JSON);
-	}
-	if (b->is_metadata && is_old_metadata(v->type, ev.data))
-		ev.type = slice_str("$metadata");
-	if ((e = new_event_init(&b->events[b->n], &ev)) == ERR_OK)
-		b->n++;
-	return e;
 }
 
 static struct members
@@ -237,7 +78,7 @@ find_members(struct json_value object)
 
 /* Objects that are events, while they are read. */
 struct reading {
-	struct body *body;
+	struct new_events *body;
 	struct slice text; /* that they are part of */
 	struct buf room;   /* has room for all that the strings of one say */
 	bool are_lines;    /* where isJson is known: arrays come from others */
@@ -250,7 +91,7 @@ read_id(struct reading *rd, const struct json_value *v, struct slice *id)
 		return ERR_OK;
 	if (v->kind == JSON_STRING)
 		*id = json_keep(&rd->room, v->text);
-	return id->n > 0 ? ERR_OK : refuse_id(rd->body);
+	return id->n > 0 ? ERR_OK : new_events_refuse_id(rd->body);
 }
 
 static enum err
@@ -259,7 +100,7 @@ read_type(struct reading *rd, const struct json_value *v, struct slice *type)
 	if (v->kind == JSON_STRING)
 		*type = json_keep(&rd->room, v->text);
 	else if (v->kind != JSON_NULL)
-		return body_refuse(rd->body,
+		return new_events_refuse(rd->body,
 		    "The \"eventType\" of event %zu must be a string.",
 		    rd->body->n);
 	return ERR_OK;
@@ -279,8 +120,8 @@ read_payload(struct reading *rd, const struct json_value *v, bool *is_json)
 }
 
 enum err
-body_read_base64(struct body *b, const char *name, const struct json_value *v,
-    struct buf *room)
+body_read_base64(struct new_events *b, const char *name,
+    const struct json_value *v, struct buf *room)
 {
 	struct base64_decode_ctx ctx;
 	struct buf text = {0};
@@ -300,8 +141,8 @@ body_read_base64(struct body *b, const char *name, const struct json_value *v,
 	buf_fini_part(&text, room);
 	return is || buf_failed(room)
 		   ? ERR_OK
-		   : body_refuse(b, "The \"%s\" of event %zu is not Base64.",
-			 name, b->n);
+		   : new_events_refuse(b,
+			 "The \"%s\" of event %zu is not Base64.", name, b->n);
 }
 
 /* What stands there as bytes, in place of data or metadata. */
@@ -330,7 +171,7 @@ is_text_of(struct slice bytes, const struct json_value *v, bool is_json)
 }
 
 static enum err
-read_data(struct reading *rd, const struct members *m, struct body_event *ev)
+read_data(struct reading *rd, const struct members *m, struct sent_event *ev)
 {
 	bool is_json;
 	enum err e = ERR_OK;
@@ -350,7 +191,7 @@ read_data(struct reading *rd, const struct members *m, struct body_event *ev)
 
 static enum err
 read_metadata(
-    struct reading *rd, const struct members *m, struct body_event *ev)
+    struct reading *rd, const struct members *m, struct sent_event *ev)
 {
 	bool is_json;
 	enum err e = ERR_OK;
@@ -369,12 +210,12 @@ read_metadata(
 static enum err
 add_object(struct reading *rd, struct json_value v)
 {
-	struct body_event ev = {0};
+	struct sent_event ev = {0};
 	struct members m;
 	enum err e;
 
 	if (v.kind != JSON_OBJECT)
-		return body_refuse(rd->body,
+		return new_events_refuse(rd->body,
 		    "Event %zu is not an object with eventId, eventType, data "
 		    "and metadata.",
 		    rd->body->n);
@@ -388,7 +229,7 @@ add_object(struct reading *rd, struct json_value v)
 	    (e = read_metadata(rd, &m, &ev)) != ERR_OK)
 		return e;
 	return buf_failed(&rd->room) ? ERR_NO_MEMORY
-				     : body_add_event(rd->body, &ev);
+				     : new_events_add(rd->body, &ev);
 }
 
 /* When one is refused, where it stands is said, too. */
@@ -406,7 +247,7 @@ add_value(struct reading *rd, struct json_value v)
 }
 
 enum err
-body_parse(struct body *b, struct slice *text, struct json_value *v)
+body_parse(struct new_events *b, struct slice *text, struct json_value *v)
 {
 	struct json_fault fault;
 
@@ -416,7 +257,7 @@ body_parse(struct body *b, struct slice *text, struct json_value *v)
 }
 
 enum err
-body_add_array(struct body *b, struct slice text, struct json_value array)
+body_add_array(struct new_events *b, struct slice text, struct json_value array)
 {
 	struct reading rd = {.body = b, .text = text};
 	struct json_value v;
@@ -431,19 +272,19 @@ body_add_array(struct body *b, struct slice text, struct json_value array)
 }
 
 enum err
-body_read_batch(struct body *b, struct slice text)
+body_read_batch(struct new_events *b, struct slice text)
 {
 	struct json_value array;
 	enum err e = body_parse(b, &text, &array);
 
 	if (e == ERR_OK && array.kind != JSON_ARRAY)
-		return body_refuse(b,
+		return new_events_refuse(b,
 		    "The body must be an array of events: [{\"eventId\": "
 		    "..., \"eventType\": ..., \"data\": ...}].");
 	if (e == ERR_OK)
 		e = body_add_array(b, text, array);
 	if (e == ERR_OK && b->n == 0)
-		e = body_refuse(b, "The array has no events.");
+		e = new_events_refuse(b, "The array has no events.");
 	return e;
 }
 
@@ -484,7 +325,7 @@ add_line(struct reading *rd, struct slice line)
 }
 
 enum err
-body_read_lines(struct body *b, struct slice text)
+body_read_lines(struct new_events *b, struct slice text)
 {
 	struct slice rest = encoding_without_mark(text);
 	struct reading rd = {.body = b, .text = rest, .are_lines = true};
@@ -493,29 +334,32 @@ body_read_lines(struct body *b, struct slice text)
 	while (e == ERR_OK && rest.n > 0)
 		e = add_line(&rd, slice_take(&rest, '\n'));
 	if (e == ERR_OK && b->n == 0)
-		e = body_refuse(b, "The body contains no events.");
+		e = new_events_refuse(b, "The body contains no events.");
 	buf_fini(&rd.room);
 	return e;
 }
 
 /* The type of a single event comes in a header. */
 static enum err
-check_header(struct body *b, struct slice type)
+check_header(struct new_events *b, struct slice type)
 {
 	if (type.n == 0)
-		return body_refuse_as(b, "Empty eventType provided.",
+		return new_events_refuse_as(b, "Empty eventType provided.",
 		    "The ES-EventType header must name the event's type.");
 	if (type.n > EVENT_MAX_TYPE)
-		return body_refuse_as(b, "ES-EventType header in wrong format.",
+		return new_events_refuse_as(b,
+		    "ES-EventType header in wrong format.",
 		    "It can be at most %d bytes long.", EVENT_MAX_TYPE);
 	if (!json_utf8_valid(type))
-		return body_refuse_as(b, "ES-EventType header in wrong format.",
+		return new_events_refuse_as(b,
+		    "ES-EventType header in wrong format.",
 		    "It must be UTF-8.");
 	return ERR_OK;
 }
 
 static enum err
-check_data(struct body *b, const struct body_single *single, struct event *ev)
+check_data(
+    struct new_events *b, const struct body_single *single, struct event *ev)
 {
 	struct json_fault fault;
 	struct json_value v;
@@ -525,7 +369,7 @@ check_data(struct body *b, const struct body_single *single, struct event *ev)
 	if (single->json || single->xml)
 		ev->data = encoding_without_mark(ev->data);
 	if (ev->data.n > b->max_event_bytes)
-		return body_too_large(b);
+		return new_events_too_large(b);
 	if (single->json && !json_parse(&v, ev->data, &fault))
 		return refuse_json(b, ev->data, &fault);
 	if (single->xml && (why = encoding_fault(ev->data, &at)) != NULL)
@@ -537,7 +381,7 @@ check_data(struct body *b, const struct body_single *single, struct event *ev)
 
 enum err
 body_read_single(
-    struct body *b, const struct body_single *single, struct slice text)
+    struct new_events *b, const struct body_single *single, struct slice text)
 {
 	struct event ev = {
 	    .id = single->id, .type = single->type, .data = text};
@@ -551,16 +395,4 @@ body_read_single(
 	if ((e = new_event_init(&b->events[0], &ev)) == ERR_OK)
 		b->n = 1;
 	return e;
-}
-
-void
-body_fini(struct body *b)
-{
-	size_t i;
-
-	for (i = 0; i < b->n; i++)
-		new_event_fini(&b->events[i]);
-	free(b->events);
-	b->events = NULL;
-	b->n = b->size = 0;
 }

@@ -1,7 +1,11 @@
 #include "config.h"
 
 #include "fcgi/http/caching.h"
+#include "fcgi/http/errors.h"
+#include "fcgi/http/response.h"
 #include "fcgi/server/request.h"
+#include "fcgi/server/server.h"
+#include "store/base/conf.h"
 #include "store/streams/stream.h"
 
 #define A_YEAR 31536000 /* seconds */
@@ -73,7 +77,7 @@ add_tag(struct request *r, const struct etag *tag)
 	struct buf *h = &r->reply.headers;
 
 	buf_add_str(h, "ETag: ");
-	etag_print(h, tag, r->wanted, true);
+	etag_print(h, tag, r->http->wanted, true);
 	buf_add_str(h, "\r\n");
 }
 
@@ -119,7 +123,7 @@ caching_is_kept(struct request *r, const struct etag *tag)
 
 	if (!request_has(r, HEADER_IF_NONE_MATCH))
 		return false;
-	etag_print(&text, tag, r->wanted, true);
+	etag_print(&text, tag, r->http->wanted, true);
 	is = !buf_failed(&text) &&
 	     etag_is_in(request_header(r, HEADER_IF_NONE_MATCH),
 		 buf_slice(&text), ETAG_WEAK);
@@ -131,8 +135,8 @@ caching_is_kept(struct request *r, const struct etag *tag)
 static void
 reply_not_modified(struct request *r)
 {
-	reply_status(&r->reply, 304, "Not Modified");
-	r->reply.content_type = NULL;
+	http_set_status(r, 304, "Not Modified");
+	r->http->content_type = NULL;
 	buf_reset(&r->reply.body);
 }
 
@@ -149,18 +153,92 @@ caching_settle(struct request *r)
 {
 	struct slice method = request_header(r, HEADER_METHOD), tag;
 
-	if (r->reply.status != 200 ||
+	if (r->http->status != 200 ||
 	    !(slice_is(method, "GET") || slice_is(method, "HEAD")))
 		return;
 	tag = reply_find(&r->reply, "ETag");
 	if (request_has(r, HEADER_IF_MATCH) &&
 	    !etag_is_in(request_header(r, HEADER_IF_MATCH), tag, ETAG_STRONG)) {
 		buf_reset(&r->reply.headers);
-		reply_refuse_why(&r->reply, 412, "Precondition Failed",
+		http_refuse(r, 412, "Precondition Failed",
 		    "If-Match does not match the current ETag.");
 		return;
 	}
 	if (request_has(r, HEADER_IF_NONE_MATCH) &&
 	    etag_is_in(request_header(r, HEADER_IF_NONE_MATCH), tag, ETAG_WEAK))
 		reply_not_modified(r);
+}
+
+void
+caching_for_stats(struct request *r)
+{
+	bool is_public = r->server->conf->stats_public;
+
+	reply_header(&r->reply, "Cache-Control", "max-age=1, %s",
+	    is_public ? "public" : "private");
+	reply_header(
+	    &r->reply, "Vary", is_public ? "Accept" : "Accept, Authorization");
+}
+
+/* What the response cache keeps beside a response's headers and body. */
+struct cached_response {
+	const char *allow, *content_type;
+	struct media_choice wanted;
+	struct etag etag; /* position -1: none */
+};
+
+static struct cached
+describe_response(const struct request *r, struct cached_response *extra)
+{
+	return (struct cached){
+	    {request_header(r, HEADER_ACCEPT), buf_slice(&r->base)}, extra,
+	    sizeof(*extra)};
+}
+
+/* Whether nothing but the key and the stream decides the response. */
+static bool
+is_plain(const struct request *r)
+{
+	static const enum request_header others[] = {HEADER_ES_LONG_POLL,
+	    HEADER_ES_MINIMUM_POSITION, HEADER_ES_REQUIRE_LEADER,
+	    HEADER_ES_REQUIRE_MASTER, HEADER_ES_REQUIRES_MASTER,
+	    HEADER_ES_RESOLVE_LINK_TO, HEADER_ES_RESOLVE_LINK_TOS};
+	size_t i;
+
+	if (r->uri.nsegments < 2 || !slice_is(r->uri.segments[0], "streams") ||
+
+	    !slice_is(request_header(r, HEADER_METHOD), "GET"))
+		return false;
+	for (i = 0; i < sizeof(others) / sizeof(others[0]); i++)
+		if (request_has(r, others[i]))
+			return false;
+	return true;
+}
+
+bool
+caching_find_response(struct request *r)
+{
+	struct cached_response found;
+	struct cached c = describe_response(r, &found);
+
+	if (!is_plain(r) || !response_cache_find(r, r->uri.segments[1], &c))
+		return false;
+	r->http->allow = found.allow;
+	r->http->content_type = found.content_type;
+	r->http->wanted = found.wanted;
+	if (found.etag.position >= 0 && caching_is_kept(r, &found.etag))
+		caching_reply_kept(r, &found.etag);
+	return true;
+}
+
+void
+caching_store_response(
+    struct request *r, const struct stream *s, const struct etag *tag)
+{
+	struct cached_response extra = {r->http->allow, r->http->content_type,
+	    r->http->wanted,
+	    tag != NULL ? *tag : (struct etag){.position = -1}};
+	struct cached c = describe_response(r, &extra);
+
+	response_cache_store(r, s, &c);
 }

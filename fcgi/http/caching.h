@@ -46,4 +46,17 @@ void caching_reply_kept(struct request *, const struct etag *);
  */
 void caching_settle(struct request *);
 
+/* Add Cache-Control and Vary for the node's statistics: one second. */
+void caching_for_stats(struct request *);
+
+/* Answer from the response cache.  False: the handler has to run. */
+bool caching_find_response(struct request *);
+
+/*
+ * Offer a complete response to it.  The tag, unless NULL, can earn a later
+ * request a 304 even if the response does not carry it.
+ */
+void caching_store_response(
+    struct request *, const struct stream *, const struct etag *);
+
 #endif

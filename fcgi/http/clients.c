@@ -24,13 +24,13 @@ list_clients(struct request *r)
 	enum err e;
 
 	if (!identity_is_operator(r->who)) {
-		reply_refuse_why(&r->reply, 401, "Unauthorized",
+		fail_because(r, ERR_DENIED,
 		    "Only members of $admins and $ops can read this.");
 		return;
 	}
 	e = clients_list_read(&list, r->server->conf->data);
 	if (e != ERR_OK) {
-		reply_error(&r->reply, e);
+		fail_with(r, e);
 		return;
 	}
 	all = clients_list_json(&list);
@@ -42,7 +42,7 @@ list_clients(struct request *r)
 	caching_never(r);
 }
 
-const struct resource h_clients_resources[] = {
+const struct resource http_clients_routes[] = {
     {"/clients", "GET, OPTIONS", {GET(&media_json, list_clients)}},
     {.path = NULL},
 };

@@ -4,7 +4,6 @@
 
 #include "fcgi/http/body.h"
 #include "fcgi/http/cloud_event.h"
-#include "fcgi/http/entry.h"
 #include "fcgi/http/json_out.h"
 #include "fcgi/server/header.h"
 #include "store/base/alloc.h"
@@ -12,6 +11,7 @@
 #include "store/base/json.h"
 #include "store/base/json_string.h"
 #include "store/base/place.h"
+#include "store/events/page.h"
 
 #define BINARY "data_base64" /* kept of those whose data came so */
 #define TYPE   "datacontenttype"
@@ -34,7 +34,7 @@ find_kept(const struct event *ev, struct json_iter *it)
 	struct json_iter members;
 	struct slice name;
 
-	if (!entry_metadata_is_json(ev) || !json_parse(&v, ev->metadata, NULL))
+	if (!event_metadata_is_json(ev) || !json_parse(&v, ev->metadata, NULL))
 		return false;
 	json_iter_init(&members, v);
 	while (json_iter_member(&members, &name, &v))
@@ -208,7 +208,7 @@ print_data(struct printer *p)
 {
 	const struct event *ev = entry_subject(p->entry);
 	bool is_json = p->is_kept ? is_json_type(buf_slice(&p->content_type))
-				  : entry_data_is_json(ev);
+				  : event_data_is_json(ev);
 
 	if (ev->data.n == 0 && !p->is_binary && !p->is_empty_text)
 		return;
@@ -311,24 +311,24 @@ place_for(struct cloud_event *c, struct slice name)
 }
 
 static enum err
-check_attribute(struct body *b, struct slice name, struct json_value v)
+check_attribute(struct new_events *b, struct slice name, struct json_value v)
 {
 	bool says_time = slice_is(name, "time");
 	int n = name.n > 40 ? 40 : (int)name.n;
 
 	if (!is_name(name))
-		return body_refuse(b,
+		return new_events_refuse(b,
 		    "Event %zu has an attribute name with characters other "
 		    "than lowercase letters and digits.",
 		    b->n);
 	if (v.kind == JSON_ARRAY || v.kind == JSON_OBJECT)
-		return body_refuse(b,
+		return new_events_refuse(b,
 		    "The attribute %.*s of event %zu must be a string, number "
 		    "or boolean.",
 		    n, name.p, b->n);
 	if (says_time && (v.kind != JSON_STRING ||
 			     !is_time(slice(v.text.p + 1, v.text.n - 2))))
-		return body_refuse(b,
+		return new_events_refuse(b,
 		    "The \"time\" of event %zu must be an RFC 3339 timestamp, "
 		    "such as 2018-04-05T17:31:00Z.",
 		    b->n);
@@ -336,19 +336,19 @@ check_attribute(struct body *b, struct slice name, struct json_value v)
 }
 
 static enum err
-refuse_twice(struct body *b, struct slice name)
+refuse_twice(struct new_events *b, struct slice name)
 {
-	return body_refuse(b, "Event %zu has the attribute %.*s twice.", b->n,
-	    name.n > 40 ? 40 : (int)name.n, name.p);
+	return new_events_refuse(b, "Event %zu has the attribute %.*s twice.",
+	    b->n, name.n > 40 ? 40 : (int)name.n, name.p);
 }
 
 /* One that is needed here, not only kept. */
 static enum err
-take_needed(
-    struct body *b, struct buf *place, struct slice name, struct json_value v)
+take_needed(struct new_events *b, struct buf *place, struct slice name,
+    struct json_value v)
 {
 	if (v.kind != JSON_STRING)
-		return body_refuse(b,
+		return new_events_refuse(b,
 		    "The attribute %.*s of event %zu must be a string.",
 		    (int)name.n, name.p, b->n);
 	if (place->n > 0)
@@ -358,7 +358,7 @@ take_needed(
 }
 
 static enum err
-take_attribute(struct body *b, struct cloud_event *c, struct slice name,
+take_attribute(struct new_events *b, struct cloud_event *c, struct slice name,
     struct json_value v)
 {
 	struct buf *place = place_for(c, name);
@@ -378,26 +378,26 @@ take_attribute(struct body *b, struct cloud_event *c, struct slice name,
 }
 
 static enum err
-take_version(struct body *b, struct cloud_event *c, struct json_value v)
+take_version(struct new_events *b, struct cloud_event *c, struct json_value v)
 {
 	c->has_version = slice_is(v.text, "\"1.0\"");
 	return c->has_version
 		   ? ERR_OK
-		   : body_refuse(b,
+		   : new_events_refuse(b,
 			 "The \"specversion\" of event %zu must be \"1.0\".",
 			 b->n);
 }
 
 /* A null beside the other way to have data is none. */
 static enum err
-take_data(struct body *b, struct cloud_event *c, struct slice name,
+take_data(struct new_events *b, struct cloud_event *c, struct slice name,
     struct json_value v)
 {
 	if (c->is_raw)
-		return body_refuse(
+		return new_events_refuse(
 		    b, "The data must be in the body, not in a header.");
 	if (v.kind != JSON_NULL && c->has_data)
-		return body_refuse(b,
+		return new_events_refuse(b,
 		    "Event %zu has its data twice: use either \"data\" or "
 		    "\"data_base64\", once.",
 		    b->n);
@@ -415,7 +415,7 @@ take_data(struct body *b, struct cloud_event *c, struct slice name,
 }
 
 enum err
-cloud_event_take(struct body *b, struct cloud_event *c, struct slice name,
+cloud_event_take(struct new_events *b, struct cloud_event *c, struct slice name,
     struct json_value v)
 {
 	if (slice_is(name, DATA) || slice_is(name, BINARY))
@@ -429,7 +429,7 @@ cloud_event_take(struct body *b, struct cloud_event *c, struct slice name,
 
 /* Data of another type than JSON is what a string of JSON says. */
 static enum err
-settle_data(struct body *b, struct cloud_event *c)
+settle_data(struct new_events *b, struct cloud_event *c)
 {
 	struct json_value v;
 
@@ -453,7 +453,7 @@ settle_data(struct body *b, struct cloud_event *c)
 		return ERR_OK;
 	}
 	if (c->payload.p[0] != '"')
-		return body_refuse(b,
+		return new_events_refuse(b,
 		    "The data of event %zu must be a string, since its "
 		    "datacontenttype is not JSON.",
 		    b->n);
@@ -465,11 +465,11 @@ settle_data(struct body *b, struct cloud_event *c)
 }
 
 static enum err
-check_whole(struct body *b, const struct cloud_event *c)
+check_whole(struct new_events *b, const struct cloud_event *c)
 {
 	if (c->has_version && c->id.n > 0 && c->source.n > 0 && c->type.n > 0)
 		return ERR_OK;
-	return body_refuse(b,
+	return new_events_refuse(b,
 	    "Event %zu needs specversion, id, source and type, which "
 	    "CloudEvents 1.0 requires.",
 	    b->n);
@@ -529,12 +529,12 @@ has_twice(struct slice text, struct slice *name)
 }
 
 static enum err
-add_event(struct body *b, struct cloud_event *c)
+add_event(struct new_events *b, struct cloud_event *c)
 {
 	struct buf metadata = {0};
 	char id[GUID_TEXT_LEN + 1];
 	struct guid ids[2];
-	struct body_event ev = {.id = slice(id, GUID_TEXT_LEN),
+	struct sent_event ev = {.id = slice(id, GUID_TEXT_LEN),
 	    .type = buf_slice(&c->type),
 	    .data = c->payload,
 	    .flags =
@@ -554,13 +554,13 @@ add_event(struct body *b, struct cloud_event *c)
 	print_metadata(&metadata, c);
 	ev.metadata = buf_slice(&metadata);
 	if (!buf_failed(&metadata))
-		e = body_add_event(b, &ev);
+		e = new_events_add(b, &ev);
 	buf_fini(&metadata);
 	return e;
 }
 
 enum err
-cloud_event_add(struct body *b, struct cloud_event *c, enum err e)
+cloud_event_add(struct new_events *b, struct cloud_event *c, enum err e)
 {
 	if (e == ERR_OK)
 		e = check_whole(b, c);
@@ -580,7 +580,7 @@ cloud_event_add(struct body *b, struct cloud_event *c, enum err e)
 
 /* Where it stands is said, too, when it is refused. */
 static enum err
-read_object(struct body *b, struct slice text, struct json_value v)
+read_object(struct new_events *b, struct slice text, struct json_value v)
 {
 	struct cloud_event c = {0};
 	struct json_value member;
@@ -590,7 +590,7 @@ read_object(struct body *b, struct slice text, struct json_value v)
 	enum err e = ERR_OK;
 
 	if (v.kind != JSON_OBJECT)
-		e = body_refuse(b, "Event %zu is not an object.", b->n);
+		e = new_events_refuse(b, "Event %zu is not an object.", b->n);
 	json_iter_init(&it, v);
 	while (e == ERR_OK && json_iter_member(&it, &name, &member))
 		e = cloud_event_take(b, &c, name, member);
@@ -603,7 +603,7 @@ read_object(struct body *b, struct slice text, struct json_value v)
 }
 
 enum err
-cloud_event_read(struct body *b, struct slice text)
+cloud_event_read(struct new_events *b, struct slice text)
 {
 	struct json_value v;
 	enum err e = body_parse(b, &text, &v);
@@ -612,7 +612,7 @@ cloud_event_read(struct body *b, struct slice text)
 }
 
 enum err
-cloud_event_read_batch(struct body *b, struct slice text)
+cloud_event_read_batch(struct new_events *b, struct slice text)
 {
 	struct json_value array, v;
 	struct json_iter it;
@@ -621,7 +621,8 @@ cloud_event_read_batch(struct body *b, struct slice text)
 	if (e != ERR_OK)
 		return e;
 	if (array.kind != JSON_ARRAY)
-		return body_refuse(b, "The body must be an array of events.");
+		return new_events_refuse(
+		    b, "The body must be an array of events.");
 	json_iter_init(&it, array);
 	while (e == ERR_OK && json_iter_next(&it, &v))
 		e = read_object(b, text, v);

@@ -15,7 +15,7 @@
 #include "store/base/guid.h"
 #include "store/base/json.h"
 
-struct body;
+struct new_events;
 struct entry;
 struct event;
 
@@ -24,8 +24,8 @@ void cloud_event_print(
     struct buf *, const struct entry *, struct slice source, bool with_data);
 
 /* Read one object, or an array of them, perhaps none.  As body_read_batch(). */
-enum err cloud_event_read(struct body *, struct slice text);
-enum err cloud_event_read_batch(struct body *, struct slice text);
+enum err cloud_event_read(struct new_events *, struct slice text);
+enum err cloud_event_read_batch(struct new_events *, struct slice text);
 
 /* One that is read attribute by attribute; starts as all zero. */
 struct cloud_event {
@@ -40,14 +40,14 @@ struct cloud_event {
 };
 
 /* ERR_INVALID: the body says why. */
-enum err cloud_event_take(
-    struct body *, struct cloud_event *, struct slice name, struct json_value);
+enum err cloud_event_take(struct new_events *, struct cloud_event *,
+    struct slice name, struct json_value);
 
 /*
  * Add it to the body's events, with its payload, and free it, also when err, of
  * what went before, is not ERR_OK.
  */
-enum err cloud_event_add(struct body *, struct cloud_event *, enum err);
+enum err cloud_event_add(struct new_events *, struct cloud_event *, enum err);
 
 /*
  * What names a CloudEvent is its source and its id together; the store knows

@@ -2,7 +2,6 @@
 
 #include "fcgi/http/cloud_event.h"
 #include "fcgi/http/cloud_feed.h"
-#include "fcgi/http/feed.h"
 #include "fcgi/http/filtering.h"
 #include "fcgi/http/options.h"
 #include "fcgi/server/header.h"
@@ -12,7 +11,6 @@
 #include "store/base/conf.h"
 #include "store/events/filter.h"
 #include "store/events/index_name.h"
-#include "store/node/run.h"
 #include "store/streams/access.h"
 #include "store/streams/stream.h"
 
@@ -129,7 +127,7 @@ find_number(struct txn *tx, void *arg)
 static bool
 refuse_id(struct request *r)
 {
-	return reply_refuse_why(&r->reply, 400, "Bad Request",
+	return fail_because(r, ERR_INVALID,
 	    "lastEventId must be the id of an event in this stream, and after "
 	    "must be an event number in this feed. You can also follow the "
 	    "Link header of the previous response.");
@@ -145,7 +143,7 @@ find_event(struct request *r, struct search *s, int64_t *after)
 	if (e == ERR_NO_STREAM || (e == ERR_OK && s->number < 0))
 		return refuse_id(r);
 	if (e != ERR_OK)
-		reply_error(&r->reply, e);
+		fail_with(r, e);
 	*after = s->number;
 	return e == ERR_OK;
 }
@@ -161,7 +159,7 @@ find_place(struct request *r, struct slice stream, int64_t *after)
 
 	if (!is_id)
 		text = request_query(r, "after");
-	*after = FOLLOWING_ALL;
+	*after = SUBSCRIBER_START;
 	if (text.n == 0 || slice_is(text, "null") || slice_is(text, "-1") ||
 	    (!is_id && header_number(text, after)))
 		return true;
@@ -189,18 +187,18 @@ shows_any(struct page *pg)
  * not.
  */
 static bool
-read_shown(struct request *r, struct following *f)
+read_shown(struct request *r, struct subscriber *f)
 {
 	do {
-		if (!following_read(r, f))
+		if (!subscriber_read(r, f))
 			return false;
-	} while (
-	    !shows_any(r->page) && !f->is_all && !filter_chooses(f->filter));
+	} while (!shows_any(r->page) && !f->is_caught_up &&
+		 !filter_chooses(f->filter));
 	return true;
 }
 
 static void
-print_link(struct request *r, const struct following *f)
+print_link(struct request *r, const struct subscriber *f)
 {
 	struct buf *h = &r->reply.headers;
 
@@ -213,7 +211,7 @@ print_link(struct request *r, const struct following *f)
 }
 
 static void
-print_batch(struct request *r, const struct following *f)
+print_batch(struct request *r, const struct subscriber *f)
 {
 	struct buf *b = &r->reply.body;
 	const struct entry *e;
@@ -233,25 +231,26 @@ print_batch(struct request *r, const struct following *f)
 }
 
 void
-http_feed_serve(struct request *r, struct slice stream)
+cloud_feed_serve(struct request *r, struct slice stream)
 {
-	struct options options;
+
 	struct filter filter;
-	struct following f = {.stream = stream,
-	    .options = &options,
+	struct subscriber f = {.stream = stream,
+
 	    .filter = &filter,
-	    .most = EVENTS,
-	    .most_bytes = BYTES};
+	    .max_events = EVENTS,
+	    .max_bytes = BYTES,
+	    .may_start_over = true};
 	int64_t ms = 0;
 
-	if (!feed_check_name(r, stream) || !options_for_read(r, &options) ||
+	if (!read_check_name(r, stream) || !options_for_read(r, &f.options) ||
 	    !filtering_read(r, &filter) ||
-	    !following_read_timeout(r, &ms, OPTIONS_MAX_POLL_S * 1000) ||
+	    !options_read_timeout(r, &ms, OPTIONS_MAX_POLL_S * 1000) ||
 	    !find_place(r, stream, &f.after) || !read_shown(r, &f))
 		return;
-	if (f.may_be_lost && ms < FOLLOWING_PATIENCE_S * 1000)
-		ms = FOLLOWING_PATIENCE_S * 1000;
-	if (f.is_all && !shows_any(r->page) && poll_wait_ms(r, ms))
+	if (f.may_be_lost && ms < SUBSCRIBER_PATIENCE_S * 1000)
+		ms = SUBSCRIBER_PATIENCE_S * 1000;
+	if (f.is_caught_up && !shows_any(r->page) && poll_wait_ms(r, ms))
 		return;
 	print_batch(r, &f);
 }

@@ -12,6 +12,6 @@
 struct request;
 
 /* Of a stream, or $all.  The request is answered, or waits, see poll.h. */
-void http_feed_serve(struct request *, struct slice stream);
+void cloud_feed_serve(struct request *, struct slice stream);
 
 #endif

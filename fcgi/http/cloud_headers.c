@@ -2,13 +2,13 @@
 
 #include <ctype.h>
 
-#include "fcgi/http/body.h"
 #include "fcgi/http/cloud_event.h"
 #include "fcgi/http/cloud_headers.h"
-#include "fcgi/http/entry.h"
 #include "fcgi/server/header.h"
+#include "fcgi/service/new_events.h"
 #include "store/base/hex.h"
 #include "store/base/json_string.h"
+#include "store/events/page.h"
 
 #define PREFIX "HTTP_CE_"
 #define TYPE   "CONTENT_TYPE="
@@ -44,7 +44,7 @@ decode_value(struct buf *out, struct slice s)
 
 /* Read one attribute as if it had been a member of an object. */
 static enum err
-take_attribute(struct body *b, struct cloud_event *c, struct slice name,
+take_attribute(struct new_events *b, struct cloud_event *c, struct slice name,
     struct slice value)
 {
 	struct buf text = {0}, json = {0};
@@ -55,7 +55,7 @@ take_attribute(struct body *b, struct cloud_event *c, struct slice name,
 	json_quote(&json, buf_slice(&text));
 	v.text = buf_slice(&json);
 	if (!json_utf8_valid(buf_slice(&text)))
-		e = body_refuse(b, "The header ce-%.*s is not UTF-8.",
+		e = new_events_refuse(b, "The header ce-%.*s is not UTF-8.",
 		    name.n > 40 ? 40 : (int)name.n, name.p);
 	else if (!buf_failed(&text) && !buf_failed(&json))
 		e = cloud_event_take(b, c, name, v);
@@ -66,7 +66,7 @@ take_attribute(struct body *b, struct cloud_event *c, struct slice name,
 
 /* NAME=value, of a header that was sent as ce-name. */
 static enum err
-take_header(struct body *b, struct cloud_event *c, const char *text)
+take_header(struct new_events *b, struct cloud_event *c, const char *text)
 {
 	const char *equals = strchr(text, '=');
 	char name[64];
@@ -77,7 +77,7 @@ take_header(struct body *b, struct cloud_event *c, const char *text)
 	text += sizeof(PREFIX) - 1;
 	n = (size_t)(equals - text);
 	if (n >= sizeof(name))
-		return body_refuse(
+		return new_events_refuse(
 		    b, "The name of a ce-... header is too long.");
 	for (i = 0; i < n; i++)
 		name[i] = (char)tolower((unsigned char)text[i]);
@@ -96,7 +96,7 @@ find_type(char *const *envp)
 }
 
 enum err
-cloud_headers_read(struct body *b, char *const *envp, struct slice data)
+cloud_headers_read(struct new_events *b, char *const *envp, struct slice data)
 {
 	struct cloud_event c = {.payload = data, .is_raw = true};
 	struct slice type = find_type(envp);
@@ -178,7 +178,7 @@ cloud_headers_print(struct buf *h, const struct entry *e, struct slice source)
 	}
 	buf_fini_part(&attributes, h);
 	if (!has_type)
-		buf_add_str(h, entry_data_is_json(entry_subject(e))
+		buf_add_str(h, event_data_is_json(entry_subject(e))
 				   ? "Content-Type: application/json\r\n"
 				   : "Content-Type: application/octet-stream"
 				     "\r\n");

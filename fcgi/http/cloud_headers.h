@@ -8,14 +8,14 @@
 #include "store/base/buf.h"
 #include "store/base/err.h"
 
-struct body;
+struct new_events;
 struct entry;
 
 /*
  * Read it from FastCGI's parameters and the body.  As body_read_batch().
  */
 enum err cloud_headers_read(
-    struct body *, char *const *envp, struct slice data);
+    struct new_events *, char *const *envp, struct slice data);
 
 /* Add the headers, with Content-Type; source as in cloud_event_print(). */
 void cloud_headers_print(

@@ -2,6 +2,7 @@
 
 #include "fcgi/http/description.h"
 #include "fcgi/http/json_out.h"
+#include "fcgi/http/media.h"
 #include "fcgi/http/subscription_doc.h"
 #include "fcgi/server/request.h"
 #include "fcgi/server/server.h"

@@ -5,7 +5,6 @@
 #include "fcgi/http/entry.h"
 #include "fcgi/server/header.h"
 #include "fcgi/server/uri.h"
-#include "store/base/json.h"
 #include "store/streams/link.h"
 
 enum embed
@@ -27,18 +26,6 @@ embed_parse(struct slice s)
 		if (header_is(s, names[i].name))
 			return names[i].embed;
 	return EMBED_NONE;
-}
-
-const struct event *
-entry_subject(const struct entry *e)
-{
-	return e->link == LINK_RESOLVED ? &e->target : &e->event;
-}
-
-struct slice
-entry_subject_stream(const struct entry *e)
-{
-	return e->link == LINK_RESOLVED ? e->target_stream : e->stream;
 }
 
 struct entry_place
@@ -126,24 +113,4 @@ entry_has_content(const struct entry *e, const struct entry_style *style)
 {
 	return e->link == LINK_NONE && event_is_json(&e->event) &&
 	       (style->is_document || style->embed == EMBED_CONTENT);
-}
-
-static bool
-part_is_json(const struct event *ev, struct slice part, unsigned int flag)
-{
-	if ((ev->flags & flag) != 0)
-		return true;
-	return event_is_json(ev) && json_is_container(part);
-}
-
-bool
-entry_data_is_json(const struct event *ev)
-{
-	return part_is_json(ev, ev->data, EVENT_DATA_IS_JSON);
-}
-
-bool
-entry_metadata_is_json(const struct event *ev)
-{
-	return part_is_json(ev, ev->metadata, EVENT_METADATA_IS_JSON);
 }

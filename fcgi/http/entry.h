@@ -38,10 +38,6 @@ struct entry_style {
 	bool is_document;   /* it stands alone, not in a feed */
 };
 
-/* The event that an entry shows: the target of a resolved link. */
-const struct event *entry_subject(const struct entry *);
-struct slice entry_subject_stream(const struct entry *);
-
 /*
  * The event that an entry is titled by: its own, or a link's target, even if
  * that is not there.
@@ -114,14 +110,6 @@ void template_fill(const struct template *, struct buf *,
 
 /* Whether the entry holds the event itself. */
 bool entry_has_content(const struct entry *, const struct entry_style *);
-
-/*
- * Whether data or metadata is shown as a JSON value rather than as a string.
- * Its flag says so; or the event's other part is JSON and this one is the text
- * of an object or array, since older stores have such events without the flag.
- */
-bool entry_data_is_json(const struct event *);
-bool entry_metadata_is_json(const struct event *);
 
 /* The entry itself, an object; with the template of its feed, or NULL. */
 void entry_json_print(struct json_out *, const struct entry *,

@@ -17,7 +17,7 @@ print_value(struct json_out *o, struct slice s, bool is_json)
 void
 entry_json_data(struct json_out *o, const struct event *ev)
 {
-	print_value(o, ev->data, entry_data_is_json(ev));
+	print_value(o, ev->data, event_data_is_json(ev));
 }
 
 static void
@@ -40,9 +40,9 @@ entry_json_content(struct json_out *o, const struct entry *e)
 	json_out_string_member(o, "eventType", ev->type);
 	print_id(o, "eventId", &ev->id);
 	json_out_name(o, "data");
-	print_value(o, ev->data, entry_data_is_json(ev));
+	print_value(o, ev->data, event_data_is_json(ev));
 	json_out_name(o, "metadata");
-	print_value(o, ev->metadata, entry_metadata_is_json(ev));
+	print_value(o, ev->metadata, event_metadata_is_json(ev));
 	json_out_close(o, '}');
 }
 

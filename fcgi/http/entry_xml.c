@@ -49,8 +49,8 @@ add_event(const struct tags *t, const struct entry *e)
 	add_field(t, "eventNumber", buf_slice(&number));
 	add_field(t, "eventType", ev->type);
 	add_field(t, "eventId", slice_str(id));
-	add_value(t, "data", ev->data, entry_data_is_json(ev));
-	add_value(t, "metadata", ev->metadata, entry_metadata_is_json(ev));
+	add_value(t, "data", ev->data, event_data_is_json(ev));
+	add_value(t, "metadata", ev->metadata, event_metadata_is_json(ev));
 	buf_fini_part(&number, t->buf);
 }
 
@@ -228,7 +228,7 @@ entry_xml_data(struct buf *b, const struct event *ev)
 {
 	struct json_value v;
 
-	if (entry_data_is_json(ev) && json_parse(&v, ev->data, NULL) &&
+	if (event_data_is_json(ev) && json_parse(&v, ev->data, NULL) &&
 	    v.kind != JSON_ARRAY)
 		xml_out_json(b, "data", "", ev->data);
 	else

@@ -24,7 +24,7 @@
 
 struct serving {
 	struct request *request;
-	struct options options;
+	struct read_options options;
 	int64_t from;
 	uint64_t end;
 	size_t want;
@@ -101,20 +101,20 @@ events(struct request *r)
 	struct consistent_read read = {
 	    &s.options, slice_str("$all"), read_events, &s, ERR_OK};
 
-	if (!exporting_may(r) || !options_for_all_poll(r, &s.options))
+	if (!export_check_admin(r) || !options_for_all_poll(r, &s.options))
 		return;
 	if (!header_number(r->args[0], &s.from)) {
-		reply_refuse_why(&r->reply, 400, "Bad Request",
+		fail_because(r, ERR_INVALID,
 		    "The position must be a number, 0 or more.");
 		return;
 	}
-	if (!consistent_read(r, &read))
+	if (!read_consistently(r, &read))
 		return;
 	if (read.outcome == ERR_OK && page_count(r->page) == 0 &&
 	    poll_wait(r, s.options.poll_s))
 		return;
 	if (read.outcome != ERR_OK) {
-		reply_error(&r->reply, read.outcome);
+		fail_with(r, read.outcome);
 		return;
 	}
 	caching_never(r);
@@ -126,12 +126,12 @@ empty_streams(struct request *r)
 {
 	struct export_names names = {
 	    .lines = &r->reply.body, .after = request_query(r, "after")};
-	struct options options;
+	struct read_options options;
 	struct consistent_read read = {
 	    &options, slice("", 0), export_empty_streams, &names, ERR_OK};
 
-	if (!exporting_may(r) || !options_for_all(r, &options) ||
-	    !consistent_read_whole(r, &read))
+	if (!export_check_admin(r) || !options_for_all(r, &options) ||
+	    !read_or_fail(r, &read))
 		return;
 	caching_never(r);
 	if (!names.is_over)
@@ -142,16 +142,16 @@ empty_streams(struct request *r)
 static void
 groups(struct request *r)
 {
-	struct options options;
+	struct read_options options;
 	struct consistent_read read = {
-	    &options, slice("", 0), exporting_groups, &r->reply.body, ERR_OK};
+	    &options, slice("", 0), export_all_groups, &r->reply.body, ERR_OK};
 
-	if (exporting_may(r) && options_for_all(r, &options) &&
-	    consistent_read_whole(r, &read))
+	if (export_check_admin(r) && options_for_all(r, &options) &&
+	    read_or_fail(r, &read))
 		caching_never(r);
 }
 
-const struct resource h_export_resources[] = {
+const struct resource http_export_routes[] = {
     {"/admin/export/groups", "GET, OPTIONS", {GET(&media_lines, groups)}},
     {"/admin/export/streams", "GET, OPTIONS",
 	{GET(&media_lines, empty_streams)}},

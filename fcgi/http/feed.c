@@ -1,18 +1,17 @@
 #include "config.h"
 
-#include <stdio.h>
-
 #include "fcgi/http/caching.h"
 #include "fcgi/http/cloud_event.h"
 #include "fcgi/http/description.h"
+#include "fcgi/http/errors.h"
 #include "fcgi/http/feed.h"
 #include "fcgi/http/feed_doc.h"
 #include "fcgi/http/filtering.h"
 #include "fcgi/http/html.h"
 #include "fcgi/http/json_line.h"
+#include "fcgi/http/response.h"
 #include "fcgi/server/header.h"
 #include "fcgi/server/request.h"
-#include "fcgi/server/response_cache.h"
 #include "fcgi/server/server.h"
 #include "fcgi/service/read.h"
 #include "fcgi/service/subscriber.h"
@@ -22,43 +21,31 @@
 #define LIST_COUNT 100 /* unless the query says another */
 
 bool
-feed_check_name(struct request *r, struct slice stream)
-{
-	const char *why;
-
-	return name_check(stream, &why) ||
-	       reply_refuse_why(&r->reply, 400, "Invalid stream name", why);
-}
-
-bool
 feed_read_from(struct request *r, struct feed_query *q, struct slice text)
 {
-	char reason[200], quoted[LOG_QUOTE_SIZE];
+	char quoted[LOG_QUOTE_SIZE];
 
 	q->at_head = !q->forward && slice_is(text, "head");
 	if (q->at_head || header_number(text, &q->from))
 		return true;
-	snprintf(reason, sizeof(reason),
+	return fail_format(r, ERR_INVALID,
 	    "%.80s is not valid event number. It must be 0 or more%s. Write a "
 	    "slash in a stream name as %%2F.",
 	    log_quote(quoted, text), q->forward ? "" : ", or head");
-	return reply_refuse_why(&r->reply, 400, "Bad Request", reason);
 }
 
 bool
 feed_read_count(struct request *r, int64_t *count, struct slice text)
 {
-	char reason[160], quoted[LOG_QUOTE_SIZE];
+	char quoted[LOG_QUOTE_SIZE];
 
 	/* Beyond an int32 the reference does not read it as a number. */
-	if (!header_positive(text, count) || *count > INT32_MAX) {
-		snprintf(reason, sizeof(reason),
+	if (!header_positive(text, count) || *count > INT32_MAX)
+		return fail_format(r, ERR_INVALID,
 		    "%.80s is not valid count. Should be positive integer",
 		    log_quote(quoted, text));
-		return reply_refuse_why(&r->reply, 400, "Bad Request", reason);
-	}
 	return *count <= PAGE_MAX_EVENTS ||
-	       reply_refuse_why(&r->reply, 400,
+	       fail_titled(r, ERR_INVALID,
 		   "Read size too big, should be less than 4096 items",
 		   "Request at most 4096 at once.");
 }
@@ -251,7 +238,7 @@ print_entry(struct request *r, const struct feed *f, const struct entry *e)
 {
 	struct buf *b = &r->reply.body;
 
-	if (r->wanted.type == MEDIA_CLOUD_BATCH) {
+	if (r->http->wanted.type == MEDIA_CLOUD_BATCH) {
 		buf_add_str(b, b->n == 0 ? "[" : ",\n");
 		cloud_event_print(b, e, slice_str(r->server->conf->url), true);
 		return;
@@ -277,20 +264,20 @@ print_entries(struct request *r, const struct feed *f)
 		if (e->link != LINK_BROKEN)
 			print_entry(r, f, e);
 	}
-	if (r->wanted.type == MEDIA_CLOUD_BATCH)
+	if (r->http->wanted.type == MEDIA_CLOUD_BATCH)
 		buf_add_str(b, b->n == 0 ? "[]\n" : "]\n");
 }
 
 static void
 print_feed(struct request *r, const struct feed *f)
 {
-	if (r->wanted.type == MEDIA_HTML)
+	if (r->http->wanted.type == MEDIA_HTML)
 		html_print(&r->reply.body, f->title, buf_slice(&r->base),
 		    slice_from(f->url, r->base.n));
-	else if (r->wanted.type == MEDIA_NDJSON ||
-		 r->wanted.type == MEDIA_CLOUD_BATCH)
+	else if (r->http->wanted.type == MEDIA_NDJSON ||
+		 r->http->wanted.type == MEDIA_CLOUD_BATCH)
 		print_entries(r, f);
-	else if (media_is_xml(r->wanted.type))
+	else if (media_is_xml(r->http->wanted.type))
 		feed_xml_print(&r->reply.body, f);
 	else
 		feed_json_print(&r->reply.body, f);
@@ -323,7 +310,7 @@ print_page(struct feed_page *p, const struct feed_places *places)
 
 /*
  * A client that has the page already gets a 304.  The page is printed all the
- * same if answer_cache may keep it: else it would never get there while only
+ * same if response_cache may keep it: else it would never get there while only
  * such clients ask.  What a broken link names may be there tomorrow.
  */
 static void
@@ -341,9 +328,87 @@ reply_page(struct feed_page *p, const struct feed_places *places, bool is_kept)
 	if (!is_kept || may_stay)
 		print_page(p, places);
 	if (may_stay)
-		answer_cache_keep(r, &s->stream, &p->tag);
+		caching_store_response(r, &s->stream, &p->tag);
 	if (is_kept)
 		caching_reply_kept(r, &p->tag);
+}
+
+/* After so long without events, a place past the end is checked again. */
+#define REST_MS 2000
+
+/* To the same page, but from the first event on. */
+static void
+redirect_to_start(struct request *r, struct slice stream)
+{
+	struct buf *h = &r->reply.headers;
+
+	http_refuse(r, 307, "Temporary Redirect",
+	    "This page is past the end of the feed, which can happen after a "
+	    "backup is restored. Follow Location to start over from the first "
+	    "event.");
+	buf_add_str(h, "Location: ");
+	uri_add_stream(h, buf_slice(&r->base), stream);
+	buf_add_str(h, "/0/forward/");
+	uri_escape(h, r->uri.segments[r->uri.nsegments - 1]);
+	if (r->uri.query.n > 0) {
+		buf_add_char(h, '?');
+		buf_add_slice(h, r->uri.query);
+	}
+	buf_add_str(h, "\r\n");
+}
+
+/*
+ * Whether a place behind all events is lost.  It may be one that the stream is
+ * about to reach: then the request waits, as long as events come.
+ */
+static bool
+is_given_up(struct request *r, int64_t seconds)
+{
+	if (r->wait.due == DUE_TIME && subscriber_is_lost(r))
+		return true;
+	if (seconds < SUBSCRIBER_PATIENCE_S)
+		seconds = SUBSCRIBER_PATIENCE_S;
+	return !poll_wait_or_look(r, seconds, REST_MS) && subscriber_is_lost(r);
+}
+
+/*
+ * Whether to look.  A request that already waits for the next event was not
+ * beyond the last one, and need not be checked again before its time is up.
+ */
+static bool
+may_be_lost(const struct request *r)
+{
+	return request_has(r, HEADER_ES_LONG_POLL) &&
+	       (r->poll.waited == 0 || r->poll.end_ms != 0 ||
+		   r->wait.due == DUE_TIME);
+}
+
+/* From now on it waits as long as it likes. */
+static void
+restore_deadline(struct request *r)
+{
+	if (r->poll.end_ms != 0)
+		r->wait.deadline = r->poll.end_ms;
+}
+
+/*
+ * Whether a long poll must not be served from its place, which may be lost.
+ * The response is then a 307 to the first page, or the request waits for the
+ * events before that place.
+ */
+static bool
+refuses_place(struct request *r, const struct subscriber *f)
+{
+	if (!may_be_lost(r))
+		return false;
+	poll_look(r, source_wakes(f->stream));
+	if (!subscriber_is_past_end(r, f)) {
+		restore_deadline(r);
+		return false;
+	}
+	if (is_given_up(r, f->options.poll_s))
+		redirect_to_start(r, f->stream);
+	return r->state == REQUEST_WAITING || r->http->status != 200;
 }
 
 void
@@ -353,16 +418,15 @@ feed_serve_page(struct feed_page *p, const struct feed_places *places)
 	struct feed_query *q = &p->query;
 	struct consistent_read read = {&p->options, source_wakes(q->stream),
 	    reading_run, &p->reading, ERR_OK};
-	struct following reader = {.stream = q->stream,
-	    .options = &p->options,
+	struct subscriber reader = {.stream = q->stream,
+	    .options = p->options,
 	    .filter = &p->filter,
 	    .after = q->from - 1};
 	bool is_kept = false, is_early;
 
 	/* From the greatest place on there is only what is yet to come. */
 	if (!filtering_read(r, &p->filter) ||
-	    (q->forward && q->from < INT64_MAX &&
-		following_refuses_place(r, &reader)))
+	    (q->forward && q->from < INT64_MAX && refuses_place(r, &reader)))
 		return;
 	if (q->count == 0)
 		q->count = FEED_DEFAULT_COUNT;
@@ -376,7 +440,7 @@ feed_serve_page(struct feed_page *p, const struct feed_places *places)
 		.is_back = !q->forward,
 		.n = (size_t)q->count,
 		.page = r->page};
-	if (!consistent_read(r, &read))
+	if (!read_consistently(r, &read))
 		return;
 	is_early = read.outcome == ERR_NO_STREAM;
 	if (read.outcome == ERR_OK) {
@@ -390,11 +454,11 @@ feed_serve_page(struct feed_page *p, const struct feed_places *places)
 	if (read.outcome == ERR_OK)
 		reply_page(p, places, is_kept);
 	else if (read.outcome == ERR_TOO_LARGE)
-		reply_refuse_why(&r->reply, 413, "Request Entity Too Large",
+		fail_because(r, ERR_TOO_LARGE,
 		    "The events on this page are too large in total: request "
 		    "fewer.");
 	else
-		consistent_read_refuse(r, read.outcome);
+		read_fail(r, read.outcome);
 }
 
 void
@@ -402,9 +466,9 @@ feed_serve(struct request *r, const struct feed_query *query)
 {
 	struct feed_page p = {.request = r, .query = *query};
 
-	if (!feed_check_name(r, query->stream))
+	if (!read_check_name(r, query->stream))
 		return;
-	if (r->wanted.type == MEDIA_STREAMDESC_JSON && !query->forward &&
+	if (r->http->wanted.type == MEDIA_STREAMDESC_JSON && !query->forward &&
 	    !query->of_metadata)
 		description_serve(r, query->stream);
 	else if ((query->forward ? options_for_poll : options_for_read)(

@@ -33,7 +33,7 @@ struct feed_query {
 struct feed_page {
 	struct request *request;
 	struct feed_query query;
-	struct options options;
+	struct read_options options;
 	struct filter filter;
 	struct reading reading;
 	struct etag tag;
@@ -49,9 +49,6 @@ struct feed_places {
 	bool (*is_final)(const struct feed_page *); /* it will never change */
 	void (*fill_in)(struct feed_page *, struct feed *);
 };
-
-/* False: no stream is called so, and the reply says why. */
-bool feed_check_name(struct request *, struct slice stream);
 
 /*
  * Read an event number, or "head" unless the way goes forward, from a path

@@ -17,7 +17,7 @@ read_list(struct request *r, const char *name, struct filter_list *list)
 	uri_query_list(&r->uri, name, &text);
 	if (filter_list_set(list, text))
 		return true;
-	return reply_refuse_why(&r->reply, 400, "Bad Request",
+	return fail_because(r, ERR_INVALID,
 	    "type and stream must be comma-separated lists of names, at most "
 	    "2000 bytes in total; order-* matches every name with that "
 	    "prefix.");
@@ -49,7 +49,7 @@ read_since(struct request *r, int64_t *since)
 	*since = 0;
 	if (text.n == 0 || filter_since_parse(since, repair_zone(room, text)))
 		return true;
-	return reply_refuse_why(&r->reply, 400, "Bad Request",
+	return fail_because(r, ERR_INVALID,
 	    "since must be a time with a time zone, such as "
 	    "2026-01-31T08:00:00Z.");
 }

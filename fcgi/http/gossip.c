@@ -3,12 +3,17 @@
 #include <ctype.h>
 #include <inttypes.h>
 
+#include "fcgi/http/caching.h"
 #include "fcgi/http/gossip.h"
 #include "fcgi/http/json_out.h"
+#include "fcgi/http/response.h"
+#include "fcgi/http/routes.h"
 #include "fcgi/http/xml_out.h"
-#include "fcgi/server/header.h"
+#include "fcgi/server/request.h"
+#include "fcgi/server/server.h"
 #include "store/base/buf.h"
 #include "store/base/clock.h"
+#include "store/base/conf.h"
 #include "store/base/guid.h"
 
 /* What is told of a member; from IS_ALIVE on JSON has it without quotes. */
@@ -63,10 +68,10 @@ static const struct field {
 
 /* The reference's words; it has no read-only replicas, so that is KurrentDB's.
  */
-static const char *const states[] = {[GOSSIP_UNKNOWN] = "Unknown",
-    [GOSSIP_MASTER] = "Master",
-    [GOSSIP_REPLICA] = "Slave",
-    [GOSSIP_READ_ONLY] = "ReadOnlyReplica"};
+static const char *const states[] = {[MEMBER_UNKNOWN] = "Unknown",
+    [MEMBER_MASTER] = "Master",
+    [MEMBER_REPLICA] = "Slave",
+    [MEMBER_READ_ONLY] = "ReadOnlyReplica"};
 
 /* Of one member, as JSON and XML have them. */
 struct values {
@@ -74,42 +79,6 @@ struct values {
 	char id[GUID_TEXT_LEN + 1], seen[CLOCK_TEXT_SIZE];
 	char numbers[6][BUF_INT_SIZE];
 };
-
-static struct gossip_endpoint
-address_of(struct slice host_port, int64_t default_port)
-{
-	struct gossip_endpoint a = {host_port, default_port};
-	const char *end = memchr(host_port.p, ']', host_port.n), *colon;
-	size_t from = end == NULL ? 0 : (size_t)(end - host_port.p);
-
-	colon = memchr(host_port.p + from, ':', host_port.n - from);
-	if (colon != NULL) {
-		a.host.n = (size_t)(colon - host_port.p);
-		if (!header_number(
-			slice_from(host_port, a.host.n + 1), &a.port))
-			a.port = 0;
-	}
-	if (a.host.n >= 2 && a.host.p[0] == '[')
-		a.host = slice(a.host.p + 1, a.host.n - 2);
-	return a;
-}
-
-struct gossip_endpoint
-gossip_endpoint(struct slice url)
-{
-	bool is_https = url.n > 5 && url.p[4] == 's';
-	struct slice rest = slice_from(url, is_https ? 8 : 7);
-
-	return address_of(slice_take(&rest, '/'), is_https ? 443 : 80);
-}
-
-struct gossip_endpoint
-gossip_member_endpoint(const struct gossip_member *m)
-{
-	if (m->url.n > 0)
-		return gossip_endpoint(m->url);
-	return (struct gossip_endpoint){address_of(m->listen, 0).host, 0};
-}
 
 static struct slice
 print_number(char room[BUF_INT_SIZE], int64_t n)
@@ -119,14 +88,13 @@ print_number(char room[BUF_INT_SIZE], int64_t n)
 
 /* A member's id is made of its address, so each node prints the same one. */
 static void
-find_values(struct values *v, const struct gossip_member *m)
+find_values(struct values *v, const struct member *m)
 {
-	struct gossip_endpoint http = gossip_member_endpoint(m),
-			       tcp = {http.host, 0};
+	struct host_port http = host_port_of_member(m), tcp = {http.host, 0};
 	struct guid id;
 
 	if (m->listen.n > 0)
-		tcp = address_of(m->listen, 0);
+		tcp = host_port_parse(m->listen, 0);
 	guid_from_name(&id, m->listen.n > 0 ? m->listen : m->url);
 	guid_print(v->id, &id);
 	v->text[ID] = slice(v->id, GUID_TEXT_LEN);
@@ -147,7 +115,7 @@ find_values(struct values *v, const struct gossip_member *m)
 }
 
 static void
-print_json_member(struct json_out *o, const struct gossip_member *m)
+print_json_member(struct json_out *o, const struct member *m)
 {
 	struct values v;
 	size_t i;
@@ -165,7 +133,7 @@ print_json_member(struct json_out *o, const struct gossip_member *m)
 }
 
 static void
-print_json(struct buf *b, const struct gossip *g, struct gossip_endpoint self)
+print_json(struct buf *b, const struct gossip *g, struct host_port self)
 {
 	struct json_out o = {.buf = b};
 	size_t i;
@@ -181,7 +149,7 @@ print_json(struct buf *b, const struct gossip *g, struct gossip_endpoint self)
 }
 
 static void
-print_xml_member(struct buf *b, const struct gossip_member *m)
+print_xml_member(struct buf *b, const struct member *m)
 {
 	struct values v;
 	size_t i;
@@ -194,7 +162,7 @@ print_xml_member(struct buf *b, const struct gossip_member *m)
 }
 
 static void
-print_xml(struct buf *b, const struct gossip *g, struct gossip_endpoint self)
+print_xml(struct buf *b, const struct gossip *g, struct host_port self)
 {
 	size_t i;
 
@@ -209,7 +177,7 @@ print_xml(struct buf *b, const struct gossip *g, struct gossip_endpoint self)
 
 static void
 print_text_field(struct buf *b, const struct field *f, const struct values *v,
-    const struct gossip_member *m)
+    const struct member *m)
 {
 	struct slice text = v->text[f->value];
 
@@ -226,7 +194,7 @@ print_text_field(struct buf *b, const struct field *f, const struct values *v,
 }
 
 static void
-print_text_member(struct buf *b, const struct gossip_member *m)
+print_text_member(struct buf *b, const struct member *m)
 {
 	struct values v;
 	size_t i;
@@ -240,7 +208,7 @@ print_text_member(struct buf *b, const struct gossip_member *m)
 }
 
 static void
-print_text(struct buf *b, const struct gossip *g, struct gossip_endpoint self)
+print_text(struct buf *b, const struct gossip *g, struct host_port self)
 {
 	size_t i;
 
@@ -258,7 +226,7 @@ print_text(struct buf *b, const struct gossip *g, struct gossip_endpoint self)
 void
 gossip_print(struct buf *b, const struct gossip *g, enum media type)
 {
-	struct gossip_endpoint self = gossip_endpoint(g->url);
+	struct host_port self = host_port_of_url(g->url);
 
 	if (type == MEDIA_TEXT)
 		print_text(b, g, self);
@@ -267,3 +235,44 @@ gossip_print(struct buf *b, const struct gossip *g, enum media type)
 	else
 		print_json(b, g, self);
 }
+
+/*
+ * For clients of the TCP protocol, which ask with format=json.  That of Node.js
+ * has known no state "Master" since version 20, and takes the first member.
+ */
+static void
+put_master_first(struct member *members, size_t n)
+{
+	struct member first = members[0];
+	size_t i = 0;
+
+	while (i < n && members[i].state != MEMBER_MASTER)
+		i++;
+	if (i == n)
+		return;
+	members[0] = members[i];
+	members[i] = first;
+}
+
+static void
+serve_gossip(struct request *r)
+{
+	const struct conf *conf = r->server->conf;
+	struct member members[MEMBERS_MOST];
+	struct gossip g = {.members = members, .url = slice_str(conf->url)};
+	enum err e = members_find(r, members, &g.n);
+
+	if (e != ERR_OK) {
+		fail_with(r, e);
+		return;
+	}
+	if (slice_is(request_query(r, "format"), "json"))
+		put_master_first(members, g.n);
+	caching_never(r);
+	gossip_print(&r->reply.body, &g, r->http->wanted.type);
+}
+
+const struct resource http_gossip_routes[] = {
+    {"/gossip", "GET, OPTIONS", {GET(&media_gossip, serve_gossip)}},
+    {.path = NULL},
+};

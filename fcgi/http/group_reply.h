@@ -1,6 +1,5 @@
 /*
- * group_reply - what is asked of consumer groups by those who look after them,
- * over HTTP and gRPC.
+ * group_reply - what the handlers of groups and of parked messages share.
  */
 #ifndef FCGI_HTTP_GROUP_REPLY_H
 #define FCGI_HTTP_GROUP_REPLY_H
@@ -16,21 +15,15 @@ struct task;
  * name are the request's args.  Returns what came of it: see task.h and
  * submit_change().
  */
-enum err managing_run(struct request *, struct task *);
-
-/*
- * A message that has timed out once too often is parked when somebody looks.
- * Call this before reading a stream: it does so if that is a parked stream.
- */
-void managing_settle(struct request *, struct slice stream);
+enum err group_reply_run(struct request *, struct task *);
 
 /* Start a document about groups in the body of an HTTP reply. */
-struct subscription_doc managing_document(struct request *);
+struct subscription_doc group_reply_document(struct request *);
 
-/* Reply to a command with what managing_run() returned. */
-void managing_reply(struct request *, enum err);
+/* Reply to a command with what group_reply_run() returned. */
+void group_reply_result(struct request *, enum err);
 
 /* Reply to anything else that failed.  ERR_NO_EVENT: there is no such group. */
-void managing_refuse(struct request *, enum err);
+void group_reply_error(struct request *, enum err);
 
 #endif

@@ -5,19 +5,20 @@
 #include "config.h"
 
 #include "fcgi/http/caching.h"
-#include "fcgi/http/feed.h"
+#include "fcgi/http/errors.h"
 #include "fcgi/http/feed_doc.h"
 #include "fcgi/http/group_reply.h"
 #include "fcgi/http/json_line.h"
 #include "fcgi/http/options.h"
+#include "fcgi/http/response.h"
 #include "fcgi/http/routes.h"
 #include "fcgi/http/subscription_doc.h"
 #include "fcgi/http/xml_tree.h"
 #include "fcgi/server/header.h"
-#include "fcgi/server/intake.h"
 #include "fcgi/server/poll.h"
 #include "fcgi/server/request.h"
 #include "fcgi/server/server.h"
+#include "fcgi/service/pending.h"
 #include "store/base/alloc.h"
 #include "store/base/clock.h"
 #include "store/events/name.h"
@@ -25,6 +26,7 @@
 #include "store/node/role.h"
 #include "store/node/store.h"
 #include "store/node/submit.h"
+#include "store/streams/source.h"
 
 #define MOST_SETTINGS 65536 /* bytes */
 #define LOOK_AGAIN_MS 1000  /* on a replica */
@@ -36,12 +38,6 @@
 #define SEEK_MS         1000
 #define SEEK_OFTEN_MS   100
 #define LONGEST_AFTER_S (TASK_MOST_MS / 1000)
-
-static bool
-refuse_request(struct request *r, const char *why)
-{
-	return reply_refuse_why(&r->reply, 400, "Bad Request", why);
-}
 
 /* mod_fcgid makes a redirect of a 200 with Location, so it names another. */
 static void
@@ -63,7 +59,7 @@ static bool
 check_filter(struct request *r, const struct subscription_settings *s)
 {
 	return s->filter_len == 0 || slice_is(r->args[0], "$all") ||
-	       refuse_request(r,
+	       fail_because(r, ERR_INVALID,
 		   "Only groups on $all can have a \"filter\". For events "
 		   "of one type, use an index such as $et-order-placed.");
 }
@@ -73,8 +69,9 @@ static bool
 check_acl(struct request *r, const struct subscription_settings *s)
 {
 	return s->acl_len == 0 || !name_is_trusted(r->args[0]) ||
-	       refuse_request(r, "Only $admins can read this stream, so its "
-				 "groups cannot have an \"acl\".");
+	       fail_because(r, ERR_INVALID,
+		   "Only $admins can read this stream, so its "
+		   "groups cannot have an \"acl\".");
 }
 
 /* False: the reply says what is wrong. */
@@ -82,12 +79,13 @@ static bool
 read_settings(struct request *r, struct task *task)
 {
 	struct subscription_settings *s = &task->settings;
-	struct subscription_text t = {.was_xml = r->sent == MEDIA_TEXT_XML};
+	struct subscription_text t = {
+	    .was_xml = r->http->sent == MEDIA_TEXT_XML};
 	char why[XML_WHY_SIZE];
 	struct buf json = {0};
 	enum err e = ERR_OK;
 
-	if (!intake_read(r, MOST_SETTINGS))
+	if (!http_read_body(r, MOST_SETTINGS))
 		return false;
 	t.json = buf_slice(&r->body);
 	if (t.was_xml && slice_trim(t.json).n > 0) {
@@ -97,12 +95,12 @@ read_settings(struct request *r, struct task *task)
 		t.json = buf_slice(&json);
 	}
 	if (e == ERR_INVALID)
-		refuse_request(r, why);
+		fail_because(r, ERR_INVALID, why);
 	else if (e == ERR_OK &&
 		 (e = subscription_settings_read(s, &t)) == ERR_INVALID)
-		refuse_request(r, t.why);
+		fail_because(r, ERR_INVALID, t.why);
 	else if (e != ERR_OK)
-		reply_error(&r->reply, e);
+		fail_with(r, e);
 	buf_fini(&json);
 	task->removes_acl = t.has_acl && s->acl_len == 0;
 	return e == ERR_OK && check_acl(r, s) && check_filter(r, s);
@@ -116,15 +114,15 @@ make_group(struct request *r)
 
 	if (!read_settings(r, &t))
 		return;
-	if ((e = managing_run(r, &t)) == ERR_INVALID) {
-		refuse_request(r,
+	if ((e = group_reply_run(r, &t)) == ERR_INVALID) {
+		fail_because(r, ERR_INVALID,
 		    "The names of a group and its stream must be UTF-8 without "
 		    "control characters, and at most 966 bytes together.");
 		return;
 	}
-	managing_reply(r, e);
+	group_reply_result(r, e);
 	if (e == ERR_OK)
-		reply_status(&r->reply, 201, "Created");
+		http_set_status(r, 201, "Created");
 	add_location(r);
 }
 
@@ -136,19 +134,21 @@ change_group(struct request *r)
 
 	if (!read_settings(r, &t))
 		return;
-	if ((e = managing_run(r, &t)) == ERR_INVALID) {
-		refuse_request(r, "A group's filter cannot be changed. Create "
-				  "another group.");
+	if ((e = group_reply_run(r, &t)) == ERR_INVALID) {
+		fail_because(r, ERR_INVALID,
+		    "A group's filter cannot be changed. Create "
+		    "another group.");
 		return;
 	}
-	managing_reply(r, e);
+	group_reply_result(r, e);
 	add_location(r);
 }
 
 static void
 delete_group(struct request *r)
 {
-	managing_reply(r, managing_run(r, &(struct task){.kind = TASK_DELETE}));
+	group_reply_result(
+	    r, group_reply_run(r, &(struct task){.kind = TASK_DELETE}));
 }
 
 /* A read whose result is printed; it may run more than once. */
@@ -176,7 +176,7 @@ begin_reading(void *arg)
 	struct showing *sh = arg;
 
 	buf_reset(&sh->request->reply.body);
-	sh->doc = managing_document(sh->request);
+	sh->doc = group_reply_document(sh->request);
 	if (sh->is_list)
 		subscription_doc_begin_list(&sh->doc);
 }
@@ -200,11 +200,11 @@ show_status(struct request *r)
 		subscription_doc_end_list(&sh.doc);
 	/* A list without groups is the body of a 404. */
 	if (e == ERR_NO_EVENT && sh.is_list)
-		reply_status(&r->reply, 404, "Not Found");
+		http_set_status(r, 404, "Not Found");
 	else if (e == ERR_NO_EVENT)
-		managing_refuse(r, e);
+		group_reply_error(r, e);
 	else if (e != ERR_OK)
-		reply_error(&r->reply, e);
+		fail_with(r, e);
 }
 
 /* The ids of all messages, in the order in which they are to be handled. */
@@ -246,7 +246,7 @@ print_feed(struct request *r, struct feed *f, const struct task *t)
 	feed_add_link(f, "previous", previous);
 	feed_add_link(f, "self", "");
 	page_reverse(t->page);
-	if (r->wanted.type == MEDIA_COMPETING_XML)
+	if (r->http->wanted.type == MEDIA_COMPETING_XML)
 		feed_xml_print(&r->reply.body, f);
 	else
 		feed_json_print(&r->reply.body, f);
@@ -315,7 +315,7 @@ take_messages(struct request *r, int64_t count)
 	    .who = r->who,
 	    .n = (size_t)count,
 	    .page = r->page};
-	struct options o;
+	struct read_options o;
 	enum err e;
 
 	if (!options_for_poll(r, &o))
@@ -328,8 +328,8 @@ take_messages(struct request *r, int64_t count)
 	    poll_wait_or_look(r, o.poll_s, time_to_look(r, &t)))
 		return;
 	if (e != ERR_OK)
-		managing_refuse(r, e);
-	else if (r->wanted.type == MEDIA_NDJSON)
+		group_reply_error(r, e);
+	else if (r->http->wanted.type == MEDIA_NDJSON)
 		print_lines(r, &t);
 	else
 		print_messages(r, &t);
@@ -339,8 +339,8 @@ take_messages(struct request *r, int64_t count)
 static bool
 check_method(struct request *r)
 {
-	return !r->reply.without_body ||
-	       reply_refuse_why(&r->reply, 405, "Method Not Allowed",
+	return !http_is_head(r) ||
+	       http_refuse(r, 405, "Method Not Allowed",
 		   "HEAD is not supported here, because fetching messages "
 		   "delivers them.");
 }
@@ -362,22 +362,25 @@ take_some(struct request *r)
 	if (header_positive(r->args[2], &n) && n <= TASK_MOST_MESSAGES)
 		take_messages(r, n);
 	else
-		refuse_request(r, "You can fetch 1 to 100 messages at a time.");
+		fail_because(r, ERR_INVALID,
+		    "You can fetch 1 to 100 messages at a time.");
 }
 
 /* One id, or a list with commas.  False: the reply says what is wrong. */
 static bool
 read_ids(struct request *r, struct task *t, struct slice text)
 {
-	r->pending.ids = xcalloc(TASK_MOST_IDS, sizeof(*r->pending.ids));
-	t->ids = r->pending.ids;
+	pending_begin(r)->ids =
+	    xcalloc(TASK_MOST_IDS, sizeof(*r->pending->ids));
+	t->ids = r->pending->ids;
 	do {
 		if (t->nids == TASK_MOST_IDS)
-			return refuse_request(r, "There are too many ids. Send "
-						 "at most 4096 at a time.");
+			return fail_because(r, ERR_INVALID,
+			    "There are too many ids. Send "
+			    "at most 4096 at a time.");
 		if (!guid_parse(
-			&r->pending.ids[t->nids++], slice_take(&text, ',')))
-			return refuse_request(r,
+			&r->pending->ids[t->nids++], slice_take(&text, ',')))
+			return fail_because(r, ERR_INVALID,
 			    "Message ids must be GUIDs: .../ack/ID or "
 			    ".../ack?ids=ID,ID.");
 	} while (text.p != NULL);
@@ -389,9 +392,9 @@ static void
 reply_accepted(struct request *r, enum err e)
 {
 	if (e == ERR_OK || e == ERR_NO_EVENT)
-		reply_status(&r->reply, 202, "Accepted");
+		http_set_status(r, 202, "Accepted");
 	else
-		managing_refuse(r, e);
+		group_reply_error(r, e);
 }
 
 static void
@@ -434,17 +437,19 @@ nack_messages(struct request *r)
 	else if (header_number(after, &s) && s <= LONGEST_AFTER_S)
 		leave_answer(r, TASK_LATER, s * 1000);
 	else
-		refuse_request(r, "\"after\" must be a number of seconds.");
+		fail_because(
+		    r, ERR_INVALID, "\"after\" must be a number of seconds.");
 }
 
 /* Another word in the place of a number. */
 static void
 no_count(struct request *r)
 {
-	refuse_request(r, "Use POST to acknowledge or reject messages.");
+	fail_because(
+	    r, ERR_INVALID, "Use POST to acknowledge or reject messages.");
 }
 
-const struct resource h_subscriptions_resources[] = {
+const struct resource http_groups_routes[] = {
     {"/subscriptions", "GET, OPTIONS", {ASK(&media_jx, show_status)}},
     {"/subscriptions/*", "GET, OPTIONS", {ASK(&media_jx, show_status)}},
     {"/subscriptions/*/*", "GET, PUT, POST, DELETE, OPTIONS",

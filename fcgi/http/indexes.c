@@ -18,7 +18,7 @@
 
 struct serving {
 	struct request *request;
-	struct options options;
+	struct read_options options;
 	struct catalog catalog;
 };
 
@@ -28,7 +28,7 @@ read_query(struct request *r, struct catalog *c)
 	c->prefix = request_query(r, "prefix");
 	c->after = request_query(r, "after");
 	if (c->prefix.n > EVENT_MAX_TYPE || c->after.n > EVENT_MAX_TYPE)
-		return reply_refuse_why(&r->reply, 400, "Bad Request",
+		return fail_because(r, ERR_INVALID,
 		    "prefix and after can be at most 1000 bytes long.");
 	return feed_query_count(r, &c->n);
 }
@@ -117,15 +117,15 @@ serve_catalog(struct request *r, enum index_kind kind)
 	    .options = &s.options, .body = read_catalog, .arg = &s};
 
 	if (!read_query(r, &s.catalog) || !options_for_read(r, &s.options) ||
-	    !consistent_read(r, &read))
+	    !read_consistently(r, &read))
 		return;
 	if (read.outcome == ERR_INVALID) {
-		reply_refuse_why(&r->reply, 400, "Bad Request",
+		fail_because(r, ERR_INVALID,
 		    "after must be a value taken from a next link.");
 		return;
 	}
 	if (read.outcome != ERR_OK) {
-		consistent_read_refuse(r, read.outcome);
+		read_fail(r, read.outcome);
 		return;
 	}
 	caching_never(r);
@@ -144,7 +144,7 @@ types(struct request *r)
 	serve_catalog(r, INDEX_TYPE);
 }
 
-const struct resource h_indexes_resources[] = {
+const struct resource http_indexes_routes[] = {
     {"/indexes/categories", "GET, OPTIONS", {GET(&media_json, categories)}},
     {"/indexes/types", "GET, OPTIONS", {GET(&media_json, types)}},
     {.path = NULL},

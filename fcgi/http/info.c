@@ -11,6 +11,7 @@
 #include "fcgi/http/caching.h"
 #include "fcgi/http/json_out.h"
 #include "fcgi/http/media.h"
+#include "fcgi/http/response.h"
 #include "fcgi/http/routes.h"
 #include "fcgi/server/request.h"
 #include "fcgi/server/server.h"
@@ -33,11 +34,11 @@ ping(struct request *r)
 {
 	struct json_out o = {.buf = &r->reply.body};
 
-	if (r->wanted.type == MEDIA_TEXT) {
+	if (r->http->wanted.type == MEDIA_TEXT) {
 		buf_add_str(&r->reply.body, "Text: " PING_TEXT);
 		return;
 	}
-	if (media_is_xml(r->wanted.type)) {
+	if (media_is_xml(r->http->wanted.type)) {
 		buf_add_str(&r->reply.body,
 		    "<TextMessage><Text>" PING_TEXT "</Text></TextMessage>");
 		return;
@@ -84,7 +85,7 @@ info(struct request *r)
 	/* The reference's own projections write what are indexes here. */
 	json_out_string_member(
 	    &o, "projectionsMode", slice_str(projects ? "All" : "System"));
-	if (r->wanted.type == MEDIA_JSON)
+	if (r->http->wanted.type == MEDIA_JSON)
 		json_out_string_member(
 		    &o, "rillVersion", slice_str(PACKAGE_VERSION));
 	json_out_close(&o, '}');
@@ -171,7 +172,7 @@ add_addresses(struct buf *b, const struct address_list *all)
 static void
 add_nodes(struct buf *b, const struct request *r)
 {
-	struct gossip_member members[MEMBERS_MOST];
+	struct member members[MEMBERS_MOST];
 	size_t i, n;
 
 	if (members_find(r, members, &n) != ERR_OK) {
@@ -259,8 +260,8 @@ show_options(struct request *r)
 	size_t i;
 
 	if (!identity_is_admin(r->who)) {
-		reply_refuse_why(&r->reply, 401, "Unauthorized",
-		    "Only members of $admins can read this.");
+		fail_because(
+		    r, ERR_DENIED, "Only members of $admins can read this.");
 		return;
 	}
 	caching_never(r);
@@ -286,7 +287,7 @@ openapi(struct request *r)
 #include "fcgi/openapi.inc"
 	};
 
-	r->reply.content_type = "application/json; charset=utf-8";
+	r->http->content_type = "application/json; charset=utf-8";
 	buf_add(&r->reply.body, document, sizeof(document));
 }
 
@@ -295,15 +296,15 @@ lead_to_web_ui(struct request *r)
 {
 	struct buf *h = &r->reply.headers;
 
-	reply_status(&r->reply, 302, "Found");
+	http_set_status(r, 302, "Found");
 	buf_add_str(h, "Location: ");
 	buf_add_slice(h, buf_slice(&r->base));
 	buf_add_str(h, "/web/index.html\r\n");
-	r->reply.content_type = "text/plain; charset=utf-8";
+	r->http->content_type = "text/plain; charset=utf-8";
 	buf_add_str(&r->reply.body, "Moved");
 }
 
-const struct resource h_node_resources[] = {
+const struct resource http_info_routes[] = {
     {"/ping", "GET, OPTIONS", {GET(&media_info, ping)}},
     {"/info", "GET, OPTIONS", {GET(&media_info, info)}},
     {"/info/options", "GET, OPTIONS", {GET(&media_info, show_options)}},

@@ -1,11 +1,11 @@
 #include "config.h"
 
-#include "fcgi/http/entry.h"
 #include "fcgi/http/json_line.h"
 #include "fcgi/http/json_out.h"
 #include "store/base/clock.h"
 #include "store/base/encoding.h"
 #include "store/base/json.h"
+#include "store/events/page.h"
 
 static void
 print_text(struct buf *b, const char *name, struct slice text)
@@ -105,7 +105,7 @@ print_link(struct buf *b, const struct entry *e)
 	struct part metadata = {.name = "metadata",
 	    .text = e->via.metadata,
 	    .is_json = json_is_container(e->via.metadata) ||
-		       entry_metadata_is_json(&e->via)};
+		       event_metadata_is_json(&e->via)};
 
 	print_text(b, ",\"link\":{\"streamId\":", e->via_stream);
 	print_int(b, ",\"eventNumber\":", e->via.number);
@@ -125,11 +125,11 @@ print_members(
 	const struct event *ev = entry_subject(e);
 	struct part data = {.name = "data",
 	    .text = ev->data,
-	    .is_json = entry_data_is_json(ev),
+	    .is_json = event_data_is_json(ev),
 	    .is_exact = is_exact};
 	struct part metadata = {.name = "metadata",
 	    .text = ev->metadata,
-	    .is_json = entry_metadata_is_json(ev),
+	    .is_json = event_metadata_is_json(ev),
 	    .is_exact = is_exact};
 	char id[GUID_TEXT_LEN + 1], updated[CLOCK_TEXT_SIZE];
 

@@ -1,61 +1,40 @@
 #include "config.h"
 
-#include <stdio.h>
+#include <stdlib.h>
 
-#include "fcgi/http/feed.h"
 #include "fcgi/http/filtering.h"
 #include "fcgi/http/json_line.h"
 #include "fcgi/http/live_feed.h"
 #include "fcgi/http/options.h"
+#include "fcgi/http/response.h"
 #include "fcgi/server/header.h"
 #include "fcgi/server/request.h"
-#include "fcgi/service/sending.h"
 #include "fcgi/service/subscriber.h"
+#include "store/base/alloc.h"
 #include "store/base/clock.h"
 #include "store/base/log.h"
 #include "store/events/filter.h"
-#include "store/streams/stream.h"
 
-#define EVENTS 256 /* at a time */
+/* Of a page: a client that does not read holds it in the worker's memory. */
+#define PAGE_BYTES ((size_t)128 << 10)
 
-/* And so much of them: a client that does not read holds it in memory. */
-#define BYTES ((size_t)128 << 10)
+/* Web servers end a response that is silent for 60 s. */
+#define HEARTBEAT_MS 15000
 
-/* Web servers end an answer that says nothing for 60 s. */
-#define BEAT_MS 15000
-
-/* So that clients come to other workers now and then, and not all at once. */
+/*
+ * A feed ends after 15 to 20 minutes, so that clients spread over the workers.
+ */
 #define LONGEST_MS 900000
 #define SPREAD_MS  300000
 
-/* A client that reads nothing for so long is let go. */
+/* A client that reads nothing for this long is cut off. */
 #define UNREAD_MS 60000
 
-/*
- * Pages that ?last= may look back before the reply starts, so that it also
- * works for a client that gets no place to wait in.
- */
-#define FIRST_STEPS_BACK 16
-
-/* One run of a request, from when it is due until it waits. */
-struct feed_run {
-	struct sending sending;
-	struct options options;
-	struct filter filter;
-	struct following following;
+struct live_feed {
+	struct subscriber subscriber; /* first, so each leads to the other */
+	int64_t told;                 /* the place that the client knows */
+	bool has_caught_up;           /* the client has been told so */
 };
-
-static bool
-refuse_place(struct request *r, struct slice text)
-{
-	char why[200], quoted[LOG_QUOTE_SIZE];
-
-	snprintf(why, sizeof(why),
-	    "%.80s is not a valid id for this feed. Use the id of an event you "
-	    "received, or after=end.",
-	    log_quote(quoted, text));
-	return reply_refuse_why(&r->reply, 400, "Bad Request", why);
-}
 
 /*
  * What the client says of its place.  A polyfill of EventSource adds it to the
@@ -72,47 +51,6 @@ told_place(struct request *r)
 	return text.n > 0 ? text : request_query(r, "after");
 }
 
-/* Where the client is, which has been here before or says so. */
-static bool
-find_place(struct request *r, int64_t *after)
-{
-	struct slice text;
-
-	*after = r->pieces.next;
-	if (r->pieces.has_begun)
-		return true;
-	text = told_place(r);
-	*after = slice_is(text, "end") ? FOLLOWING_END : FOLLOWING_ALL;
-	return text.n == 0 || slice_is(text, "end") || slice_is(text, "-1") ||
-	       header_number(text, after) || refuse_place(r, text);
-}
-
-/*
- * How many of the newest events the feed starts with.  A client that reconnects
- * repeats its query, so the id that it sends wins.  False: the reply says what
- * is wrong.
- */
-static bool
-find_last(struct request *r, int64_t *after)
-{
-	struct slice text = request_query(r, "last");
-	int64_t n;
-
-	if (text.n == 0)
-		return true;
-	if (!header_number(text, &n) || n > PAGE_MAX_EVENTS)
-		return reply_refuse_why(&r->reply, 400, "Bad Request",
-		    "\"last\" must be a number of events from 0 to 4096.");
-	if (request_query(r, "after").n > 0)
-		return reply_refuse_why(&r->reply, 400, "Bad Request",
-		    "Use either \"last\" or \"after\", not both.");
-	if (told_place(r).n > 0)
-		return true;
-	r->live.wanted = n;
-	r->live.next_back = *after = FOLLOWING_END;
-	return true;
-}
-
 /* A message without data is none to a browser, but moves its place. */
 static void
 print_id(struct buf *b, int64_t id)
@@ -122,178 +60,177 @@ print_id(struct buf *b, int64_t id)
 	buf_add_char(b, '\n');
 }
 
-/* But for links that lead nowhere, or where the reader may not go. */
-static void
-print_events(struct feed_run *f)
-{
-	struct request *r = f->sending.request;
-	struct buf *b = &r->reply.body;
-	const struct entry *e;
-	int64_t number;
-	size_t i;
-
-	for (i = 0; i < page_count(r->page); i++) {
-		e = page_entry(r->page, i);
-		if (e->link == LINK_BROKEN)
-			continue;
-		number = following_number(&f->following, e);
-		print_id(b, number);
-		buf_add_str(b, "data: ");
-		json_line_print(b, e, number, false);
-		buf_add_str(b, "\n\n");
-		r->live.told = number;
-	}
-}
-
-/* The client's place was behind all events: what it has is of another past. */
-static void
-print_start(struct feed_run *f)
-{
-	struct buf *b = &f->sending.request->reply.body;
-
-	buf_add_str(b, "event: starts-over\n");
-	print_id(b, FOLLOWING_ALL);
-	buf_add_str(b, "data: {}\n\n");
-	f->sending.request->live.told = FOLLOWING_ALL;
-	f->sending.request->live.has_caught_up = false;
-}
-
-static void
-print_place(struct feed_run *f)
-{
-	struct buf *b = &f->sending.request->reply.body;
-
-	if (f->following.is_all)
-		buf_add_str(b, "event: caught-up\n");
-	print_id(b, f->following.after);
-	if (f->following.is_all)
-		buf_add_str(b, "data: {}\n");
-	buf_add_char(b, '\n');
-	f->sending.request->live.told = f->following.after;
-}
-
-/*
- * What was read, and when for the first time all is sent, that this is so.
- * Later a reader that would hear nothing is told so again if its place has
- * moved, past events that it is not shown.
- */
-static void
-print_news(struct sending *sending)
-{
-	struct feed_run *f = (struct feed_run *)sending;
-	struct live *live = &f->sending.request->live;
-	struct buf *b = &f->sending.request->reply.body;
-	int64_t now = clock_mono_ms();
-	bool is_silent;
-
-	if (f->following.starts_over)
-		print_start(f);
-	print_events(f);
-	is_silent = b->n == 0 && now >= live->beat_ms;
-	if ((f->following.is_all && !live->has_caught_up) ||
-	    (is_silent && live->wanted == 0 &&
-		live->told != f->following.after))
-		print_place(f);
-	else if (is_silent)
-		buf_add_str(b, ":\n\n");
-	live->has_caught_up = live->has_caught_up || f->following.is_all;
-	if (b->n > 0)
-		live->beat_ms = now + BEAT_MS;
-}
-
-/* No id is sent meanwhile: a client that reconnected would resume after it. */
 static bool
-look_back(struct feed_run *f)
+read_place(struct request *r, struct subscriber *s)
 {
-	struct request *r = f->sending.request;
-	int steps = r->pieces.has_begun ? 1 : FIRST_STEPS_BACK;
+	struct slice text = told_place(r);
+	char quoted[LOG_QUOTE_SIZE];
 
-	while (r->live.wanted > 0 && steps-- > 0)
-		if (!following_step_back(
-			r, &f->following, &r->live.wanted, &r->live.next_back))
-			return false;
-	return true;
+	s->after = slice_is(text, "end") ? SUBSCRIBER_END : SUBSCRIBER_START;
+	return text.n == 0 || slice_is(text, "end") || slice_is(text, "-1") ||
+	       header_number(text, &s->after) ||
+	       fail_format(r, ERR_INVALID,
+		   "%.80s is not a valid id for this feed. Use the id of an "
+		   "event you received, or after=end.",
+		   log_quote(quoted, text));
 }
 
 static bool
-read_on(struct sending *sending)
-{
-	struct feed_run *f = (struct feed_run *)sending;
-	struct request *r = sending->request;
-
-	if (!look_back(f) ||
-	    (r->live.wanted == 0 && !following_read(r, &f->following)))
-		return false;
-	r->pieces.next = f->following.after;
-	sending->is_all = f->following.is_all;
-	sending->may_be_lost = f->following.may_be_lost;
-	return true;
-}
-
-/*
- * For how long it stays open: until others should have its place, or for as
- * many milliseconds as the client wants.  False: the reply says what is wrong.
- */
-static bool
-find_end(struct request *r)
+read_end(struct request *r, struct subscriber *s)
 {
 	int64_t now = clock_mono_ms(), ms = LONGEST_MS + now % SPREAD_MS;
 
-	if (!following_read_timeout(r, &ms, ms))
+	if (!options_read_timeout(r, &ms, ms))
 		return false;
-	r->live = (struct live){.end_ms = now + ms};
+	s->end_ms = now + ms;
 	return true;
 }
 
 /*
- * False: the reply is complete.  Who finds no place gets what there is, and
- * comes back for more.
+ * ?last is how many of the newest events the feed starts with.  A client that
+ * reconnects repeats its query, so the id that it sends wins.
  */
 static bool
-begin_reply(struct feed_run *f)
+read_last(struct request *r, struct subscriber *s)
 {
-	struct request *r = f->sending.request;
+	struct slice text = request_query(r, "last");
+	int64_t n;
 
+	if (text.n == 0)
+		return true;
+	if (!header_number(text, &n) || n > PAGE_MAX_EVENTS)
+		return fail_because(r, ERR_INVALID,
+		    "\"last\" must be a number of events from 0 to 4096.");
+	if (request_query(r, "after").n > 0)
+		return fail_because(r, ERR_INVALID,
+		    "Use either \"last\" or \"after\", not both.");
+	if (told_place(r).n == 0) {
+		s->newest = n;
+		s->after = SUBSCRIBER_END;
+	}
+	return true;
+}
+
+/* Links that lead nowhere, or where the client may not go, are left out. */
+static void
+print_events(struct buf *b, struct live_feed *f, struct page *pg)
+{
+	const struct entry *e;
+	size_t i;
+
+	for (i = 0; i < page_count(pg); i++) {
+		e = page_entry(pg, i);
+		if (e->link == LINK_BROKEN)
+			continue;
+		f->told = subscriber_place(&f->subscriber, e);
+		print_id(b, f->told);
+		buf_add_str(b, "data: ");
+		json_line_print(b, e, f->told, false);
+		buf_add_str(b, "\n\n");
+	}
+}
+
+/*
+ * The client's place was lost: the events that it has are of another history.
+ */
+static void
+print_start_over(struct buf *b, struct live_feed *f)
+{
+	f->told = SUBSCRIBER_START;
+	f->has_caught_up = false;
+	buf_add_str(b, "event: starts-over\n");
+	print_id(b, f->told);
+	buf_add_str(b, "data: {}\n\n");
+}
+
+static void
+print_place(struct buf *b, struct live_feed *f)
+{
+	f->told = f->subscriber.after;
+	if (f->subscriber.is_caught_up)
+		buf_add_str(b, "event: caught-up\n");
+	print_id(b, f->told);
+	buf_add_str(b, f->subscriber.is_caught_up ? "data: {}\n\n" : "\n");
+}
+
+/*
+ * A heartbeat carries the place if that has moved past hidden events.  It does
+ * not during the search for ?last: a client that reconnected would resume
+ * there.
+ */
+static void
+print_page(struct request *r, struct subscriber *s)
+{
+	struct live_feed *f = (struct live_feed *)s;
+	struct buf *b = &r->reply.body;
+	int64_t now = clock_mono_ms();
+	bool needs_heartbeat;
+
+	if (s->starts_over)
+		print_start_over(b, f);
+	print_events(b, f, r->page);
+	needs_heartbeat = b->n == 0 && now >= s->wake_ms;
+	if ((s->is_caught_up && !f->has_caught_up) ||
+	    (needs_heartbeat && s->newest == 0 && f->told != s->after))
+		print_place(b, f);
+	else if (needs_heartbeat)
+		buf_add_str(b, ":\n\n");
+	f->has_caught_up = f->has_caught_up || s->is_caught_up;
+	if (b->n > 0)
+		s->wake_ms = now + HEARTBEAT_MS;
+}
+
+/*
+ * False: the response is complete.  A client that gets no place to wait in is
+ * sent the first page, and reconnects for more.
+ */
+static bool
+begin_response(struct request *r, struct subscriber *s)
+{
 	reply_header(&r->reply, "Cache-Control", "no-cache");
 	reply_header(&r->reply, "X-Accel-Buffering", "no"); /* for nginx */
-	if (r->reply.without_body) {
-		r->reply.goes_on = true;
+	if (http_is_head(r)) {
+		r->reply.is_streamed = true;
 		return false;
 	}
-	buf_add_str(&r->reply.body, REPLY_COME_BACK);
+	buf_add_str(&r->reply.body, HTTP_RECONNECT);
 	if (parking_may_wait(r) && parking_take_place(r, PARKING_LIVE))
 		return true;
-	print_news(&f->sending);
+	print_page(r, s);
 	return false;
 }
 
-void
-live_serve(struct request *r, struct slice stream)
+static void
+serve_feed(struct request *r, struct subscriber *s)
 {
-	struct feed_run f = {
-	    .sending = {.request = r, .read = read_on, .print = print_news},
-	    .following = {.stream = stream,
-		.options = &f.options,
-		.filter = &f.filter,
-		.most = EVENTS,
-		.most_bytes = BYTES}};
+	bool is_new = !r->streaming.has_begun;
 
-	if (!feed_check_name(r, stream) || !options_for_read(r, &f.options) ||
-	    !filtering_read(r, &f.filter) ||
-	    !find_place(r, &f.following.after) ||
-	    !(r->pieces.has_begun ||
-		(find_end(r) && find_last(r, &f.following.after))))
+	if (is_new && !(read_place(r, s) && read_end(r, s) && read_last(r, s)))
 		return;
-	f.options.min_position = -1; /* it waits for all that comes */
+	s->options.min_position = -1; /* it waits for all that comes anyway */
 	r->answering_ms = UNREAD_MS;
-	if (sending_read(&f.sending) &&
-	    (r->pieces.has_begun || begin_reply(&f)))
-		sending_go_on(&f.sending);
+	if (subscriber_read(r, s) && (!is_new || begin_response(r, s)))
+		subscriber_send(r, s);
 }
 
 void
-live_break_off(struct request *r)
+live_feed_serve(struct request *r, struct slice stream)
 {
-	reply_come_back(&r->reply);
-	pieces_send(r);
+	struct subscriber *s = r->context;
+	struct filter filter; /* too large to keep for every idle feed */
+
+	if (s == NULL) {
+		s = r->context = xcalloc(1, sizeof(struct live_feed));
+		r->free_context = free;
+		*s = (struct subscriber){.max_events = SUBSCRIBER_PAGE,
+		    .max_bytes = PAGE_BYTES,
+		    .may_start_over = true,
+		    .print = print_page};
+	}
+	s->stream = stream;
+	s->filter = &filter;
+	if (read_check_name(r, stream) && options_for_read(r, &s->options) &&
+	    filtering_read(r, &filter))
+		serve_feed(r, s);
+	s->filter = NULL;
 }

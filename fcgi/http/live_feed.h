@@ -15,9 +15,6 @@ struct request;
  * Serve a request for a stream, or $all, from its start or on: it is answered,
  * or waits in PARKING_LIVE.
  */
-void live_serve(struct request *, struct slice stream);
-
-/* One that cannot go on, as its reply says: tell its client before the end. */
-void live_break_off(struct request *);
+void live_feed_serve(struct request *, struct slice stream);
 
 #endif

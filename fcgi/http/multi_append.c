@@ -1,13 +1,14 @@
 #include "config.h"
 
 #include "fcgi/auth/program.h"
-#include "fcgi/http/append.h"
+#include "fcgi/http/append_list.h"
 #include "fcgi/http/json_out.h"
 #include "fcgi/http/multi_append.h"
 #include "fcgi/http/options.h"
-#include "fcgi/server/intake.h"
+#include "fcgi/http/response.h"
 #include "fcgi/server/request.h"
 #include "fcgi/server/server.h"
+#include "fcgi/service/append.h"
 #include "store/base/conf.h"
 #include "store/base/identity.h"
 #include "store/events/name.h"
@@ -38,8 +39,8 @@ begin_document(struct request *r, int status, const char *reason)
 {
 	struct json_out o = {.buf = &r->reply.body};
 
-	reply_status(&r->reply, status, reason);
-	r->reply.content_type = media_content_type(r->wanted);
+	http_set_status(r, status, reason);
+	r->http->content_type = media_content_type(r->http->wanted);
 	json_out_open(&o, '{');
 	return o;
 }
@@ -178,29 +179,14 @@ reply_failed(struct request *r)
 	const struct task *t;
 
 	json_out_open_member(&o, "failed", '[');
-	for (a = r->pending.change.appends; a != NULL; a = a->next)
+	for (a = r->pending->change.appends; a != NULL; a = a->next)
 		if (a->outcome != ERR_OK)
 			print_failed(&o, a, identity_is_projection(r->who));
-	for (t = r->pending.change.tasks; t != NULL; t = t->next)
+	for (t = r->pending->change.tasks; t != NULL; t = t->next)
 		if (t->outcome != ERR_OK)
 			print_missing(&o, t);
 	json_out_close(&o, ']');
 	json_out_close(&o, '}');
-}
-
-void
-several_refuse_invalid(struct request *r, const struct append *a)
-{
-	struct buf why = {0};
-
-	refusal_explain_list(&why, a);
-	buf_add_char(&why, '\0');
-	if (buf_failed(&why))
-		reply_error(&r->reply, ERR_NO_MEMORY);
-	else
-		reply_refuse_why(
-		    &r->reply, 400, "Write request body invalid.", why.p);
-	buf_fini(&why);
 }
 
 /*
@@ -217,22 +203,22 @@ refuse_projection(struct request *r, enum err e, const struct append *first)
 	for (a = first; a != NULL; a = a->next) {
 		is_any = is_any || is_refused(a);
 		if (a->outcome == ERR_DENIED && is_of_projections(a->stream)) {
-			reply_error(&r->reply, ERR_NOT_MASTER);
+			fail_with(r, ERR_NOT_MASTER);
 			return;
 		}
 	}
 	if (is_any)
 		reply_failed(r);
 	else if (e == ERR_INVALID)
-		several_refuse_invalid(r, first);
+		append_fail_list(r, first, e);
 	else
-		reply_error(&r->reply, e);
+		fail_with(r, e);
 }
 
 static void
 answer_list(struct request *r, enum err e)
 {
-	const struct append *a = r->pending.change.appends;
+	const struct append *a = r->pending->change.appends;
 
 	if (identity_is_projection(r->who) &&
 	    (e == ERR_DENIED || e == ERR_INVALID)) {
@@ -245,25 +231,15 @@ answer_list(struct request *r, enum err e)
 		 e == ERR_NO_EVENT)
 		reply_failed(r);
 	else if (e == ERR_INVALID)
-		several_refuse_invalid(r, a);
+		append_fail_list(r, a, e);
 	else
-		reply_error(&r->reply, e);
-}
-
-bool
-several_check_name(struct request *r, struct slice stream)
-{
-	return write_check_name(r, stream) &&
-	       (!slice_is(stream, "$all") ||
-		   reply_refuse_why(&r->reply, 400, "Invalid stream name",
-		       "$all combines the events of all streams: append to one "
-		       "of those instead."));
+		fail_with(r, e);
 }
 
 static bool
 check_names(struct request *r, const struct append *a)
 {
-	while (a != NULL && several_check_name(r, a->stream))
+	while (a != NULL && append_check_list_name(r, a->stream))
 		a = a->next;
 	return a == NULL;
 }
@@ -271,11 +247,11 @@ check_names(struct request *r, const struct append *a)
 static bool
 check_headers(struct request *r)
 {
-	struct options o;
+	struct write_options o;
 
 	return options_for_write(r, &o) &&
 	       (o.expected == EXPECT_ANY ||
-		   reply_refuse_why(&r->reply, 400, "Bad Request",
+		   fail_because(r, ERR_INVALID,
 		       "A header cannot set the expected version for several "
 		       "streams: give each its own \"expectedVersion\" in the "
 		       "body."));
@@ -302,7 +278,8 @@ put_first(struct append *first, struct append *a)
 static bool
 share_out_rights(struct request *r)
 {
-	struct append *a, *first = r->pending.change.appends, *of_maker = first;
+	struct append *a, *first = r->pending->change.appends,
+			  *of_maker = first;
 	struct task *t;
 	bool may = true;
 
@@ -317,7 +294,7 @@ share_out_rights(struct request *r)
 			may = false;
 		}
 	}
-	for (t = r->pending.change.tasks; t != NULL; t = t->next) {
+	for (t = r->pending->change.tasks; t != NULL; t = t->next) {
 		t->outcome = ERR_DENIED;
 		may = false;
 	}
@@ -335,7 +312,7 @@ share_out_rights(struct request *r)
 static bool
 is_of_older_program(const struct request *r)
 {
-	const struct append *a = r->pending.change.appends;
+	const struct append *a = r->pending->change.appends;
 
 	if (!slice_is(identity_login(r->who), PROGRAM_LOGIN))
 		return false;
@@ -348,7 +325,7 @@ is_of_older_program(const struct request *r)
 static void
 leave_list(struct request *r)
 {
-	struct pending *p = &r->pending;
+	struct pending *p = r->pending;
 	struct append *a;
 	struct task *t;
 
@@ -358,7 +335,7 @@ leave_list(struct request *r)
 	for (t = p->list.tasks; t != NULL; t = t->next)
 		t->who = r->who;
 	if (is_of_older_program(r)) {
-		reply_refuse_why(&r->reply, 503, "Server Is Not Ready",
+		fail_because(r, ERR_UNAVAILABLE,
 		    "This rill-projector is older than the node: restart it.");
 		pending_forget(r);
 		return;
@@ -371,21 +348,21 @@ leave_list(struct request *r)
 }
 
 void
-several_append(struct request *r)
+multi_append_serve(struct request *r)
 {
 	const struct conf *c = r->server->conf;
-	struct pending *p = &r->pending;
+	struct pending *p = pending_begin(r);
 	enum err e;
 
-	if (!check_headers(r) || !intake_read(r, c->max_body_bytes))
+	if (!check_headers(r) || !http_read_body(r, c->max_body_bytes))
 		return;
-	p->body = (struct body){.max_event_bytes = c->max_event_bytes};
-	e = append_list_read(&p->list, &p->body, buf_slice(&r->body));
+
+	e = append_list_read(&p->list, &p->events, buf_slice(&r->body));
 	if (e == ERR_OK && check_names(r, p->list.appends)) {
 		leave_list(r);
 		return;
 	}
 	if (e != ERR_OK)
-		write_refuse_body(r, e);
+		new_events_fail(r, &p->events, e);
 	pending_forget(r);
 }

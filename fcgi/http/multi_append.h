@@ -11,23 +11,9 @@
 #ifndef FCGI_HTTP_MULTI_APPEND_H
 #define FCGI_HTTP_MULTI_APPEND_H
 
-#include <stdbool.h>
-
-#include "store/base/slice.h"
-
-struct append;
 struct request;
 
 /* The handler of POST /streams. */
-void several_append(struct request *);
-
-/*
- * False: such a request cannot name this stream, and the reply says why. Nobody
- * can write to $all, nor expect a version of it.
- */
-bool several_check_name(struct request *, struct slice stream);
-
-/* Say why a list of appends was ERR_INVALID. */
-void several_refuse_invalid(struct request *, const struct append *);
+void multi_append_serve(struct request *);
 
 #endif

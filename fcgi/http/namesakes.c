@@ -6,6 +6,7 @@
 #include "fcgi/http/namesakes.h"
 #include "fcgi/server/request.h"
 #include "fcgi/server/server.h"
+#include "fcgi/service/pending.h"
 #include "store/base/alloc.h"
 #include "store/base/clock.h"
 #include "store/base/conf.h"
@@ -185,7 +186,7 @@ find_all_owners(struct request *r, struct search *s)
 static enum err
 separate_all(struct request *r, size_t *n)
 {
-	struct append *a = &r->pending.append;
+	struct append *a = &r->pending->append;
 	struct search s = {.append = a,
 	    .url = r->server->conf->url,
 	    .sent = xcalloc(a->n, sizeof(*s.sent)),
@@ -219,7 +220,7 @@ may_have_any(const struct append *a, enum err e)
 enum err
 namesakes_separate(struct request *r, enum err e)
 {
-	struct append *a = &r->pending.append;
+	struct append *a = &r->pending->append;
 	size_t n = 1;
 	enum err failure;
 	int i;
@@ -231,7 +232,8 @@ namesakes_separate(struct request *r, enum err e)
 		if ((failure = separate_all(r, &n)) != ERR_OK)
 			return failure;
 		if (n > 0)
-			e = submit_change(r->server->store, &r->pending.change);
+			e = submit_change(
+			    r->server->store, &r->pending->change);
 	}
 	return e;
 }

@@ -12,7 +12,7 @@
 struct request;
 
 /*
- * For what came of a request's append, r->pending.append, of CloudEvents: if
+ * For what came of a request's append, r->pending->append, of CloudEvents: if
  * some of them only seemed to be known, give these their second GUIDs and
  * append again.  Returns what came of it in the end.
  */

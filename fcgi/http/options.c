@@ -1,22 +1,19 @@
 #include "config.h"
 
+#include "fcgi/http/errors.h"
 #include "fcgi/http/etag.h"
 #include "fcgi/http/media.h"
 #include "fcgi/http/options.h"
-#include "fcgi/http/redirect.h"
+#include "fcgi/http/response.h"
 #include "fcgi/server/header.h"
 #include "fcgi/server/request.h"
 #include "fcgi/server/server.h"
-#include "fcgi/tcp/relay.h"
+#include "fcgi/service/master.h"
 #include "store/node/role.h"
 #include "store/node/store.h"
-#include "store/node/submit.h"
 #include "store/streams/append.h"
 
 #define MOST_TAGS 32 /* of If-Match: for each a write may be tried */
-
-static const struct options defaults = {
-    .expected = EXPECT_ANY, .resolve_links = true, .min_position = -1};
 
 #define WRONG_FORMAT(older, newer)                              \
 	{                                                       \
@@ -45,12 +42,12 @@ static const char *const wrong_format[HEADERS][2] = {
 static bool
 refuse_header(struct request *r, enum request_header h, const char *why)
 {
-	return reply_refuse_why(
-	    &r->reply, 400, wrong_format[h][request_is_newer(r, h)], why);
+	return fail_titled(
+	    r, ERR_INVALID, wrong_format[h][request_is_newer(r, h)], why);
 }
 
 static bool
-read_expected(struct request *r, struct options *o)
+read_expected(struct request *r, struct write_options *o)
 {
 	if (!request_has(r, HEADER_ES_EXPECTED_VERSION) ||
 	    header_version(
@@ -87,18 +84,15 @@ read_require_master(struct request *r, bool *required)
 }
 
 static bool
-check_master(struct request *r, struct options *o)
+check_master(struct request *r, bool *required)
 {
 	struct store *st = r->server->store;
 
-	if (!read_require_master(r, &o->require_master))
-		return false;
-	if (!o->require_master ||
-	    (store_await(st, store_deadline(st)) == ERR_OK &&
-		role_is_master(store_role(st), NULL)))
-		return true;
-	redirect_to_master(r);
-	return false;
+	return read_require_master(r, required) &&
+	       (!*required ||
+		   (store_await(st, store_deadline(st)) == ERR_OK &&
+		       role_is_master(store_role(st), NULL)) ||
+		   master_redirect(r));
 }
 
 static bool
@@ -110,7 +104,7 @@ read_bool(struct request *r, enum request_header h, bool *value)
 }
 
 static bool
-read_min_position(struct request *r, struct options *o)
+read_min_position(struct request *r, struct read_options *o)
 {
 	struct slice text = request_header(r, HEADER_ES_MINIMUM_POSITION);
 	int64_t position;
@@ -122,13 +116,6 @@ read_min_position(struct request *r, struct options *o)
 		    "It must be a position, as returned in ES-Position.");
 	o->min_position = position;
 	return true;
-}
-
-static bool
-refuse_condition(struct request *r, int status, const char *why)
-{
-	return reply_refuse_why(&r->reply, status,
-	    status == 412 ? "Precondition Failed" : "Bad Request", why);
 }
 
 /*
@@ -169,14 +156,14 @@ read_if_match(struct request *r, int64_t wanted, int64_t *version)
 	while (etag_next(&list, &item))
 		n++;
 	if (n == 0 || n > MOST_TAGS)
-		return refuse_condition(r, 400,
+		return fail_because(r, ERR_INVALID,
 		    n == 0 ? "If-Match contains no ETag."
 			   : "On a write, If-Match can have at most 32 ETags.");
 	if (wanted >= 0 && find_version(r, wanted - 1, version) &&
 	    *version == wanted)
 		return true;
 	return find_version(r, -1, version) ||
-	       refuse_condition(r, 412,
+	       http_refuse(r, 412, "Precondition Failed",
 		   "If-Match must be the ETag of a feed or the number of the "
 		   "last event, such as \"5\"; a weak ETag (W/) never "
 		   "matches.");
@@ -188,17 +175,17 @@ read_if_none_match(struct request *r, int64_t *version)
 	*version = EXPECT_NO_STREAM;
 	return slice_is(
 		   header_trim(request_header(r, HEADER_IF_NONE_MATCH)), "*") ||
-	       refuse_condition(r, 400,
+	       fail_because(r, ERR_INVALID,
 		   "On a write, If-None-Match can only be *, which means that "
 		   "the stream must not exist yet.");
 }
 
 /* Expect this version.  Several headers may ask for one, if they agree. */
 static bool
-expect(struct request *r, struct options *o, int64_t version)
+expect(struct request *r, struct write_options *o, int64_t version)
 {
 	if (o->expected != EXPECT_ANY && o->expected != version)
-		return refuse_condition(r, 400,
+		return fail_because(r, ERR_INVALID,
 		    "ES-ExpectedVersion, If-Match and If-None-Match expect "
 		    "different versions.");
 	o->expected = version;
@@ -206,7 +193,7 @@ expect(struct request *r, struct options *o, int64_t version)
 }
 
 static bool
-read_conditions(struct request *r, struct options *o)
+read_conditions(struct request *r, struct write_options *o)
 {
 	int64_t version;
 
@@ -225,46 +212,46 @@ options_next_version(const struct request *r, int64_t *expected)
 	       find_version(r, *expected, expected);
 }
 
-int
-options_wrong_version(const struct request *r)
+bool
+options_is_conditional(const struct request *r)
 {
 	return request_has(r, HEADER_IF_MATCH) ||
-		       request_has(r, HEADER_IF_NONE_MATCH)
-		   ? 412
-		   : 400;
+	       request_has(r, HEADER_IF_NONE_MATCH);
 }
 
 bool
-options_for_write(struct request *r, struct options *o)
+options_for_write(struct request *r, struct write_options *o)
 {
-	*o = defaults;
+	bool required;
+
+	*o = (struct write_options){.expected = EXPECT_ANY};
 	return read_expected(r, o) && read_conditions(r, o) &&
-	       check_master(r, o);
+	       check_master(r, &required);
 }
 
 bool
-options_for_delete(struct request *r, struct options *o)
+options_for_delete(struct request *r, struct write_options *o)
 {
 	return options_for_write(r, o) &&
 	       read_bool(r, HEADER_ES_HARD_DELETE, &o->hard_delete);
 }
 
 bool
-options_for_all(struct request *r, struct options *o)
+options_for_all(struct request *r, struct read_options *o)
 {
-	*o = defaults;
-	if (r->wanted.type ==
+	*o = (struct read_options){.resolve_links = true, .min_position = -1};
+	if (r->http->wanted.type ==
 	    MEDIA_NDJSON) { /* what else they say is nothing */
 		header_bool(request_header(r, HEADER_ES_RESOLVE_LINK_TO),
 		    &o->resolve_links);
 		header_bool(request_header(r, HEADER_ES_RESOLVE_LINK_TOS),
 		    &o->resolve_links);
 	}
-	return check_master(r, o) && read_min_position(r, o);
+	return check_master(r, &o->require_master) && read_min_position(r, o);
 }
 
 static bool
-read_poll(struct request *r, struct options *o)
+read_poll(struct request *r, struct read_options *o)
 {
 	if (!request_has(r, HEADER_ES_LONG_POLL))
 		return true;
@@ -277,7 +264,7 @@ read_poll(struct request *r, struct options *o)
 }
 
 bool
-options_for_read(struct request *r, struct options *o)
+options_for_read(struct request *r, struct read_options *o)
 {
 	return options_for_all(r, o) &&
 	       read_bool(r, HEADER_ES_RESOLVE_LINK_TO, &o->resolve_links) &&
@@ -285,53 +272,26 @@ options_for_read(struct request *r, struct options *o)
 }
 
 bool
-options_for_poll(struct request *r, struct options *o)
+options_for_poll(struct request *r, struct read_options *o)
 {
 	return options_for_read(r, o) && read_poll(r, o);
 }
 
 bool
-options_for_all_poll(struct request *r, struct options *o)
+options_for_all_poll(struct request *r, struct read_options *o)
 {
 	return options_for_all(r, o) && read_poll(r, o);
 }
 
-static bool
-read_requires_leader(struct request *r, bool *required)
-{
-	return !request_has(r, HEADER_REQUIRES_LEADER) ||
-	       header_bool(
-		   request_header(r, HEADER_REQUIRES_LEADER), required) ||
-	       reply_refuse_why(&r->reply, 400, "Bad Request",
-		   "requires-leader must be true or false.");
-}
-
 bool
-options_for_write_call(struct request *r)
+options_read_timeout(struct request *r, int64_t *ms, int64_t most)
 {
-	bool required = false;
+	struct slice text = request_query(r, "timeout");
 
-	if (!read_requires_leader(r, &required))
-		return false;
-	if (!required || !relayed_is_replica(r))
-		return true;
-	redirect_to_master(r);
-	return false;
-}
-
-bool
-options_for_call(struct request *r, struct options *o)
-{
-	struct store *st = r->server->store;
-
-	if (!read_requires_leader(r, &o->require_master))
-		return false;
-	if (!o->require_master || !role_has_peers(store_role(st)) ||
-	    role_is_master(store_role(st), NULL))
-		return true;
-	o->require_master = false;
-	if (submit_catch_up(st) == ERR_OK)
-		return true;
-	redirect_to_master(r);
-	return false;
+	if (text.n > 0 && !header_number(text, ms))
+		return fail_because(r, ERR_INVALID,
+		    "timeout must be a number of milliseconds.");
+	if (*ms > most)
+		*ms = most;
+	return true;
 }

@@ -5,12 +5,15 @@
 #include "config.h"
 
 #include "fcgi/http/caching.h"
+#include "fcgi/http/errors.h"
 #include "fcgi/http/group_reply.h"
 #include "fcgi/http/json_out.h"
 #include "fcgi/http/options.h"
+#include "fcgi/http/response.h"
 #include "fcgi/http/routes.h"
 #include "fcgi/server/header.h"
 #include "fcgi/server/request.h"
+#include "fcgi/service/groups.h"
 #include "fcgi/service/read.h"
 #include "store/base/clock.h"
 #include "store/base/json.h"
@@ -98,10 +101,10 @@ read_page(struct request *r, struct parked_list *list)
 	int64_t n = USUAL_COUNT;
 
 	if (from.n > 0 && !header_number(from, &list->from))
-		return reply_refuse_why(&r->reply, 400, "Bad Request",
+		return fail_because(r, ERR_INVALID,
 		    "\"from\" must be the number of a parked message.");
 	if (count.n > 0 && !(header_positive(count, &n) && n <= MOST_COUNT))
-		return reply_refuse_why(&r->reply, 400, "Bad Request",
+		return fail_because(r, ERR_INVALID,
 		    "\"count\" must be a number from 1 to 100.");
 	list->n = (size_t)n;
 	return true;
@@ -119,21 +122,21 @@ list_parked(struct request *r)
 	    .begin = begin_list,
 	    .each = add_message,
 	    .arg = &l};
-	struct options o;
+	struct read_options o;
 	struct consistent_read read = {
 	    .options = &o, .body = parked_list_read, .arg = &list};
 
 	if (!read_page(r, &list) || !options_for_read(r, &o))
 		return;
-	managing_settle(r, task_parked_stream(&group));
-	if (!consistent_read(r, &read))
+	groups_settle_parked(r, task_parked_stream(&group));
+	if (!read_consistently(r, &read))
 		return;
 	if (read.outcome != ERR_OK) {
-		managing_refuse(r, read.outcome);
+		group_reply_error(r, read.outcome);
 		return;
 	}
 	caching_never(r);
-	r->reply.content_type = media_content_type(r->wanted);
+	r->http->content_type = media_content_type(r->http->wanted);
 	json_out_close(&l.out, ']');
 	if (list.next >= 0)
 		json_out_int_member(&l.out, "next", list.next);
@@ -152,13 +155,13 @@ remove_all(struct request *r, enum task_kind kind)
 	int64_t n;
 
 	if (stop.n > 0 && !header_number(stop, &n)) {
-		reply_refuse_why(&r->reply, 400, "Bad Request",
+		fail_because(r, ERR_INVALID,
 		    "\"stopAt\" must be the number of a parked message.");
 		return;
 	}
 	if (stop.n > 0 && n < TASK_MOST_MS)
 		t.stay = n + 1;
-	managing_reply(r, managing_run(r, &t));
+	group_reply_result(r, group_reply_run(r, &t));
 }
 
 static void
@@ -180,19 +183,19 @@ remove_one(struct request *r, enum task_kind kind)
 	enum err e;
 
 	if (!header_number(r->args[2], &t.parked))
-		reply_refuse_why(&r->reply, 400, "Bad Request",
+		fail_because(r, ERR_INVALID,
 		    "Name a parked message by its number, as listed by GET "
 		    ".../parked.");
-	else if ((e = managing_run(r, &t)) == ERR_TAKEN)
-		reply_refuse_why(&r->reply, 404, "Not Found",
+	else if ((e = group_reply_run(r, &t)) == ERR_TAKEN)
+		http_refuse(r, 404, "Not Found",
 		    "No parked message has this number. It may have been "
 		    "replayed or discarded already.");
 	else if (e == ERR_INVALID)
-		reply_refuse_why(&r->reply, 409, "Conflict",
+		fail_because(r, ERR_CONFLICT,
 		    "The list of parked messages already has 1000 gaps. Replay "
 		    "or discard the oldest messages first.");
 	else
-		managing_reply(r, e);
+		group_reply_result(r, e);
 }
 
 static void
@@ -211,11 +214,10 @@ discard_one(struct request *r)
 static void
 refuse_get(struct request *r)
 {
-	reply_refuse_why(&r->reply, 400, "Bad Request",
-	    "Use POST to replay parked messages.");
+	fail_because(r, ERR_INVALID, "Use POST to replay parked messages.");
 }
 
-const struct resource h_parked_resources[] = {
+const struct resource http_parked_routes[] = {
     {"/subscriptions/*/*/replayParked", "POST, GET, OPTIONS",
 	{POST(NULL, &media_jx, replay_all), GET(&media_jx, refuse_get)}},
     {"/subscriptions/*/*/parked", "GET, DELETE, OPTIONS",

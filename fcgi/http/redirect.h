@@ -16,11 +16,7 @@ void redirect_begin(struct request *, const char *body);
 /* Answer 307, to the same path without its last slash. */
 void redirect_without_slash(struct request *);
 
-/*
- * Answer that the master must be asked: 307 to the same path and query, as
- * they were sent, at the master's URL.  503 while no master is known, and in
- * the moment in which this node becomes it.
- */
-void redirect_to_master(struct request *);
+/* Answer 307, to the same path and query at the URL of another node. */
+void redirect_to_node(struct request *, const char *url);
 
 #endif

@@ -1,83 +1,71 @@
 /*
- * routes - what can be asked for: paths, their methods, and who answers.
+ * routes - HTTP's paths, their methods and media types, and their handlers.
  *
- * Each h_*.c has a table of them, ended by a path of NULL, which worker/route
- * searches.  To add a path, add a line there.  Its handler ends with a complete
- * reply: reply_refuse_why() for what is wrong with the request, reply_error()
- * for what the store said.  docs/http-api.md and fcgi/openapi.json have each
- * path as well.
+ * Each file of handlers ends with a table of resources, which routes.c lists.
+ * To add a path, add a row there, and describe it in docs/http-api.md and
+ * fcgi/openapi.json.  A handler returns with a complete response or a failure
+ * (see failure.h), or leaves a write or a wait behind.
  */
 #ifndef FCGI_HTTP_ROUTES_H
 #define FCGI_HTTP_ROUTES_H
 
 #include <stdbool.h>
-#include <stddef.h>
+
+#include "fcgi/server/protocol.h"
 
 struct media_list;
-struct request;
-
-typedef void resource_handler_f(struct request *);
-
-/* What a method waits for; its thread then gives others their turn. */
-enum resource_need {
-	RESOURCE_READS,   /* nothing, as long as the store is open */
-	RESOURCE_APPENDS, /* the same, where appends are parked */
-	RESOURCE_WAITS    /* the disk, or the master */
-};
 
 struct resource_method {
 	const char *name;
 	const struct media_list *takes; /* NULL: any body, or none */
 	const struct media_list *gives; /* NULL: whatever Accept says */
-	resource_handler_f *handle;
-	enum resource_need need;
-	bool is_write_call; /* see options_for_write_call() */
+	void (*handle)(struct request *);
+	enum handler_need need;
 };
 
 /*
  * Rows of the tables.  The answer to an append says all by its status, so any
  * Accept will do.  ASK() is a GET that only the master answers.
  */
-#define RESOURCE_ROW(...)          \
-	{                          \
-		__VA_ARGS__, false \
+#define RESOURCE_ROW(...)   \
+	{                   \
+		__VA_ARGS__ \
 	}
-#define GET(gives, f)    RESOURCE_ROW("GET", NULL, gives, f, RESOURCE_READS)
-#define ASK(gives, f)    RESOURCE_ROW("GET", NULL, gives, f, RESOURCE_WAITS)
-#define APPEND(takes, f) RESOURCE_ROW("POST", takes, takes, f, RESOURCE_APPENDS)
+#define GET(gives, f)    RESOURCE_ROW("GET", NULL, gives, f, HANDLER_READS)
+#define ASK(gives, f)    RESOURCE_ROW("GET", NULL, gives, f, HANDLER_WAITS)
+#define APPEND(takes, f) RESOURCE_ROW("POST", takes, takes, f, HANDLER_APPENDS)
 #define POST(takes, gives, f) \
-	RESOURCE_ROW("POST", takes, gives, f, RESOURCE_WAITS)
-#define PUT(takes, gives, f) \
-	RESOURCE_ROW("PUT", takes, gives, f, RESOURCE_WAITS)
-#define DELETE(gives, f) RESOURCE_ROW("DELETE", NULL, gives, f, RESOURCE_WAITS)
+	RESOURCE_ROW("POST", takes, gives, f, HANDLER_WAITS)
 
-/* What a gRPC client calls. */
-#define CALL(need, f)                                                   \
-	"POST, OPTIONS",                                                \
-	{                                                               \
-		RESOURCE_ROW("POST", &media_grpc, &media_grpc, f, need) \
-	}
+#define PUT(takes, gives, f) RESOURCE_ROW("PUT", takes, gives, f, HANDLER_WAITS)
 
-/* One that writes, and may require the leader for that. */
-#define WRITE_CALL(need, f)                                             \
-	"POST, OPTIONS",                                                \
-	{                                                               \
-		{                                                       \
-			"POST", &media_grpc, &media_grpc, f, need, true \
-		}                                                       \
-	}
+#define DELETE(gives, f) RESOURCE_ROW("DELETE", NULL, gives, f, HANDLER_WAITS)
 
 #define RESOURCE_MAX_METHODS 4
 
 struct resource {
-	/*
-	 * Segments behind slashes.  One that is a lone '*' stands for any
-	 * and becomes one of request->args; a slash at the end must be there.
-	 * The first is none.
-	 */
-	const char *path;
+	const char *path;  /* see uri_match(); NULL ends a table */
 	const char *allow; /* Access-Control-Allow-Methods */
 	struct resource_method methods[RESOURCE_MAX_METHODS];
 };
+
+/* The resource at the request's path, or NULL; fills in request->args. */
+const struct resource *routes_find(struct request *);
+
+/* NULL: it has no such method.  HEAD finds GET. */
+const struct resource_method *routes_find_method(
+    const struct resource *, struct slice name);
+
+/*
+ * Check a request against its resource and method, which may be NULL, and
+ * choose the media types.  False: the handler must not run.  Either OPTIONS has
+ * been answered, or the request has failed with ERR_NO_ROUTE, ERR_BAD_METHOD,
+ * ERR_UNSUPPORTED or ERR_NOT_ACCEPTABLE.
+ */
+bool routes_admit(
+    struct request *, const struct resource *, const struct resource_method *);
+
+/* Fail with ERR_NO_ROUTE.  Returns false. */
+bool routes_refuse_path(struct request *);
 
 #endif

@@ -11,7 +11,6 @@
 #include "fcgi/http/cloud_headers.h"
 #include "fcgi/http/entry.h"
 #include "fcgi/http/feed.h"
-#include "fcgi/http/group_reply.h"
 #include "fcgi/http/html.h"
 #include "fcgi/http/json_out.h"
 #include "fcgi/http/live_feed.h"
@@ -19,17 +18,15 @@
 #include "fcgi/http/multi_append.h"
 #include "fcgi/http/options.h"
 #include "fcgi/http/redirect.h"
+#include "fcgi/http/response.h"
 #include "fcgi/http/routes.h"
 #include "fcgi/http/stream_list.h"
 #include "fcgi/server/request.h"
-#include "fcgi/server/response_cache.h"
 #include "fcgi/server/server.h"
+#include "fcgi/service/groups.h"
 #include "fcgi/service/read.h"
 #include "store/base/conf.h"
-#include "store/node/role.h"
 #include "store/node/run.h"
-#include "store/node/store.h"
-#include "store/node/submit.h"
 #include "store/streams/access.h"
 #include "store/streams/source.h"
 
@@ -50,11 +47,11 @@ head_feed(struct request *r)
 {
 	struct feed_query q = {.stream = r->args[0], .at_head = true};
 
-	managing_settle(r, r->args[0]);
-	if (r->wanted.type == MEDIA_EVENT_STREAM)
-		live_serve(r, q.stream);
-	else if (r->wanted.type == MEDIA_CLOUD_BATCH)
-		http_feed_serve(r, q.stream);
+	groups_settle_parked(r, r->args[0]);
+	if (r->http->wanted.type == MEDIA_EVENT_STREAM)
+		live_feed_serve(r, q.stream);
+	else if (r->http->wanted.type == MEDIA_CLOUD_BATCH)
+		cloud_feed_serve(r, q.stream);
 	else
 		feed_serve(r, &q);
 }
@@ -63,7 +60,7 @@ head_feed(struct request *r)
 struct serving {
 	struct request *request;
 	const struct feed_query *query;
-	struct options options;
+	struct read_options options;
 	struct source source;
 	bool without_metadata; /* answered with 200 and an empty document */
 };
@@ -159,7 +156,7 @@ print_entry(struct request *r, const struct entry *e)
 	    .base = buf_slice(&r->base), .is_document = true};
 
 	style.embed = embed_parse(request_query(r, "embed"));
-	if (r->wanted.type == MEDIA_ATOM_XML)
+	if (r->http->wanted.type == MEDIA_ATOM_XML)
 		entry_xml_print(&r->reply.body, e, &style, NULL);
 	else
 		entry_json_print(&o, e, &style, NULL);
@@ -188,13 +185,13 @@ print_cloud_event(struct request *r, const struct entry *e)
 {
 	struct slice source = slice_str(r->server->conf->url);
 
-	if (r->wanted.type == MEDIA_CLOUD_EVENT) {
+	if (r->http->wanted.type == MEDIA_CLOUD_EVENT) {
 		cloud_event_print(&r->reply.body, e, source, true);
 		return true;
 	}
-	if (r->wanted.type != MEDIA_CLOUD_BINARY)
+	if (r->http->wanted.type != MEDIA_CLOUD_BINARY)
 		return false;
-	r->reply.content_type = NULL; /* it is among the headers */
+	r->http->content_type = NULL; /* it is among the headers */
 	/* Whoever may write events must not have pages and scripts of theirs at
 	 * the address of the node: a browser gives this one no rights there. */
 	reply_header(&r->reply, "Content-Security-Policy", "sandbox");
@@ -213,18 +210,18 @@ print_event(struct request *r, const struct entry *e)
 
 	if (print_cloud_event(r, e))
 		return;
-	if (r->wanted.type == MEDIA_OCTETS)
+	if (r->http->wanted.type == MEDIA_OCTETS)
 		buf_add_slice(body, subject->data);
-	else if (r->wanted.type == MEDIA_JSON)
+	else if (r->http->wanted.type == MEDIA_JSON)
 		entry_json_data(&o, subject);
-	else if (r->wanted.type == MEDIA_TEXT_XML ||
-		 r->wanted.type == MEDIA_XML)
+	else if (r->http->wanted.type == MEDIA_TEXT_XML ||
+		 r->http->wanted.type == MEDIA_XML)
 		entry_xml_data(body, subject);
-	else if (r->wanted.type == MEDIA_EVENT_JSON)
+	else if (r->http->wanted.type == MEDIA_EVENT_JSON)
 		entry_json_content(&o, e);
-	else if (r->wanted.type == MEDIA_EVENT_XML)
+	else if (r->http->wanted.type == MEDIA_EVENT_XML)
 		entry_xml_event(body, e);
-	else if (r->wanted.type == MEDIA_HTML)
+	else if (r->http->wanted.type == MEDIA_HTML)
 		print_html(r, e);
 	else
 		print_entry(r, e);
@@ -243,7 +240,7 @@ reply_event(struct serving *s)
 		caching_forever(r, &s->source.stream);
 	print_event(r, e);
 	if (s->source.is_own)
-		answer_cache_keep(r, &s->source.stream, NULL);
+		caching_store_response(r, &s->source.stream, NULL);
 }
 
 /* Metadata that later one has replaced is never shown again. */
@@ -264,8 +261,9 @@ reply_without_metadata(struct serving *s)
 		caching_forever(r, &s->source.stream);
 	else
 		caching_never(r);
-	if (r->wanted.type != MEDIA_OCTETS && r->wanted.type != MEDIA_HTML &&
-	    !media_is_xml(r->wanted.type))
+	if (r->http->wanted.type != MEDIA_OCTETS &&
+	    r->http->wanted.type != MEDIA_HTML &&
+	    !media_is_xml(r->http->wanted.type))
 		buf_add_str(&r->reply.body, "{}");
 }
 
@@ -278,10 +276,10 @@ serve_event(struct request *r, const struct feed_query *q, run_body_f *body)
 	struct consistent_read read = {
 	    .options = &s.options, .body = body, .arg = &s};
 
-	if (!feed_check_name(r, q->stream) || !options_for_read(r, &s.options))
+	if (!read_check_name(r, q->stream) || !options_for_read(r, &s.options))
 		return;
 	s.source.follows_links = s.options.resolve_links;
-	if (!consistent_read_whole(r, &read))
+	if (!read_or_fail(r, &read))
 		return;
 	if (s.without_metadata)
 		reply_without_metadata(&s);
@@ -305,7 +303,7 @@ find_stream(struct request *r, struct feed_query *q)
 		q->stream = name_meta(r->meta_name, name);
 		return true;
 	}
-	return reply_refuse_why(&r->reply, 400,
+	return fail_titled(r, ERR_INVALID,
 	    "Invalid request. Stream must be non-empty string and should not "
 	    "be metastream",
 	    name.n == 0 ? NULL : why);
@@ -317,7 +315,7 @@ serve_page(struct request *r, struct feed_query q)
 	if (!find_stream(r, &q))
 		return;
 	if (!q.of_metadata)
-		managing_settle(r, r->args[0]);
+		groups_settle_parked(r, r->args[0]);
 	if (feed_read_from(r, &q, r->args[1]) &&
 	    feed_read_count(r, &q.count, r->args[2]))
 		feed_serve(r, &q);
@@ -350,7 +348,7 @@ append_metadata(struct request *r)
 	struct feed_query q;
 
 	if (find_stream(r, &q))
-		write_metadata(r, q.stream);
+		http_append_metadata(r, q.stream);
 }
 
 static void
@@ -364,7 +362,7 @@ newest_metadata(struct request *r)
 		serve_event(r, &q, read_event);
 }
 
-const struct resource h_stream_resources[] = {
+const struct resource http_stream_routes[] = {
     {"/streams/*/metadata", "GET, POST, OPTIONS",
 	{APPEND(&media_atom, append_metadata),
 	    GET(&media_event, newest_metadata)}},
@@ -380,19 +378,21 @@ const struct resource h_stream_resources[] = {
     {"/streams/*/metadata/*/forward/*", "GET, OPTIONS",
 	{GET(&media_feed, forward_page)}},
     {"/streams", "POST, GET, OPTIONS",
-	{APPEND(&media_json, several_append), GET(&media_json, streams_serve)}},
+	{APPEND(&media_json, multi_append_serve),
+	    GET(&media_json, stream_list_serve)}},
     {"/streams/", "POST, GET, OPTIONS",
 	{APPEND(&media_json, redirect_without_slash),
 	    GET(NULL, redirect_without_slash)}},
     {"/streams/*", "POST, DELETE, GET, OPTIONS",
-	{APPEND(&media_atom, write_append), DELETE(&media_atom, write_delete),
+	{APPEND(&media_atom, http_append),
+	    DELETE(&media_atom, http_delete_stream),
 	    GET(&media_live, head_feed)}},
     {"/streams/*/", "POST, DELETE, GET, OPTIONS",
 	{APPEND(&media_atom, redirect_without_slash),
 	    DELETE(NULL, redirect_without_slash),
 	    GET(NULL, redirect_without_slash)}},
     {"/streams/*/incoming/*", "GET, POST, OPTIONS",
-	{APPEND(&media_atom_nobatch, write_incoming),
+	{APPEND(&media_atom_nobatch, http_append_incoming),
 	    GET(&media_feed, no_page)}},
     {"/streams/*/*", "GET, OPTIONS", {GET(&media_event, single_event)}},
     {"/streams/*/*/*", "GET, OPTIONS", {GET(&media_feed, backward_page)}},

@@ -20,7 +20,7 @@
 
 struct serving {
 	struct request *request;
-	struct options options;
+	struct read_options options;
 	bool is_recent; /* the last written to first; else by name */
 	struct listing listing;
 	struct recent recent;
@@ -35,14 +35,13 @@ read_name(struct request *r, const char *parameter, struct slice *name)
 	*name = request_query(r, parameter);
 	/* Alone, these two characters are what metastreams begin with. */
 	return name->n == 0 || slice_is(*name, "$$") ||
-	       name_check(*name, &why) ||
-	       reply_refuse_why(&r->reply, 400, "Bad Request", why);
+	       name_check(*name, &why) || fail_because(r, ERR_INVALID, why);
 }
 
 static bool
 refuse_place(struct request *r)
 {
-	return reply_refuse_why(&r->reply, 400, "Bad Request",
+	return fail_because(r, ERR_INVALID,
 	    "place must be taken from a next link returned by this store.");
 }
 
@@ -54,7 +53,7 @@ read_choice(struct request *r, const char *const words[3], bool *is_second)
 
 	*is_second = slice_is(text, words[2]);
 	return text.n == 0 || *is_second || slice_is(text, words[1]) ||
-	       reply_refuse_why(&r->reply, 400, "Bad Request",
+	       fail_because(r, ERR_INVALID,
 		   "order must be name or recent, and system must be true or "
 		   "false.");
 }
@@ -68,10 +67,10 @@ read_recent(struct request *r, struct recent *recent)
 
 	recent->type = request_query(r, "type");
 	if (recent->type.n > EVENT_MAX_TYPE)
-		return reply_refuse_why(&r->reply, 400, "Bad Request",
+		return fail_because(r, ERR_INVALID,
 		    "type must be a single event type of at most 1000 bytes.");
 	if (before.n > 0 && (!header_int64(before, &position) || position <= 0))
-		return reply_refuse_why(&r->reply, 400, "Bad Request",
+		return fail_because(r, ERR_INVALID,
 		    "before must be a position, as in a next link.");
 	recent->before = (uint64_t)position;
 	return true;
@@ -197,21 +196,21 @@ print_streams(const struct serving *s)
 }
 
 void
-streams_serve(struct request *r)
+stream_list_serve(struct request *r)
 {
 	struct serving s = {.request = r, .listing = {.who = r->who}};
 	struct consistent_read read = {
 	    .options = &s.options, .body = read_list, .arg = &s};
 
 	if (!read_query(&s) || !options_for_read(r, &s.options) ||
-	    !consistent_read(r, &read))
+	    !read_consistently(r, &read))
 		return;
 	if (read.outcome == ERR_INVALID) {
 		refuse_place(r);
 		return;
 	}
 	if (read.outcome != ERR_OK) {
-		reply_error(&r->reply, read.outcome);
+		fail_with(r, read.outcome);
 		return;
 	}
 	caching_never(r);

@@ -9,6 +9,6 @@
 struct request;
 
 /* Answer with a page of them, by name: the reply is complete, or it waits. */
-void streams_serve(struct request *);
+void stream_list_serve(struct request *);
 
 #endif

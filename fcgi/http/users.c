@@ -5,12 +5,13 @@
 
 #include "fcgi/auth/auth.h"
 #include "fcgi/http/caching.h"
+#include "fcgi/http/errors.h"
 #include "fcgi/http/json_out.h"
 #include "fcgi/http/media.h"
+#include "fcgi/http/response.h"
 #include "fcgi/http/routes.h"
 #include "fcgi/http/user_body.h"
 #include "fcgi/http/xml_out.h"
-#include "fcgi/server/intake.h"
 #include "fcgi/server/request.h"
 #include "fcgi/server/server.h"
 #include "fcgi/server/uri.h"
@@ -18,21 +19,17 @@
 #include "store/accounts/account.h"
 #include "store/accounts/users.h"
 #include "store/base/clock.h"
-#include "store/base/conf.h"
 #include "store/base/identity.h"
 
-/* How the reference answers what comes of a command; others are errors. */
-static const struct {
-	enum err err;
-	int status;
-	const char *reason;
-	const char *error;
-} outcomes[] = {
-    {ERR_OK, 200, "OK", "Success"},
-    {ERR_NO_STREAM, 404, "Not Found", "NotFound"},
-    {ERR_TAKEN, 409, "Conflict", "Conflict"},
-    {ERR_DENIED, 401, "Unauthorized", "Unauthorized"},
-    {ERR_CORRUPT, 500, "Internal Server Error", "Error"},
+/*
+ * The results that Event Store answers with a document, and its words for them.
+ */
+static const char *const outcomes[ERR_COUNT] = {
+    [ERR_OK] = "Success",
+    [ERR_NO_ACCOUNT] = "NotFound",
+    [ERR_ACCOUNT_EXISTS] = "Conflict",
+    [ERR_DENIED] = "Unauthorized",
+    [ERR_CORRUPT] = "Error",
 };
 
 /* The reference's documents. */
@@ -67,34 +64,26 @@ end_document(struct document *d, const struct kind *kind, const char *error)
 	json_out_string_member(&d->out, "error", slice_str(error));
 	json_out_int_member(&d->out, "msgTypeId", kind->id);
 	json_out_close(&d->out, '}');
-	r->reply.content_type = media_content_type(r->wanted);
-	if (r->wanted.type == MEDIA_TEXT_XML)
+	r->http->content_type = media_content_type(r->http->wanted);
+	if (r->http->wanted.type == MEDIA_TEXT_XML)
 		xml_out_replace(&r->reply.body, kind->root);
 }
 
-/* What became of a command, or why there is nothing to show. */
+/* Print the request's success or failure, if there is a document for it. */
 static void
-answer_outcome(
-    struct request *r, const struct kind *kind, struct slice login, enum err e)
+answer_outcome(struct request *r, const struct kind *kind, struct slice login)
 {
-	const size_t n = sizeof(outcomes) / sizeof(outcomes[0]);
+	enum err e = r->failure.err;
 	struct document d;
-	size_t i = 0;
 
-	while (i < n && outcomes[i].err != e)
-		i++;
-	if (i == n) {
-		reply_error(&r->reply, e);
+	if (outcomes[e] == NULL)
 		return;
-	}
-	reply_status(&r->reply, outcomes[i].status, outcomes[i].reason);
-	if (e == ERR_DENIED)
-		reply_challenge(&r->reply);
-	buf_reset(&r->reply.body);
+	if (e != ERR_OK)
+		http_report_status(r);
 	d = begin_document(r);
 	if (login.p != NULL)
 		json_out_string_member(&d.out, "loginName", login);
-	end_document(&d, kind, outcomes[i].error);
+	end_document(&d, kind, outcomes[e]);
 }
 
 /* The address of an account, or of what can be done with it. */
@@ -196,12 +185,10 @@ static void
 list_accounts(struct request *r)
 {
 	struct document d = begin_document(r);
-	enum err e;
 
 	json_out_open_member(&d.out, "data", '[');
-	e = accounts_list(r, add_item, &d);
-	if (e != ERR_OK) {
-		answer_outcome(r, &details, slice(NULL, 0), e);
+	if (!accounts_list(r, add_item, &d)) {
+		answer_outcome(r, &details, slice(NULL, 0));
 		return;
 	}
 	json_out_close(&d.out, ']');
@@ -217,13 +204,9 @@ show_account(struct request *r)
 	bool is_own = login.p == NULL;
 	struct document d;
 	struct account *a = NULL;
-	enum err e = ERR_DENIED;
 
-	if (!is_own || r->who != NULL)
-		e = accounts_read(
-		    r, is_own ? identity_login(r->who) : login, &a);
-	if (e != ERR_OK) {
-		answer_outcome(r, &details, slice(NULL, 0), e);
+	if (!accounts_read(r, is_own ? identity_login(r->who) : login, &a)) {
+		answer_outcome(r, &details, slice(NULL, 0));
 		return;
 	}
 	d = begin_document(r);
@@ -256,19 +239,21 @@ run_with_body(struct request *r, command_f *run, bool is_for_all)
 	struct user_body b = {.ngroups = 0};
 	enum err e;
 
-	if (!intake_read(r, USER_BODY_MAX))
+	if (!http_read_body(r, USER_BODY_MAX))
 		return;
-	e = user_body_read(&b, buf_slice(&r->body), r->sent == MEDIA_TEXT_XML);
+	e = user_body_read(
+	    &b, buf_slice(&r->body), r->http->sent == MEDIA_TEXT_XML);
 	if (r->uri.nsegments > 1) /* the login in the path counts */
 		b.login = login_of(r);
-	if (!is_for_all && !identity_is_admin(r->who))
-		answer_outcome(r, &update, b.login, ERR_DENIED);
-	else if (e != ERR_OK && e != ERR_INVALID)
-		reply_error(&r->reply, e);
-	else if (e == ERR_INVALID)
-		reply_refuse_why(&r->reply, 400, "Bad Request", b.why);
-	else
-		run(r, &b);
+	if (is_for_all || accounts_check_admin(r, b.login)) {
+		if (e == ERR_OK)
+			run(r, &b);
+		else if (e == ERR_INVALID)
+			fail_because(r, e, b.why);
+		else
+			fail_with(r, e);
+	}
+	answer_outcome(r, &update, b.login);
 	user_body_fini(&b);
 	if (r->body.n > 0)
 		explicit_bzero(r->body.p, r->body.n);
@@ -289,13 +274,9 @@ run_create(struct request *r, const struct user_body *b)
 {
 	struct buf *h = &r->reply.headers;
 	struct user_wish w = wish_of(b);
-	enum err e;
 
-	if (!accounts_create(r, &w, &e))
-		return;
-	answer_outcome(r, &update, w.login, e);
-	if (e == ERR_OK) {
-		reply_status(&r->reply, 201, "Created");
+	if (accounts_create(r, &w)) {
+		http_set_status(r, 201, "Created");
 		buf_add_str(h, "Location: ");
 		add_url(h, r, w.login, "\r\n");
 	}
@@ -305,32 +286,26 @@ static void
 run_update(struct request *r, const struct user_body *b)
 {
 	struct user_wish w = wish_of(b);
-	enum err e;
 
-	if (accounts_update(r, &w, &e))
-		answer_outcome(r, &update, w.login, e);
+	accounts_update(r, &w);
 }
 
 static void
 run_reset(struct request *r, const struct user_body *b)
 {
-	enum err e;
-
-	if (accounts_reset_password(r, b->login, b->new_password, &e))
-		answer_outcome(r, &update, b->login, e);
+	accounts_reset_password(r, b->login, b->new_password);
 }
 
 static void
 run_change(struct request *r, const struct user_body *b)
 {
 	struct users_passwords p = {b->current_password, b->new_password};
-	enum err e;
 
 	if (p.current.p == NULL)
-		reply_refuse_why(&r->reply, 400, "Bad Request",
+		fail_because(r, ERR_INVALID,
 		    "\"currentPassword\" and \"newPassword\" are required.");
-	else if (accounts_change_password(r, b->login, &p, &e))
-		answer_outcome(r, &update, b->login, e);
+	else
+		accounts_change_password(r, b->login, &p);
 }
 
 static void
@@ -350,7 +325,8 @@ run_without_body(struct request *r, accounts_command_f *f)
 {
 	struct slice login = login_of(r);
 
-	answer_outcome(r, &update, login, accounts_command(r, login, f));
+	accounts_command(r, login, f);
+	answer_outcome(r, &update, login);
 }
 
 static void
@@ -383,8 +359,8 @@ look_for_default(struct request *r)
 	enum err e;
 
 	if (!identity_is_admin(r->who)) {
-		reply_refuse_why(&r->reply, 401, "Unauthorized",
-		    "Only members of $admins can read this.");
+		fail_because(
+		    r, ERR_DENIED, "Only members of $admins can read this.");
 		return;
 	}
 	if (!auth_enter(r, slice("", 0)))
@@ -392,10 +368,10 @@ look_for_default(struct request *r)
 	e = users_look_for_default(r->server->store, &is_there);
 	auth_leave(r, slice("", 0), AUTH_UNKNOWN);
 	if (e != ERR_OK) {
-		reply_error(&r->reply, e);
+		fail_with(r, e);
 		return;
 	}
-	r->reply.content_type = "application/json; charset=utf-8";
+	r->http->content_type = "application/json; charset=utf-8";
 	reply_header(&r->reply, "Cache-Control", "no-store");
 	buf_add_str(&r->reply.body,
 	    is_there ? "{\"isInUse\": true}" : "{\"isInUse\": false}");
@@ -405,7 +381,7 @@ look_for_default(struct request *r)
  * Accounts are enabled and disabled by PUT as well, as the reference's newer
  * documentation has it.
  */
-const struct resource h_users_resources[] = {
+const struct resource http_users_routes[] = {
     {"/users", "GET, POST, OPTIONS",
 	{GET(&media_jx, list_accounts),
 	    POST(&media_jx, &media_jx, create_account)}},

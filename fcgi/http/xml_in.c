@@ -7,6 +7,7 @@
 #include "fcgi/http/xml_in.h"
 #include "fcgi/http/xml_parse.h"
 #include "fcgi/http/xml_tree.h"
+#include "fcgi/server/request.h"
 #include "store/base/buf.h"
 #include "store/base/json.h"
 
@@ -35,7 +36,7 @@ struct member {
 };
 
 struct reader {
-	struct body *body;
+	struct new_events *body;
 	struct place event; /* where the one in hand begins */
 	unsigned int depth; /* of events */
 	bool may_be_single; /* the root is called event, and has no child yet */
@@ -47,7 +48,7 @@ struct reader {
 static enum err
 too_large(struct reader *r, enum err e)
 {
-	return e == ERR_TOO_LARGE ? body_too_large(r->body) : e;
+	return e == ERR_TOO_LARGE ? new_events_too_large(r->body) : e;
 }
 
 /* Names are compared without their prefixes. */
@@ -167,7 +168,7 @@ static enum err
 end_event(struct reader *r)
 {
 	const struct member *m = r->members;
-	struct body_event ev = {.id = slice_trim(buf_slice(&m[MEMBER_ID].text)),
+	struct sent_event ev = {.id = slice_trim(buf_slice(&m[MEMBER_ID].text)),
 	    .type = buf_slice(&m[MEMBER_TYPE].text),
 	    .data = buf_slice(&m[MEMBER_DATA].text),
 	    .metadata = buf_slice(&m[MEMBER_METADATA].text)};
@@ -177,7 +178,7 @@ end_event(struct reader *r)
 		ev.flags |= EVENT_DATA_IS_JSON;
 	if (m[MEMBER_METADATA].is_json)
 		ev.flags |= EVENT_METADATA_IS_JSON;
-	e = body_add_event(r->body, &ev);
+	e = new_events_add(r->body, &ev);
 	if (e == ERR_INVALID || e == ERR_TOO_LARGE)
 		body_refuse_at(r->body, &r->event);
 	return e;
@@ -219,7 +220,7 @@ reader_fini(struct reader *r)
 }
 
 enum err
-xml_in_read_batch(struct body *b, struct slice text)
+xml_in_read_batch(struct new_events *b, struct slice text)
 {
 	static const struct xml_handler handler = {on_open, on_close, on_text};
 	struct reader r = {.body = b,
@@ -231,9 +232,9 @@ xml_in_read_batch(struct body *b, struct slice text)
 
 	reader_fini(&r);
 	if (e == ERR_INVALID && p.why[0] != '\0')
-		return body_refuse(b, "%s", p.why);
+		return new_events_refuse(b, "%s", p.why);
 	if (e == ERR_OK && b->n == 0)
-		return body_refuse(
+		return new_events_refuse(
 		    b, "The root element must have an element for each event.");
 	return e;
 }

@@ -18,6 +18,6 @@
  * elements or attributes it becomes JSON.
  * ERR_INVALID, ERR_TOO_LARGE: reason and why say more.  ERR_NO_MEMORY.
  */
-enum err xml_in_read_batch(struct body *, struct slice text);
+enum err xml_in_read_batch(struct new_events *, struct slice text);
 
 #endif

@@ -76,6 +76,5 @@ host_check(struct request *r)
 	    "This node does not accept the host name %s: add it to \"hosts\" "
 	    "in rill.json.",
 	    log_quote(quoted, host));
-	reply_refuse_why(&r->reply, 400, "Bad Request (Invalid host)", why);
-	return false;
+	return fail_titled(r, ERR_INVALID, "Bad Request (Invalid host)", why);
 }

@@ -20,7 +20,7 @@ struct request;
 /* Whether a Host header, with or without a port, names this node. */
 bool host_is_known(const struct conf *, struct slice host);
 
-/* False: the request's Host does not name this node, and the reply says so. */
+/* Fails with ERR_INVALID if the request's Host does not name this node. */
 bool host_check(struct request *);
 
 #endif

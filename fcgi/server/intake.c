@@ -3,7 +3,6 @@
 #include <fcntl.h>
 #include <stdio.h>
 
-#include "fcgi/server/header.h"
 #include "fcgi/server/intake.h"
 #include "fcgi/server/request.h"
 #include "fcgi/server/server.h"
@@ -132,65 +131,4 @@ bool
 intake_is_cut(const struct request *r)
 {
 	return FCGX_GetError(r->fcgx.in) != 0;
-}
-
-static void
-refuse_incomplete(struct request *r)
-{
-	if (intake_is_cut(r))
-		reply_refuse_why(&r->reply, 503, "Server Is Not Ready",
-		    "The web server did not deliver the whole body. Nothing "
-		    "was written; it is safe to retry.");
-	else
-		reply_refuse_why(&r->reply, 400, "Bad Request",
-		    "The body is shorter than Content-Length says.");
-}
-
-static bool
-read_exactly(struct request *r, size_t n)
-{
-	size_t got = intake_read_part(r, n);
-
-	if (buf_failed(&r->body))
-		reply_error(&r->reply, ERR_NO_MEMORY);
-	else if (got < n)
-		refuse_incomplete(r);
-	return got == n;
-}
-
-/*
- * Whether the body ends here.  Some web servers stream a body on without
- * knowing its length (Apache's mod_proxy_fcgi, if it came in chunks): such a
- * one must not be taken for an empty one.
- */
-static bool
-ends_here(struct request *r)
-{
-	if (FCGX_GetChar(r->fcgx.in) == EOF)
-		return true;
-	reply_refuse_why(&r->reply, 411, "Length Required",
-	    "The web server forwarded a body without a Content-Length.");
-	return false;
-}
-
-bool
-intake_read(struct request *r, size_t most)
-{
-	struct slice text = request_header(r, HEADER_CONTENT_LENGTH);
-	char why[96];
-	int64_t n = 0;
-
-	if (text.n > 0 && !header_number(text, &n)) {
-		reply_refuse_why(&r->reply, 400, "Bad Request",
-		    "Content-Length must be a number of bytes.");
-		return false;
-	}
-	if ((uint64_t)n > most) {
-		snprintf(why, sizeof(why), "The body can be at most %zu bytes.",
-		    most);
-		reply_refuse_why(
-		    &r->reply, 413, "Request Entity Too Large", why);
-		return false;
-	}
-	return n == 0 ? ends_here(r) : read_exactly(r, (size_t)n);
 }

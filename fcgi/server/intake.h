@@ -12,14 +12,6 @@
 struct request;
 
 /*
- * Read the body.  False: it is refused, and the reply says so: 413 when it
- * has more than most bytes, before one of it is read; 400 when it is shorter
- * than it says; 503 when the connection fails before its end; 411 when it is
- * there and its length was not passed on.
- */
-bool intake_read(struct request *, size_t most);
-
-/*
  * Add to the body what comes next of it, at most n bytes; less only at its end,
  * or where the connection failed, which intake_is_cut() tells.  For bodies
  * whose length nobody knows before.

@@ -82,7 +82,7 @@ hand_over(struct lookout *l, struct place *p, enum due why)
 	l->found(r, why);
 }
 
-/* A request with pieces that its client has not read waits only for that. */
+/* A request that has a backlog waits only for room to send it. */
 static struct place
 place_of(struct request *r)
 {
@@ -93,7 +93,7 @@ place_of(struct request *r)
 	    .deadline = w->deadline,
 	    .rests_until = w->rests_until};
 
-	if (pieces_are_unread(r))
+	if (streaming_has_backlog(r))
 		return (struct place){.request = r,
 		    .for_room = true,
 		    .deadline = clock_mono_ms() + r->answering_ms};

@@ -1,6 +1,5 @@
 #include "config.h"
 
-#include "fcgi/server/callers.h"
 #include "fcgi/server/meter.h"
 #include "fcgi/server/request.h"
 #include "fcgi/server/server.h"
@@ -34,40 +33,15 @@ method_of(const struct request *r)
 	return m;
 }
 
-static bool
-is_read_call(const struct request *r)
-{
-	return r->reply.is_grpc && slice_is(r->uri.segments[1], "Read");
-}
-
-/*
- * Whether the request is timed, and as what: those to streams that succeeded
- * and did not wait.
- */
-static bool
-is_timed(const struct request *r, enum tally_method m, enum tally_timed *timed)
-{
-	const char *streams =
-	    r->reply.is_grpc ? "event_store.client.streams.Streams" : "streams";
-
-	if (r->reply.status >= 300 || r->poll.waited > 0 ||
-	    r->uri.nsegments == 0 || !slice_is(r->uri.segments[0], streams))
-		return false;
-	*timed = m == TALLY_GET || is_read_call(r) ? TALLY_READ : TALLY_APPEND;
-	return m == TALLY_GET || m == TALLY_POST || m == TALLY_DELETE;
-}
-
 void
-meter_note(const struct request *r)
+meter_note(
+    const struct request *r, enum tally_class class, enum tally_timed timed)
 {
 	struct tally *tally = store_tally(r->server->store);
-	enum tally_method m = method_of(r);
-	enum tally_timed timed;
 
-	if (r->reply.is_grpc)
-		callers_note(r);
-	tally_request(tally, m, r->reply.status);
-	if (is_timed(r, m, &timed))
+	tally_request(tally, method_of(r), class);
+	if (timed != TALLY_TIMED && class == TALLY_SUCCESS &&
+	    r->poll.waited == 0)
 		tally_time(
 		    tally, timed, (uint64_t)(clock_mono_us() - r->came_us));
 }

@@ -11,7 +11,10 @@ struct request;
 /* As HTTP spells it; "other" for TALLY_OTHER. */
 const char *meter_method_name(enum tally_method);
 
-/* Count a request whose reply is complete. */
-void meter_note(const struct request *);
+/*
+ * Count a request before its reply is sent.  If it succeeded without waiting,
+ * its time counts as that of a read or an append; TALLY_TIMED: as neither.
+ */
+void meter_note(const struct request *, enum tally_class, enum tally_timed);
 
 #endif

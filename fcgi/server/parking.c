@@ -159,13 +159,13 @@ parking_park(struct request *r)
 {
 	assert(r->wait.has_place);
 	log_about(NULL);
-	if (r->pieces.is_broken || is_deserted(r)) {
+	if (r->streaming.is_broken || is_deserted(r)) {
 		request_free(&r);
 		return;
 	}
 	request_rest(r);
 	request_step(r, REQUEST_PARKED);
-	if (r->wait.gives_way && !pieces_are_unread(r))
+	if (r->wait.gives_way && !streaming_has_backlog(r))
 		add_due(r, DUE_TURN);
 	else
 		lookout_add(r->server->parking->lookout, r);
@@ -237,9 +237,9 @@ take_due(struct lot *lot)
 static void
 serve_request(struct lot *lot, struct request *r)
 {
-	if (r->pieces.has_ended && r->wait.due != DUE_GONE)
+	if (r->streaming.has_ended && r->wait.due != DUE_GONE)
 		request_end(r);
-	else if (r->wait.due != DUE_GONE && pieces_go_on(r))
+	else if (r->wait.due != DUE_GONE && streaming_resume(r))
 		lot->rules.run(r);
 	if (r->state == REQUEST_WAITING)
 		parking_park(r);

@@ -31,11 +31,11 @@ struct request;
 struct server;
 
 enum parking_kind {
-	PARKING_POLL,     /* for events: see poll.h */
-	PARKING_APPEND,   /* for the disk: see pending.h */
-	PARKING_LIVE,     /* for events to send on: see fcgi/http/live_feed.h */
-	PARKING_READ,     /* for a client to take what there is */
-	PARKING_DIALOGUE, /* for a client to say more, and for events */
+	PARKING_POLL,   /* for events: see poll.h */
+	PARKING_APPEND, /* for the disk: see pending.h */
+	PARKING_LIVE,   /* for events to send on: see fcgi/http/live_feed.h */
+	PARKING_READ,   /* for a client to take what there is */
+	PARKING_DUPLEX, /* for a client to say more, and for events */
 	PARKING_KINDS
 };
 
@@ -47,7 +47,7 @@ enum due {
 	DUE_CALLED, /* by parking_call() */
 	DUE_TIME,   /* it is over */
 	DUE_TURN,   /* it gave way to others */
-	DUE_ROOM, /* what was unread of its pieces has gone: see streaming.h */
+	DUE_ROOM,   /* its backlog has been sent: see streaming.h */
 	DUE_SILENT, /* the web server says nothing more, but may read */
 	DUE_STOP,   /* the worker stops */
 	DUE_GONE    /* nobody would read the answer; such a one does not run */

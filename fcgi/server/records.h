@@ -4,7 +4,7 @@
  * libfcgi's streams copy what is written to them, and write it on by 8 KiB.  An
  * answer that is there as a whole goes out from where it stands: up to 64 KiB,
  * with its end, by one system call.  Requests are read by libfcgi, but for the
- * bodies of dialogues: see duplex.h.
+ * bodies of duplex calls: see duplex.h.
  */
 #ifndef FCGI_SERVER_RECORDS_H
 #define FCGI_SERVER_RECORDS_H
@@ -35,7 +35,7 @@ bool records_send(const FCGX_Request *, struct answer, int ms);
 bool records_send_ahead(const FCGX_Request *, struct slice head);
 
 /*
- * For an answer in pieces: add a piece to what is to be written, or the end of
+ * For a streamed answer: add a piece to what is to be written, or the end of
  * the answer and of the request.
  */
 void records_add(struct buf *, const FCGX_Request *, struct slice piece);

@@ -7,15 +7,12 @@
 #include <sys/socket.h>
 #include <sys/time.h>
 
-#include "fcgi/grpc/read_request.h"
 #include "fcgi/server/base_url.h"
 #include "fcgi/server/callers.h"
 #include "fcgi/server/connections.h"
 #include "fcgi/server/header.h"
 #include "fcgi/server/intake.h"
-#include "fcgi/server/meter.h"
 #include "fcgi/server/records.h"
-#include "fcgi/server/refusals.h"
 #include "fcgi/server/request.h"
 #include "fcgi/server/server.h"
 #include "store/base/alloc.h"
@@ -70,6 +67,7 @@ void
 request_rest(struct request *r)
 {
 	page_free(&r->page);
+	failure_reset(&r->failure);
 	reply_fini(&r->reply);
 	buf_fini(&r->body);
 	buf_fini(&r->base);
@@ -112,6 +110,17 @@ request_pass_on(struct request *from, struct request *to)
 	move_buf(&from->reply.body, &to->reply.body);
 }
 
+/* Release what a request holds only while it is being served. */
+static void
+release_handler(struct request *r)
+{
+	callers_end(r);
+	if (r->context != NULL)
+		r->free_context(r->context);
+	r->context = NULL;
+	identity_free(&r->who);
+}
+
 void
 request_free(struct request **rp)
 {
@@ -120,14 +129,14 @@ request_free(struct request **rp)
 	if (r == NULL)
 		return;
 	assert(r->state != REQUEST_PARKED);
-	dialogue_fini(r);
+	duplex_fini(r);
 	FCGX_Free(&r->fcgx, 1);
 	parking_leave_place(r);
-	pieces_fini(r);
-	callers_end(r);
-	read_call_free(&r->reading);
-	identity_free(&r->who);
+	streaming_fini(r);
+	release_handler(r);
 	request_rest(r);
+	free(r->http);
+	free(r->pending);
 	free(r);
 	*rp = NULL;
 }
@@ -222,9 +231,9 @@ request_begin(struct request *r)
 	buf_reset(&r->room);
 	buf_reset(&r->out);
 	reply_reset(&r->reply);
-	r->reply.is_grpc =
-	    header_starts(header_trim(request_header(r, HEADER_CONTENT_TYPE)),
-		"application/grpc");
+	failure_reset(&r->failure);
+	r->basis = (struct answer_basis){0};
+	r->has_non_ascii_login = false;
 	r->answering_ms = ANSWERING_MS;
 	if (r->page == NULL)
 		r->page = page_new();
@@ -240,39 +249,6 @@ request_resume(struct request *r)
 {
 	request_step(r, REQUEST_RUNNING);
 	log_about(r->id);
-}
-
-/*
- * The line of text that the client is told ends with LF, and has no other
- * control characters.
- */
-static void
-log_failure(struct request *r)
-{
-	struct slice uri = request_header(r, HEADER_URI),
-		     told = buf_slice(&r->reply.body);
-	char method[LOG_QUOTE_SIZE], path[LOG_QUOTE_SIZE];
-
-	log_quote(method, request_header(r, HEADER_METHOD));
-	log_quote(path, slice_take(&uri, '?'));
-	(r->reply.status == 500 ? log_error : log_warn)("request",
-	    "status=%d method=%s path=%s ms=%lld told=\"%.*s\"",
-	    r->reply.status, method, path,
-	    (long long)(clock_mono_us() - r->came_us) / 1000,
-	    told.n > 0 ? (int)told.n - 1 : 0, told.p);
-}
-
-/*
- * Log a request at which the server failed, and tell the client its id, by
- * which the line is found.
- */
-static void
-tell_failure(struct request *r)
-{
-	if (r->reply.status != 503 ||
-	    refusals_admit(r->server->refusals, buf_slice(&r->reply.body)))
-		log_failure(r);
-	reply_own_header(&r->reply, "X-Request-Id", "%s", r->id);
 }
 
 static void
@@ -319,50 +295,35 @@ send_answer(struct request *r, struct answer answer)
 {
 	bool is_sound;
 
+	empty_page(r); /* it is printed; sending may take long */
 	/*
-	 * A gRPC client may say more for as long as it hears nothing.  Others
+	 * An RPC client may say more for as long as it hears nothing.  Others
 	 * than the gateway have the request whole before, and lose an answer
 	 * that comes while they send it.
 	 */
-	if (r->reply.is_grpc && !r->is_whole &&
+	if (r->protocol->is_rpc && !r->is_whole &&
 	    slice_is(request_header(r, HEADER_SERVER_SOFTWARE), "rill-gateway"))
 		intake_end(r);
 	if (r->fcgx.keepConnection)
 		intake_skip(r);
-	is_sound = (answer.tail.n == 0 || pieces_send_ahead(r, &answer.head)) &&
-		   records_send(&r->fcgx, answer, r->answering_ms);
+	is_sound =
+	    (answer.tail.n == 0 || streaming_send_ahead(r, &answer.head)) &&
+	    records_send(&r->fcgx, answer, r->answering_ms);
 	is_sound = intake_skip_rest(r) && is_sound;
 	give_connection_back(r, is_sound);
 }
 
-static void
-send_reply(struct request *r)
-{
-	struct answer answer;
-
-	reply_settle(&r->reply);
-	if (r->reply.status >= 500)
-		tell_failure(r);
-	if (r->reply.status >= 500 &&
-	    media_is_for_live(request_header(r, HEADER_ACCEPT)))
-		reply_come_back(&r->reply);
-	answer = reply_print(&r->reply, &r->out);
-	meter_note(r); /* the client may ask at once */
-	empty_page(r); /* it is printed; sending may take long */
-	send_answer(r, answer);
-}
-
-/* End a reply in pieces.  False: the request waits until there is room. */
+/* End a streamed reply.  False: the request waits until there is room. */
 static bool
 end_pieces(struct request *r)
 {
-	if (!pieces_end(r)) {
+	if (!streaming_end(r)) {
 		request_step(r, REQUEST_WAITING);
 		return false;
 	}
-	give_connection_back(r, !r->pieces.is_broken);
-	pieces_fini(r);
-	r->pieces = (struct pieces){0};
+	give_connection_back(r, !r->streaming.is_broken);
+	streaming_fini(r);
+	r->streaming = (struct streaming){0};
 	return true;
 }
 
@@ -370,38 +331,21 @@ void
 request_end(struct request *r)
 {
 	request_step(r, REQUEST_SENDING);
-	dialogue_fini(r);
+	duplex_fini(r);
 	if (request_header(r, HEADER_AUTHORIZATION).n > 0)
 		request_wipe_header(r, HEADER_AUTHORIZATION); /* unread */
-	if (r->reply.is_grpc && r->pieces.has_begun && !r->pieces.has_ended &&
-	    r->reply.status >= 500)
-		tell_failure(r);
-	if (!r->pieces.has_begun)
-		send_reply(r);
+
+	if (!r->streaming.has_begun)
+		send_answer(r, r->protocol->print(r));
 	else if (!end_pieces(r))
 		return;
-	callers_end(r);
-	read_call_free(&r->reading);
-	identity_free(&r->who);
+	release_handler(r);
 	give_back_large(r, &r->body);
 	give_back_large(r, &r->out);
 	give_back_large(r, &r->reply.body);
 	parking_leave_place(r);
 	request_step(r, REQUEST_EMPTY);
 	log_about(NULL);
-}
-
-void
-request_turn_away(struct request *r)
-{
-	request_begin(r);
-	r->reply.without_body =
-	    slice_is(request_header(r, HEADER_METHOD), "HEAD");
-	reply_refuse_why(&r->reply, 503, "Server Is Too Busy",
-	    "Too many requests are queued. Nothing was done; it is safe to "
-	    "retry in a moment.");
-	intake_skip_here(r);
-	request_end(r);
 }
 
 bool

@@ -1,5 +1,5 @@
 /*
- * request - one HTTP request on its way through the worker.
+ * request - one request on its way through the worker.
  *
  * Everything in it lives as long as the request; each thread has one and uses
  * it again and again, so that its memory is warm.  One that waits is parked,
@@ -11,16 +11,15 @@
 #include <fcgiapp.h>
 #include <stdbool.h>
 
-#include "fcgi/http/media.h"
 #include "fcgi/server/duplex.h"
+#include "fcgi/server/failure.h"
 #include "fcgi/server/headers.h"
 #include "fcgi/server/parking.h"
 #include "fcgi/server/poll.h"
-#include "fcgi/server/reply.h"
+#include "fcgi/server/protocol.h"
 #include "fcgi/server/response_cache.h"
 #include "fcgi/server/streaming.h"
 #include "fcgi/server/uri.h"
-#include "fcgi/service/pending.h"
 #include "store/accounts/account.h"
 #include "store/events/name.h"
 #include "store/events/page.h"
@@ -28,7 +27,8 @@
 struct connection;
 struct server;
 struct identity;
-struct read_call;
+struct http_state;
+struct pending;
 
 #define REQUEST_MAX_ARGS 4
 #define REQUEST_ID_SIZE  65
@@ -50,31 +50,39 @@ struct request {
 	enum request_state state;
 	struct request *next; /* in whatever list it is */
 	struct server *server;
+	const struct protocol *protocol;
 	FCGX_Request fcgx;
 	bool is_whole;                 /* all of it has come */
 	struct slice headers[HEADERS]; /* p NULL: was not sent */
 	struct headers_notes notes;    /* on them */
 	struct account_mark account;   /* of who asks; number -1: none */
 	struct identity *who;          /* asks; NULL: anybody */
+	bool has_non_ascii_login;      /* or such a password */
 	struct uri uri;
 	struct slice args[REQUEST_MAX_ARGS];  /* the route's placeholders */
-	char meta_name[STREAM_MAX_META_NAME]; /* of a metadata resource */
-	struct media_choice wanted;           /* the answer's type; that of a
-						 GET has it from the start */
-	enum media sent;                      /* the body's type */
+	char meta_name[STREAM_MAX_META_NAME]; /* room for a name */
 	struct buf body;
 	struct buf base; /* what links begin with */
+	struct failure failure;
 	struct reply reply;
-	struct pieces pieces;      /* if it is sent so */
-	struct dialogue dialogue;  /* if it is one */
-	struct page *page;         /* from request_begin() on */
-	struct answer_basis basis; /* all zero: it is made each time */
+	struct streaming streaming; /* if the reply is streamed */
+	struct duplex duplex;       /* if the call is one */
+	struct page *page;          /* from request_begin() on */
+	struct answer_basis basis;  /* all zero: it is made each time */
 	struct waiting wait;
 	struct polling poll;
-	struct live live;
-	struct read_call *reading; /* of gRPC, while it goes on; else NULL */
-	uint32_t caller;           /* of callers_begin(); 0: there is none */
-	struct pending pending;
+	uint32_t caller; /* of callers_begin(); 0: there is none */
+
+	/*
+	 * What the layers above keep here; it is opaque to the server.  The
+	 * first two are allocated once and reused.  The context lasts from one
+	 * run of a handler to the next, and is freed when the request ends.
+	 */
+	struct http_state *http;
+	struct pending *pending;
+	void *context;
+	void (*free_context)(void *);
+
 	int answering_ms; /* how long nothing of the answer may be taken */
 	int64_t came_us;  /* in clock_mono_us() */
 	char id[REQUEST_ID_SIZE]; /* in the log */
@@ -122,14 +130,11 @@ void request_lend(struct request *from, struct request *to);
 void request_pass_on(struct request *from, struct request *to);
 
 /*
- * Send the answer, keep or close the connection, and free the memory of a large
- * answer.  After a reply in pieces the request may be REQUEST_WAITING, for
- * room; then it is to be parked.
+ * Send the reply, which the protocol has finished; keep or close the
+ * connection, and free large buffers.  A streamed reply may leave the request
+ * REQUEST_WAITING for room; it must then be parked.
  */
 void request_end(struct request *);
-
-/* Answer 503, since there are too many other requests. */
-void request_turn_away(struct request *);
 
 bool request_has(const struct request *, enum request_header);
 struct slice request_header(const struct request *, enum request_header);

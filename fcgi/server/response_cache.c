@@ -4,7 +4,6 @@
 #include <stdatomic.h>
 #include <stdlib.h>
 
-#include "fcgi/http/caching.h"
 #include "fcgi/server/request.h"
 #include "fcgi/server/response_cache.h"
 #include "fcgi/server/server.h"
@@ -21,7 +20,7 @@
 #define KEY_MOST    1024
 #define SETTINGS    "$settings"
 
-/* What an answer depends on, beside what is in the store. */
+/* What identifies a response. */
 struct key {
 	size_t n;
 	uint64_t hash;
@@ -30,19 +29,13 @@ struct key {
 
 struct kept {
 	struct answer_basis basis;
-	const char *allow, *content_type; /* static, as in a reply */
-	struct media_choice wanted;
-	struct etag etag;          /* position -1: none */
-	size_t key, headers, body; /* lengths of what is in bytes */
+	size_t key, headers, body, extra; /* lengths of what is in bytes */
 	char bytes[];
 };
 
-/*
- * A request for something else finds out from key, without the mutex, that its
- * answer is not here.
- */
+/* The atomic key lets a miss be detected without taking the mutex. */
 struct slot {
-	_Atomic uint64_t asked; /* the last key that was asked for in vain */
+	_Atomic uint64_t asked; /* the last key that missed */
 	_Atomic uint64_t key;   /* of what is kept */
 	struct kept *kept;
 };
@@ -53,18 +46,18 @@ struct settings_age {
 	int64_t max_age;
 };
 
-struct answer_cache {
+struct response_cache {
 	struct mutex mutex;
 	size_t bytes;
-	size_t hand; /* the slot that is emptied next for want of room */
+	size_t hand; /* the next slot to evict */
 	struct settings_age settings_age;
 	struct slot slots[SLOTS];
 };
 
-struct answer_cache *
-answer_cache_new(void)
+struct response_cache *
+response_cache_new(void)
 {
-	struct answer_cache *a = xcalloc(1, sizeof(*a));
+	struct response_cache *a = xcalloc(1, sizeof(*a));
 
 	mutex_init(&a->mutex);
 	return a;
@@ -73,11 +66,11 @@ answer_cache_new(void)
 static size_t
 bytes_of(const struct kept *k)
 {
-	return sizeof(*k) + k->key + k->headers + k->body;
+	return sizeof(*k) + k->key + k->headers + k->body + k->extra;
 }
 
 static void
-empty_slot(struct answer_cache *a, struct slot *s)
+empty_slot(struct response_cache *a, struct slot *s)
 {
 	assert(mutex_is_held(&a->mutex));
 	if (s->kept == NULL)
@@ -88,9 +81,9 @@ empty_slot(struct answer_cache *a, struct slot *s)
 }
 
 void
-answer_cache_free(struct answer_cache **ap)
+response_cache_free(struct response_cache **ap)
 {
-	struct answer_cache *a = *ap;
+	struct response_cache *a = *ap;
 	size_t i;
 
 	if (a == NULL)
@@ -113,7 +106,7 @@ copy_bytes(char *to, struct slice from)
 	return to + from.n;
 }
 
-/* Each part ends with a NUL, which none has in it. */
+/* A NUL ends each part. */
 static bool
 add_part(struct key *k, struct slice part)
 {
@@ -139,54 +132,22 @@ hash_bytes(struct slice s)
 	return sum;
 }
 
-/*
- * False: it has too many bytes.  What a gRPC client wants stands in its message
- * alone, whose zeros end no part, since it is the last.
- */
+/* False: the key is too long. */
 static bool
-make_key(struct key *k, const struct request *r)
+make_key(struct key *k, const struct request *r, const struct cached *c)
 {
-	struct slice message = buf_slice(&r->body);
-
 	k->n = 0;
-	if (!add_part(k, request_header(r, HEADER_URI)))
-		return false;
-	if (!(r->reply.is_grpc
-		    ? add_part(k, message)
-		    : add_part(k, request_header(r, HEADER_ACCEPT)) &&
-			  add_part(k, buf_slice(&r->base))))
+	if (!add_part(k, request_header(r, HEADER_URI)) ||
+	    !add_part(k, c->key[0]) || !add_part(k, c->key[1]))
 		return false;
 	k->hash = hash_bytes(slice(k->bytes, k->n));
 	return true;
 }
 
 static struct slot *
-slot_of(struct answer_cache *a, uint64_t key)
+slot_of(struct response_cache *a, uint64_t key)
 {
 	return &a->slots[key % SLOTS];
-}
-
-/*
- * Whether the answer to such a request can be kept.  For $all none is: only
- * administrators ask for it, and every commit changes it.
- */
-static bool
-is_plain(const struct request *r)
-{
-	static const enum request_header others[] = {HEADER_ES_LONG_POLL,
-	    HEADER_ES_MINIMUM_POSITION, HEADER_ES_REQUIRE_LEADER,
-	    HEADER_ES_REQUIRE_MASTER, HEADER_ES_REQUIRES_MASTER,
-	    HEADER_ES_RESOLVE_LINK_TO, HEADER_ES_RESOLVE_LINK_TOS};
-	size_t i;
-
-	if (r->uri.nsegments < 2 || !slice_is(r->uri.segments[0], "streams") ||
-	    slice_is(r->uri.segments[1], "$all") ||
-	    !slice_is(request_header(r, HEADER_METHOD), "GET"))
-		return false;
-	for (i = 0; i < sizeof(others) / sizeof(others[0]); i++)
-		if (request_has(r, others[i]))
-			return false;
-	return true;
 }
 
 static bool
@@ -196,27 +157,20 @@ still_holds(struct store *st, const struct answer_basis *b)
 }
 
 static void
-give_kept(const struct kept *k, struct request *r)
+copy_entry(const struct kept *k, struct reply *reply, void *extra)
 {
-	const char *headers = k->bytes + k->key;
-	struct reply *reply = &r->reply;
+	const char *headers = k->bytes + k->key, *body = headers + k->headers;
 
-	reply->allow = k->allow;
-	r->wanted = k->wanted;
 	buf_add(&reply->headers, headers, k->headers);
-	if (k->etag.position >= 0 && caching_is_kept(r, &k->etag)) {
-		caching_reply_kept(r, &k->etag);
-		return;
-	}
-	reply->content_type = k->content_type;
-	buf_add(&reply->body, headers + k->headers, k->body);
+	buf_add(&reply->body, body, k->body);
+	copy_bytes(extra, slice(body + k->body, k->extra));
 }
 
-/* Answer from the cache.  False: it has no answer that still holds. */
+/* False: the cache has no valid response for the key. */
 static bool
-give_again(struct request *r, const struct key *key)
+find_entry(struct request *r, const struct key *key, void *extra)
 {
-	struct answer_cache *a = r->server->answers;
+	struct response_cache *a = r->server->responses;
 	struct store *st = r->server->store;
 	struct slot *s = slot_of(a, key->hash);
 	bool found;
@@ -229,23 +183,24 @@ give_again(struct request *r, const struct key *key)
 		    slice(key->bytes, key->n)) &&
 		still_holds(st, &s->kept->basis);
 	if (found)
-		give_kept(s->kept, r);
+		copy_entry(s->kept, &r->reply, extra);
 	mutex_unlock(&a->mutex);
 	if (found)
 		tally_add(store_tally(st), TALLY_REPEATED, 1);
 	return found;
 }
 
-/* Else the request's basis has what its answer will depend on. */
-static bool
-repeat_for(struct request *r, struct slice stream)
+bool
+response_cache_find(
+    struct request *r, struct slice stream, const struct cached *c)
 {
 	struct store *st = r->server->store;
 	struct key key;
 
-	if (!make_key(&key, r))
+	/* Only administrators read $all, and every commit changes it. */
+	if (slice_is(stream, "$all") || !make_key(&key, r, c))
 		return false;
-	if (give_again(r, &key))
+	if (find_entry(r, &key, c->extra))
 		return true;
 	r->basis.key = key.hash;
 	r->basis.stream = lasting_begin(st, stream);
@@ -253,46 +208,28 @@ repeat_for(struct request *r, struct slice stream)
 	return false;
 }
 
-bool
-answer_cache_repeat(struct request *r)
-{
-	r->basis = (struct answer_basis){0};
-	return is_plain(r) && repeat_for(r, r->uri.segments[1]);
-}
-
-bool
-answer_cache_repeat_call(struct request *r, struct slice stream)
-{
-	return !slice_is(stream, "$all") && repeat_for(r, stream);
-}
-
 /* NULL: there is no memory for it. */
 static struct kept *
-make_kept(
-    const struct request *r, const struct key *key, const struct etag *etag)
+make_entry(
+    const struct request *r, const struct key *key, const struct cached *c)
 {
 	struct slice headers = buf_slice(&r->reply.headers),
 		     body = buf_slice(&r->reply.body);
-	struct kept *k = malloc(sizeof(*k) + key->n + headers.n + body.n);
+	struct kept *k =
+	    malloc(sizeof(*k) + key->n + headers.n + body.n + c->extra_size);
+	char *to;
 
 	if (k == NULL)
 		return NULL;
-	*k = (struct kept){.basis = r->basis,
-	    .allow = r->reply.allow,
-	    .content_type = r->reply.content_type,
-	    .wanted = r->wanted,
-	    .etag = etag != NULL ? *etag : (struct etag){.position = -1},
-	    .key = key->n,
-	    .headers = headers.n,
-	    .body = body.n};
-	copy_bytes(copy_bytes(copy_bytes(k->bytes, slice(key->bytes, key->n)),
-		       headers),
-	    body);
+	*k = (struct kept){r->basis, key->n, headers.n, body.n, c->extra_size};
+	to = copy_bytes(k->bytes, slice(key->bytes, key->n));
+	to = copy_bytes(copy_bytes(to, headers), body);
+	copy_bytes(to, slice(c->extra, c->extra_size));
 	return k;
 }
 
 static void
-put_into_slot(struct answer_cache *a, struct slot *s, struct kept *k)
+put_into_slot(struct response_cache *a, struct slot *s, struct kept *k)
 {
 	empty_slot(a, s);
 	s->kept = k;
@@ -306,8 +243,7 @@ put_into_slot(struct answer_cache *a, struct slot *s, struct kept *k)
 }
 
 /*
- * Whether the page has links.  They lead to other streams, and nobody looks
- * whether those are written to.
+ * Links lead to other streams, whose writes would not invalidate the response.
  */
 static bool
 shows_links(struct request *r)
@@ -321,12 +257,11 @@ shows_links(struct request *r)
 }
 
 static bool
-may_be_kept(struct request *r, const struct stream *s)
+may_be_cached(struct request *r, const struct stream *s)
 {
 	const struct reply *reply = &r->reply;
 
-	return s->is_public && reply->status == 200 &&
-	       !buf_failed(&reply->headers) && !buf_failed(&reply->body) &&
+	return s->is_public && !reply_is_cut(reply) &&
 	       reply->headers.n + reply->body.n <= MOST_OF_ONE &&
 	       !shows_links(r);
 }
@@ -348,7 +283,7 @@ find_settings_age(struct txn *tx, void *arg)
  * changed.  -1: that failed.
  */
 static int64_t
-settings_age(struct answer_cache *a, struct store *st)
+settings_age(struct response_cache *a, struct store *st)
 {
 	struct settings_age age;
 
@@ -376,22 +311,22 @@ is_lasting(struct request *r, const struct stream *s)
 	if (!b->stream.is_known || !b->settings.is_known)
 		return false;
 	lasting_end(&b->stream, s->settings.max_age);
-	lasting_end(&b->settings, settings_age(r->server->answers, st));
+	lasting_end(&b->settings, settings_age(r->server->responses, st));
 	return still_holds(st, b);
 }
 
 void
-answer_cache_keep(
-    struct request *r, const struct stream *stream, const struct etag *etag)
+response_cache_store(
+    struct request *r, const struct stream *stream, const struct cached *c)
 {
-	struct answer_cache *a = r->server->answers;
+	struct response_cache *a = r->server->responses;
 	struct slot *s = slot_of(a, r->basis.key);
 	struct kept *k;
 	struct key key;
 
-	if (!may_be_kept(r, stream) || !is_lasting(r, stream) ||
+	if (!may_be_cached(r, stream) || !is_lasting(r, stream) ||
 	    atomic_exchange(&s->asked, r->basis.key) != r->basis.key ||
-	    !make_key(&key, r) || (k = make_kept(r, &key, etag)) == NULL)
+	    !make_key(&key, r, c) || (k = make_entry(r, &key, c)) == NULL)
 		return;
 	mutex_lock(&a->mutex);
 	put_into_slot(a, s, k);

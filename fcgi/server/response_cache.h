@@ -1,12 +1,12 @@
 /*
- * response_cache - what was answered lately and still holds, to be given again.
+ * response_cache - recent responses that are still valid, to be sent again.
  *
  * Many clients ask for the same pages, above all for a stream's newest events.
- * What anybody may read holds until the stream, its metadata or $settings are
- * written to, unless time may change it: see lasting.h.
+ * A response that anybody may read stays valid until the stream, its metadata
+ * or $settings are written to, unless time can change it: see lasting.h.
  *
- * An answer is kept when it was asked for twice in a row, as far as a slot of
- * the table can tell, and until another needs its place.
+ * A response is stored when its slot sees the same key twice in a row, and
+ * stays until another one needs the space.
  */
 #ifndef FCGI_SERVER_RESPONSE_CACHE_H
 #define FCGI_SERVER_RESPONSE_CACHE_H
@@ -17,35 +17,44 @@
 #include "store/base/slice.h"
 #include "store/node/lasting.h"
 
-struct answer_cache;
-struct etag;
 struct request;
+struct response_cache;
 struct stream;
 
-/* What an answer depends on, as of before anything was read for it. */
+/* What a response depends on, as it was before anything was read for it. */
 struct answer_basis {
 	struct lasting stream, settings;
-	uint64_t key; /* hash of what identifies the request */
+	uint64_t key; /* a hash of the key */
 };
 
-struct answer_cache *answer_cache_new(void);
-void answer_cache_free(struct answer_cache **);
+/* How a protocol identifies and describes a response. */
+struct cached {
+	/*
+	 * The key, beside the request's URI.  Only the last part that is used
+	 * may contain a NUL.
+	 */
+	struct slice key[2];
+	/* What the protocol needs apart from headers and body; it is copied. */
+	void *extra;
+	size_t extra_size;
+};
 
-/* Answer a request again.  False: there is no answer, and it has to be made. */
-bool answer_cache_repeat(struct request *);
+struct response_cache *response_cache_new(void);
+void response_cache_free(struct response_cache **);
 
 /*
- * The same for a gRPC call that reads a stream; its message is in the request's
- * body.
+ * Fill in the reply's headers and body, and the extra, for a read of this
+ * stream.  False: they are not cached, and request->basis is set for
+ * response_cache_store().
  */
-bool answer_cache_repeat_call(struct request *, struct slice stream);
+bool response_cache_find(
+    struct request *, struct slice stream, const struct cached *);
 
 /*
- * Keep the reply, which is complete, if it may be given again: for a handler,
- * at its end.  It shows what the page has of this stream.  etag, unless NULL,
- * is a tag that the reply does not carry, but for which a 304 may be sent.
+ * Offer a complete, successful reply, which shows the page's events of this
+ * stream.
  */
-void answer_cache_keep(
-    struct request *, const struct stream *, const struct etag *);
+void response_cache_store(
+    struct request *, const struct stream *, const struct cached *);
 
 #endif

@@ -8,7 +8,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-struct answer_cache;
+struct response_cache;
 struct auth;
 struct clients;
 struct conf;
@@ -22,14 +22,14 @@ struct server {
 	int64_t started; /* ticks since 1970 */
 	struct store *store;
 	struct auth *auth;
-	struct clients *clients;      /* who call; NULL: nobody is noted */
-	atomic_bool has_freed_much;   /* since the worker gave back memory */
-	atomic_bool stopping;         /* finish what is in hand */
-	atomic_bool has_accounts;     /* users_begin() is through */
-	_Atomic uint64_t next_id;     /* of a request that has none */
-	struct parking *parking;      /* requests that wait */
-	_Atomic size_t unread;        /* see streaming.h */
-	struct answer_cache *answers; /* to be given again */
+	struct clients *clients;    /* who call; NULL: nobody is noted */
+	atomic_bool has_freed_much; /* since the worker gave back memory */
+	atomic_bool stopping;       /* finish what is in hand */
+	atomic_bool has_accounts;   /* users_begin() is through */
+	_Atomic uint64_t next_id;   /* of a request that has none */
+	struct parking *parking;    /* requests that wait */
+	_Atomic size_t backlog;     /* see streaming.h */
+	struct response_cache *responses;
 	struct connections *connections;
 	struct refusals *refusals;
 };

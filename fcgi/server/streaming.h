@@ -1,80 +1,81 @@
 /*
- * streaming - a reply that begins, goes on and ends, over minutes.
+ * streaming - a reply that is sent piece by piece, possibly for hours.
  *
- * A handler that will have more to say sends what there is, and has the request
- * parked (see parking.h).  When that is due the handler runs again from its
- * start, and sends more; when it returns and does not wait, the reply ends.
- * Before its first piece it has taken a place.
+ * The handler takes a place (see parking.h), sends what it has, and waits.
+ * When the request is due, the handler runs again from its start.  The reply
+ * ends when the handler returns without waiting.
  *
- * Nobody waits for a client that reads slowly.  What its web server has no room
- * for is kept, and the handler does not run until that has gone.
+ * No thread waits for a slow client.  What the web server has no room for
+ * becomes a backlog, and the handler does not run until that has been sent.
  */
 #ifndef FCGI_SERVER_STREAMING_H
 #define FCGI_SERVER_STREAMING_H
 
 #include <stdbool.h>
+#include <stddef.h>
 #include <stdint.h>
 
+#include "fcgi/server/parking.h"
 #include "store/base/buf.h"
 
-struct request;
-
 /*
- * How much may be unread, of all requests of a worker together.  The request
- * whose piece is too much is cut off.
+ * The largest backlog of all of a worker's requests together, in bytes.  The
+ * request that exceeds it is cut off.
  */
-#define PIECES_MOST_UNREAD ((size_t)64 << 20)
+#define STREAMING_MAX_BACKLOG ((size_t)64 << 20)
 
-/* The state of such a reply.  All zero: it has not begun. */
-struct pieces {
-	int64_t next; /* the handler's own: what it is to go on with */
+/* All zero: the reply has not begun. */
+struct streaming {
 	bool has_begun, has_ended;
-	bool is_broken;    /* the web server can be told nothing more */
-	struct buf unread; /* records that it had no room for */
-	size_t sent;       /* bytes of these */
-	size_t counted;    /* of the worker's, in server->unread */
-};
-
-/* Of a live feed beside that, see fcgi/http/live_feed.h. */
-struct live {
-	int64_t told;              /* the place that its client knows */
-	int64_t beat_ms, end_ms;   /* when to say something, and to end */
-	unsigned int in_vain;      /* looks, one after the other */
-	int64_t wanted, next_back; /* while it looks for the newest events */
-	bool has_caught_up;
+	bool is_broken;     /* nothing more can be sent */
+	struct buf backlog; /* FastCGI records that are yet to be sent */
+	size_t sent;        /* bytes of the backlog */
+	size_t counted;     /* its share of server->backlog */
 };
 
 /*
- * Send what is in the reply's body, the first time behind its headers, and
- * empty the body.  True: another piece may follow at once.  False: the handler
- * has to return.  If it waits then, that is until there is room, and at most
- * for request->answering_ms.
+ * Take a place for a reply that has no time limit, unless the request has one.
+ * Fails with ERR_BUSY.
  */
-bool pieces_send(struct request *);
+bool streaming_take_place(struct request *, enum parking_kind);
 
 /*
- * Send a gRPC answer's headers ahead if the web server is lighttpd, and empty
- * head.  That makes headers of trailers too if it reads both before it has sent
- * any, and then the client never learns how its call ended.  False: the web
- * server can be told nothing more.
+ * Send the reply's body and empty it; the first call sends the headers too.
+ * True: another piece may follow at once.  False: the handler must return.  If
+ * it waits, it runs again when there is room, within request->answering_ms.
  */
-bool pieces_send_ahead(struct request *, struct slice *head);
+bool streaming_send(struct request *);
 
 /*
- * For request_end(): end the reply.  False: there is no room for all of it yet.
+ * Wait until one of the request's marks has moved (see poll_look()), or until a
+ * time of clock_mono_ms(); INT64_MAX: no limit.  False: the worker is stopping,
+ * so the reply must end now.
  */
-bool pieces_end(struct request *);
+bool streaming_wait(struct request *, int64_t deadline);
 
 /*
- * For the parking, of a request that is due and has not ended: send what was
- * kept.  False: it has not all gone: the request waits on, or is still due and
- * broken, and to be freed.
+ * If the reply will have trailers and the web server is lighttpd, send the
+ * headers ahead and empty head.  lighttpd turns trailers into headers if it
+ * reads both at once, and the client then never learns how its call ended.
+ * False: the connection is broken.
  */
-bool pieces_go_on(struct request *);
+bool streaming_send_ahead(struct request *, struct slice *head);
 
-bool pieces_are_unread(const struct request *);
+/*
+ * For request_end(): end the reply.  False: part of it is still in the backlog.
+ */
+bool streaming_end(struct request *);
 
-/* Free the pieces that are kept. */
-void pieces_fini(struct request *);
+/*
+ * For the parking: send the backlog of a request that is due.  False: the
+ * handler must not run, because the request waits for more room or its
+ * connection is broken.
+ */
+bool streaming_resume(struct request *);
+
+bool streaming_has_backlog(const struct request *);
+
+/* Free the backlog. */
+void streaming_fini(struct request *);
 
 #endif

@@ -255,3 +255,34 @@ uri_add_stream(struct buf *b, struct slice base, struct slice stream)
 	buf_add_str(b, "/streams/");
 	uri_escape(b, stream);
 }
+
+/* What a path goes on with behind a segment; NULL: it has another there. */
+static const char *
+pass_segment(const char *path, struct slice segment)
+{
+	size_t i = 0;
+
+	while (i < segment.n && path[i] == segment.p[i] && path[i] != '/' &&
+	       path[i] != '\0')
+		i++;
+	return i == segment.n && (path[i] == '/' || path[i] == '\0') ? path + i
+								     : NULL;
+}
+
+bool
+uri_match(const struct uri *u, const char *path, struct slice *args)
+{
+	const struct slice *segment = u->segments,
+			   *end = segment + u->nsegments;
+
+	for (; segment < end && *path == '/' && path[1] != '\0'; segment++) {
+		if (path[1] == '*') {
+			*args++ = *segment;
+			path += 2;
+		} else if ((path = pass_segment(path + 1, *segment)) == NULL) {
+			return false;
+		}
+	}
+	return segment == end && (*path == '\0' || strcmp(path, "/") == 0) &&
+	       u->trailing_slash == (*path == '/');
+}

@@ -1,8 +1,13 @@
 /*
- * accounts - accounts shown and changed for whoever asks.
+ * accounts - reading and changing accounts, with the client's rights.
  *
- * All of it is for members of $admins, but that everybody may look at their own
- * account, and change the password of one if they know it.
+ * Only members of $admins may, except that users can read their own account and
+ * change any password that they know.
+ *
+ * All functions return false when the request has failed.  With ERR_NO_ACCOUNT,
+ * ERR_ACCOUNT_EXISTS, ERR_DENIED and the store's errors, the login is a fact of
+ * the failure.  Those that take a password also fail as auth_enter(), and bad
+ * input is ERR_INVALID.
  */
 #ifndef FCGI_SERVICE_ACCOUNTS_H
 #define FCGI_SERVICE_ACCOUNTS_H
@@ -11,37 +16,35 @@
 
 #include "store/accounts/account.h"
 #include "store/accounts/users.h"
-#include "store/base/err.h"
-#include "store/base/slice.h"
 
 struct request;
 
 /*
- * As account_list() and account_read(), or ERR_DENIED.  An account that was
- * read is the caller's to free.
+ * Whether the client may manage this account.  Check it before parsing further:
+ * a client without the right must not learn what else is wrong.
  */
-enum err accounts_list(struct request *, account_each_f *, void *arg);
-enum err accounts_read(struct request *, struct slice login, struct account **);
+bool accounts_check_admin(struct request *, struct slice login);
 
-/* users_enable(), users_disable() or users_delete(); or ERR_DENIED. */
+bool accounts_list(struct request *, account_each_f *, void *arg);
+
+/* The caller frees the account. */
+bool accounts_read(struct request *, struct slice login, struct account **);
+
+/* Run users_enable(), users_disable() or users_delete(). */
 typedef enum err accounts_command_f(const struct users *, struct slice login);
-enum err accounts_command(
+bool accounts_command(
     struct request *, struct slice login, accounts_command_f *);
 
 /*
- * The others of users.h.  That who asks is a member of $admins has been
- * checked. False: it was not tried, and the reply says why.  Else *outcome has
- * what came of it.
+ * These three require accounts_check_admin().  The first can also fail with
+ * ERR_LOGIN_CLASH.
  */
-bool accounts_create(
-    struct request *, const struct user_wish *, enum err *outcome);
-bool accounts_update(
-    struct request *, const struct user_wish *, enum err *outcome);
-bool accounts_reset_password(struct request *, struct slice login,
-    struct slice password, enum err *outcome);
+bool accounts_create(struct request *, const struct user_wish *);
+bool accounts_update(struct request *, const struct user_wish *);
+bool accounts_reset_password(
+    struct request *, struct slice login, struct slice password);
 
-/* This one is for everybody. */
-bool accounts_change_password(struct request *, struct slice login,
-    const struct users_passwords *, enum err *outcome);
+bool accounts_change_password(
+    struct request *, struct slice login, const struct users_passwords *);
 
 #endif

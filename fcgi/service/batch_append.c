@@ -7,13 +7,13 @@
 #include <sys/eventfd.h>
 #include <unistd.h>
 
-#include "fcgi/http/append.h"
+#include "fcgi/server/callers.h"
 #include "fcgi/server/refusals.h"
 #include "fcgi/server/request.h"
 #include "fcgi/server/server.h"
+#include "fcgi/service/append.h"
 #include "fcgi/service/batch_append.h"
 #include "store/base/alloc.h"
-#include "store/base/buf.h"
 #include "store/base/clock.h"
 #include "store/base/conf.h"
 #include "store/base/identity.h"
@@ -21,34 +21,46 @@
 #include "store/events/page.h"
 #include "store/node/submit.h"
 
-/* Of one call: appends in hand, and their bytes. */
+/* Limits of a call: complete appends that are not yet answered. */
 #define MOST_APPENDS 2048
 #define MOST_BYTES   ((size_t)32 << 20)
 
-/* Of one call: appends of which not all parts have come. */
+/* Limits of a call: appends that are still incomplete. */
 #define MOST_OPEN       256
 #define MOST_OPEN_BYTES ((size_t)64 << 20)
 
-/* In the order in which they came. */
+#define RESTARTING                                                            \
+	"The node is restarting. It is safe to retry any append that got no " \
+	"response."
+
+/* How long the call is served before others have their turn. */
+#define TURN_MS 50
+
+/* What a message may have beside max_body_bytes of events. */
+#define FRAME_BYTES ((size_t)64 << 10)
+
+/* Appends in the order of their arrival. */
 struct batch_list {
 	struct batch_append *first, **last;
 };
 
-/* How much there is of some. */
+/* A number of appends, and the bytes of their messages. */
 struct sum {
 	size_t n, bytes;
 };
 
-struct batching {
+struct batch_call {
 	struct server *server;
-	const struct batch_voice *voice;
+	const struct batch_codec *codec;
 	struct batch_list open;  /* parts of these are still to come */
 	struct batch_list ready; /* complete, and not yet with the writer */
-	struct sum is_open, is_complete;
-	size_t submitted; /* that the writer has, or is through with */
-	_Atomic(struct batch_append *) done; /* the last one first */
+	struct sum open_total, complete_total;
+	size_t submitted; /* appends given to the writer and not yet answered */
+	_Atomic(struct batch_append *)
+	    done; /* finished by the writer, newest first */
 	int fd;
-	uint64_t untold; /* lists that were taken before fd told of them */
+	uint64_t
+	    unsignalled; /* lists taken from done before fd signalled them */
 };
 
 static void
@@ -59,24 +71,11 @@ list_add(struct batch_list *l, struct batch_append *a)
 	l->last = &a->next;
 }
 
-struct batching *
-batching_new(struct server *server, const struct batch_voice *voice)
-{
-	struct batching *b = xcalloc(1, sizeof(*b));
-
-	b->server = server;
-	b->voice = voice;
-	b->open.last = &b->open.first;
-	b->ready.last = &b->ready.first;
-	b->fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
-	return b;
-}
-
 static void
 free_append(struct batch_append *a)
 {
 	identity_free(&a->who);
-	body_fini(&a->body);
+	new_events_fini(&a->events);
 	free(a);
 }
 
@@ -92,14 +91,15 @@ free_list(struct batch_append *a)
 }
 
 /*
- * The writer is through with an append; called in its thread.  From then on the
- * append may be gone, and unless fd is yet to be told, so may the batch.
+ * Called in the writer's thread when it has finished an append.  Once that is
+ * on the list it may be freed, and so may the call unless fd is yet to be
+ * signalled.
  */
 static void
 on_done(void *arg, enum err e)
 {
 	struct batch_append *a = arg, *before;
-	struct batching *b = a->batch;
+	struct batch_call *b = a->call;
 
 	a->result = e;
 	before = atomic_load(&b->done);
@@ -110,16 +110,16 @@ on_done(void *arg, enum err e)
 		eventfd_write(b->fd, 1);
 }
 
-/* Take those that are done, in their order. */
+/* Take the appends that the writer has finished, oldest first. */
 static struct batch_append *
-take_done(struct batching *b)
+take_done(struct batch_call *b)
 {
 	struct batch_append *a, *next, *list = NULL;
 	eventfd_t told = 0;
 
 	eventfd_read(b->fd, &told);
 	a = atomic_exchange(&b->done, NULL);
-	b->untold += (a != NULL) - told;
+	b->unsignalled += (a != NULL) - told;
 	for (; a != NULL; a = next) {
 		next = a->next;
 		a->next = list;
@@ -128,14 +128,14 @@ take_done(struct batching *b)
 	return list;
 }
 
-void
-batching_free(struct batching **bp)
+/* Waits until the writer has finished with all appends. */
+static void
+free_call(struct batch_call *b)
 {
-	struct batching *b = *bp;
 	struct pollfd p = {b->fd, POLLIN, 0};
 	struct batch_append *a, *next;
 
-	while (b->submitted > 0 || b->untold > 0) {
+	while (b->submitted > 0 || b->unsignalled > 0) {
 		poll(&p, 1, -1);
 		for (a = take_done(b); a != NULL; a = next) {
 			next = a->next;
@@ -147,7 +147,6 @@ batching_free(struct batching **bp)
 	free_list(b->ready.first);
 	close(b->fd);
 	free(b);
-	*bp = NULL;
 }
 
 static void
@@ -162,70 +161,74 @@ remove_from(struct batch_list *l, struct batch_append *a)
 }
 
 void
-batching_refuse(struct batch_append *a, const char *why)
+batch_append_refuse(struct batch_append *a, const char *why)
 {
 	if (a->result != ERR_OK)
 		return;
 	a->result = ERR_INVALID;
-	snprintf(a->body.why, sizeof(a->body.why), "%s", why);
+	snprintf(a->events.why, sizeof(a->events.why), "%s", why);
 }
 
 struct batch_append *
-batching_begin(struct batching *b, const struct identity *who,
+batch_append_begin(struct batch_call *b, const struct identity *who,
     const struct guid *id, struct slice name)
 {
-	struct batch_append *a = xcalloc(1,
-	    sizeof(*a) + (name.n < STREAM_MAX_NAME ? name.n : STREAM_MAX_NAME));
+	size_t size = b->codec->append_size;
+	struct batch_append *a = xcalloc(
+	    1, size + (name.n < STREAM_MAX_NAME ? name.n : STREAM_MAX_NAME));
 	const char *why;
 
-	a->batch = b;
+	a->call = b;
 	a->id = *id;
 	a->until_ms = INT64_MAX;
 	a->who = identity_keep(who);
-	a->body.max_event_bytes = b->server->conf->max_event_bytes;
+	a->events.max_event_bytes = b->server->conf->max_event_bytes;
 	a->append.who = a->who;
 	a->change.appends = &a->append;
-	if (write_may_be_called(name, &why)) {
-		memcpy(a->stream, name.p, name.n);
-		a->append.stream = slice(a->stream, name.n);
-	} else {
-		batching_refuse(a, why);
-	}
+	if (append_name_is_valid(name, &why))
+		a->append.stream =
+		    slice(memcpy((char *)a + size, name.p, name.n), name.n);
+	else
+		batch_append_refuse(a, why);
 	list_add(&b->open, a);
-	b->is_open.n++;
+	b->open_total.n++;
 	return a;
 }
 
 void
-batching_count_bytes(struct batching *b, struct batch_append *a, size_t n)
+batch_append_count(struct batch_append *a, size_t n)
 {
+	struct batch_call *b = a->call;
+
 	if (a->result == ERR_OK &&
 	    n > b->server->conf->max_body_bytes - a->bytes)
 		a->result = ERR_TOO_LARGE;
 	if (a->result == ERR_OK) {
 		a->bytes += n;
-		b->is_open.bytes += n;
+		b->open_total.bytes += n;
 	}
 }
 
 void
-batching_complete(struct batching *b, struct batch_append *a)
+batch_append_complete(struct batch_append *a)
 {
+	struct batch_call *b = a->call;
+
 	remove_from(&b->open, a);
-	b->is_open.n--;
-	b->is_open.bytes -= a->bytes;
-	b->is_complete.n++;
-	b->is_complete.bytes += a->bytes;
-	/* Without events it only asks whether the stream is as expected. */
-	if (a->body.n == 0 && a->append.kind == APPEND_EVENTS)
+	b->open_total.n--;
+	b->open_total.bytes -= a->bytes;
+	b->complete_total.n++;
+	b->complete_total.bytes += a->bytes;
+	/* An append without events only checks the expected version. */
+	if (a->events.n == 0 && a->append.kind == APPEND_EVENTS)
 		a->append.kind = APPEND_CONDITION;
-	a->append.events = a->body.events;
-	a->append.n = a->body.n;
+	a->append.events = a->events.events;
+	a->append.n = a->events.n;
 	list_add(&b->ready, a);
 }
 
 struct batch_append *
-batching_find(struct batching *b, const struct guid *id)
+batch_append_find(struct batch_call *b, const struct guid *id)
 {
 	struct batch_append *a = b->open.first;
 
@@ -234,38 +237,11 @@ batching_find(struct batching *b, const struct guid *id)
 	return a;
 }
 
-bool
-batching_take(struct batching *b, struct request *r, struct slice message)
+static bool
+has_room(const struct batch_call *b)
 {
-	bool is_taken;
-
-	page_reset(r->page);
-	is_taken = b->voice->take(b, r, message);
-	page_reset(r->page);
-	return is_taken &&
-	       ((b->is_open.n <= MOST_OPEN &&
-		    b->is_open.bytes <= MOST_OPEN_BYTES) ||
-		   reply_refuse_why(&r->reply, 400, "Bad Request",
-		       "Too many appends have been started but not finished."));
-}
-
-bool
-batching_has_room(const struct batching *b)
-{
-	return b->is_complete.n < MOST_APPENDS &&
-	       b->is_complete.bytes < MOST_BYTES;
-}
-
-size_t
-batching_count(const struct batching *b)
-{
-	return b->is_complete.n;
-}
-
-int
-batching_fd(const struct batching *b)
-{
-	return b->fd;
+	return b->complete_total.n < MOST_APPENDS &&
+	       b->complete_total.bytes < MOST_BYTES;
 }
 
 static bool
@@ -275,7 +251,7 @@ has_time(struct batch_append *a)
 	return !a->is_late;
 }
 
-/* False: it has its result already. */
+/* False: the append is refused or past its deadline, and has its result. */
 static bool
 begin_try(struct batch_append *a)
 {
@@ -286,7 +262,7 @@ begin_try(struct batch_append *a)
 }
 
 static void
-leave_append(struct batching *b, struct batch_append *a)
+leave_append(struct batch_call *b, struct batch_append *a)
 {
 	struct store *st = b->server->store;
 	enum err e;
@@ -299,9 +275,11 @@ leave_append(struct batching *b, struct batch_append *a)
 		on_done(a, e);
 }
 
-/* Carry out those of a list that is_due() chooses, and wait for them. */
+/*
+ * Submit the appends of a list that is_due() picks, and wait for their results.
+ */
 static void
-await_appends(struct batching *b, struct batch_append *first,
+await_appends(struct batch_call *b, struct batch_append *first,
     bool (*is_due)(struct batch_append *))
 {
 	struct append *due[MOST_APPENDS] = {NULL};
@@ -317,15 +295,19 @@ await_appends(struct batching *b, struct batch_append *first,
 			a->result = due[i++]->outcome;
 }
 
-void
-batching_submit(struct batching *b)
+/*
+ * Give the complete appends to the writer.  A replica sends them to the master
+ * and waits; while earlier ones are unanswered, it holds them back.
+ */
+static void
+submit_ready(struct batch_call *b)
 {
 	struct batch_append *a = b->ready.first;
-	/* One that is alone is carried out by this thread: see writer.h. */
+	/* This thread writes a lone append itself: see writer.h. */
 	bool may_leave = submit_may_leave(b->server->store) &&
 			 (b->submitted > 0 || (a != NULL && a->next != NULL));
 
-	/* Those before them may have to be submitted again, and come first. */
+	/* Earlier appends may need a retry, and must be written first. */
 	if (!may_leave && b->submitted > 0)
 		return;
 	if (!may_leave)
@@ -341,8 +323,8 @@ batching_submit(struct batching *b)
 }
 
 /*
- * An append that was left to the writer of a master that then lost its role, or
- * its replicas, is to be submitted again: that waits for the next master.
+ * Whether to submit an append again, because the master that had it lost its
+ * role or its quorum.  The retry waits for the next master.
  */
 static bool
 begin_retry(struct batch_append *a)
@@ -354,18 +336,20 @@ begin_retry(struct batch_append *a)
 	return has_time(a);
 }
 
-/* A client hears only a word for what the server has failed at. */
+/* The client is told only a result code, so the cause goes to the log. */
 static void
-log_failure(const struct batching *b, enum err e)
+log_failure(const struct batch_call *b, enum err e)
 {
-	const char *why = reply_failure(e);
+	const char *why = failure_cause(e);
 
-	if (why != NULL && refusals_admit(b->server->refusals, slice_str(why)))
+	if (failure_is_servers(e) &&
+	    refusals_admit(b->server->refusals, slice_str(why)))
 		log_warn("batch", "an append failed: %s", why);
 }
 
-void
-batching_answer(struct batching *b, struct request *r)
+/* Append the results that there are to the reply's body. */
+static void
+answer_done(struct batch_call *b, struct request *r)
 {
 	struct batch_append *a = take_done(b), *next;
 	enum err e;
@@ -374,13 +358,123 @@ batching_answer(struct batching *b, struct request *r)
 	for (; a != NULL; a = next) {
 		next = a->next;
 		if ((e = a->result) == ERR_OK)
-			write_await_here(r, &a->append);
+			append_await_replica(r, &a->append);
 		else if (!a->is_late && (a->was_tried || e != ERR_NOT_MASTER))
 			log_failure(b, e);
-		b->voice->answer(r, a, e);
+		b->codec->answer(r, a);
 		b->submitted--;
-		b->is_complete.n--;
-		b->is_complete.bytes -= a->bytes;
+		b->complete_total.n--;
+		b->complete_total.bytes -= a->bytes;
 		free_append(a);
+	}
+}
+
+static bool
+decode_message(struct batch_call *b, struct request *r, struct slice message)
+{
+	bool is_decoded;
+
+	page_reset(r->page);
+	is_decoded = b->codec->decode(b, r, message);
+	page_reset(r->page);
+	return is_decoded &&
+	       ((b->open_total.n <= MOST_OPEN &&
+		    b->open_total.bytes <= MOST_OPEN_BYTES) ||
+		   fail_because(r, ERR_INVALID,
+		       "Too many appends have been started but not finished."));
+}
+
+/*
+ * Take the messages that have arrived, while there is room.  False: there will
+ * be no more.
+ */
+static bool
+receive_appends(struct batch_call *b, struct request *r)
+{
+	size_t max = r->server->conf->max_body_bytes + FRAME_BYTES;
+	enum received got = RECEIVED_MESSAGE;
+	struct slice message;
+
+	while (got == RECEIVED_MESSAGE && has_room(b)) {
+		got = r->protocol->receive(r, max, &message);
+		if (got == RECEIVED_MESSAGE && !decode_message(b, r, message))
+			got = RECEIVED_FAILURE;
+	}
+	submit_ready(b);
+	return got == RECEIVED_MESSAGE || got == RECEIVED_NOTHING;
+}
+
+/*
+ * Wait for results, or if it listens for the client's next message, and send
+ * the results that there are.  False: the client has no room for more.
+ */
+static bool
+await_results(struct batch_call *b, struct request *r, bool listens)
+{
+	struct pollfd p[] = {{b->fd, POLLIN, 0}, {r->fcgx.ipcFd, POLLIN, 0}};
+	size_t before = b->complete_total.n;
+
+	poll(p, listens && has_room(b) ? 2 : 1, -1);
+	answer_done(b, r);
+	callers_move(r, before - b->complete_total.n, 0);
+	return r->reply.body.n == 0 || streaming_send(r);
+}
+
+/* True: the request waits for its next turn. */
+static bool
+take_turn(struct batch_call *b, struct request *r)
+{
+	int64_t end = clock_mono_ms() + TURN_MS;
+	bool can_send = true;
+
+	do {
+		if (!receive_appends(b, r))
+			return false;
+		if (b->complete_total.n > 0)
+			can_send = await_results(b, r, true);
+	} while (can_send && b->complete_total.n > 0 && clock_mono_ms() < end);
+	r->wait.gives_way = can_send && b->complete_total.n > 0;
+	return duplex_wait(r, INT64_MAX) ||
+	       fail_because(r, ERR_UNAVAILABLE, RESTARTING);
+}
+
+/* A duplex_end_f. */
+static void
+end_call(struct request *r)
+{
+	free_call(r->duplex.state);
+}
+
+static void
+begin_call(struct request *r, const struct batch_codec *codec)
+{
+	struct batch_call *b = xcalloc(1, sizeof(*b));
+
+	b->server = r->server;
+	b->codec = codec;
+	b->open.last = &b->open.first;
+	b->ready.last = &b->ready.first;
+	b->fd = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
+	if (!duplex_begin(r, b, end_call)) {
+		free_call(b);
+		return;
+	}
+	callers_begin(r, &(struct clients_about){.kind = CLIENTS_APPENDS});
+	if (!duplex_wait(r, INT64_MAX))
+		fail_because(r, ERR_UNAVAILABLE, RESTARTING);
+}
+
+void
+batch_append_serve(struct request *r, const struct batch_codec *codec)
+{
+	struct batch_call *b = r->duplex.state;
+
+	if (b == NULL) {
+		begin_call(r, codec);
+	} else if (!take_turn(b, r)) {
+		while (b->complete_total.n > 0) {
+			submit_ready(b);
+			await_results(b, r, false);
+		}
 	}
 }

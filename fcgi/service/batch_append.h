@@ -1,9 +1,9 @@
 /*
- * batch_append - the many appends of one call, on their way to the disk.
+ * batch_append - many independent appends in one duplex call.
  *
- * Each is put together of its parts, given to the writer as soon as it is
- * complete, and answered when that is through with it.  Appends are given to
- * the writer in the order in which they were completed.
+ * An append may arrive in several messages.  Appends go to the writer in the
+ * order in which they were completed, and each is answered when it is on disk.
+ * Meanwhile the thread keeps receiving, so that many share a commit.
  */
 #ifndef FCGI_SERVICE_BATCH_APPEND_H
 #define FCGI_SERVICE_BATCH_APPEND_H
@@ -11,88 +11,69 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "fcgi/http/body.h"
-#include "protocol/relay.h"
+#include "fcgi/service/new_events.h"
 #include "store/subscriptions/change.h"
 
-struct batching;
+struct batch_call;
 struct request;
-struct server;
 
+/* A codec's own struct for an append begins with this one. */
 struct batch_append {
-	/* For a voice to fill in. */
-	struct append append; /* what it expects, and its kind if it deletes */
-	struct body body;     /* its events */
-	enum err result;      /* not ERR_OK: it is answered so, and not tried */
-	int64_t until_ms;     /* the client waits so long, in clock_mono_ms() */
+	/* The codec fills these in. */
+	struct append append; /* its expected version, and its kind */
+	struct new_events events;
+	enum err result;  /* not ERR_OK: it is answered so, without a try */
+	int64_t until_ms; /* the client's deadline, in clock_mono_ms() */
 
-	/* What a voice needs to answer it: that of gRPC, and that of TCP. */
-	struct guid id;
-	bool id_as_bits;
-	size_t event_size; /* of one that is too large */
-	char event[GUID_TEXT_LEN + 1];
-	struct relay request; /* without its payload */
-	int64_t transaction;
-
+	struct guid id; /* by which its later messages name it */
 	bool was_tried;
-	bool was_left; /* to the writer, and nobody waited for it */
-	bool is_late;  /* it was not tried, or not again, for that reason */
+	bool was_left; /* to the writer, without a thread waiting for it */
+	bool is_late;  /* it was not tried, or not again, for its deadline */
 	struct batch_append *next;
-	struct batching *batch;
+	struct batch_call *call;
 	size_t bytes; /* of its messages */
 	struct identity *who;
 	struct change change;
-	char stream[]; /* its name */
 };
 
-/* How the messages of a protocol are read and printed. */
-struct batch_voice {
-	/* As batching_take(); the request's page is room for it. */
-	bool (*take)(struct batching *, struct request *, struct slice message);
-	/* Add to the body of the reply what came of an append. */
-	void (*answer)(struct request *, const struct batch_append *, enum err);
+/* How a protocol decodes and answers the appends. */
+struct batch_codec {
+	size_t append_size; /* of its own struct */
+	/*
+	 * Pass a message on to the functions below; the request's page is
+	 * scratch memory.  False: the request has failed, which ends the call.
+	 */
+	bool (*decode)(
+	    struct batch_call *, struct request *, struct slice message);
+	/* Append the result to the reply's body. */
+	void (*answer)(struct request *, const struct batch_append *);
 };
 
-struct batching *batching_new(struct server *, const struct batch_voice *);
-
-/* Waits until the writer is through with all. */
-void batching_free(struct batching **);
-
 /*
- * Take a message of the client, which is an append or a part of one.  False:
- * the call has to end, and the reply says why.
+ * The whole handler of the call, for each of its runs.  Every complete append
+ * is answered before the call ends.  It fails as duplex_begin(), as the codec
+ * does, or with ERR_INVALID or ERR_UNAVAILABLE.
  */
-bool batching_take(struct batching *, struct request *, struct slice message);
+void batch_append_serve(struct request *, const struct batch_codec *);
 
-/*
- * For a voice.  Begin an append, or find one that has begun and is not
- * complete; NULL: there is none.  Count bytes that it has, before its events
- * are added: it is refused if they are too many.  Refuse it as ERR_INVALID,
- * unless it is refused already.  Say that all of it has come.
- */
-struct batch_append *batching_begin(struct batching *,
+/* Start an append; the call owns it.  A bad stream name refuses it. */
+struct batch_append *batch_append_begin(struct batch_call *,
     const struct identity *who, const struct guid *id, struct slice stream);
-struct batch_append *batching_find(struct batching *, const struct guid *id);
-void batching_count_bytes(struct batching *, struct batch_append *, size_t n);
-void batching_refuse(struct batch_append *, const char *why);
-void batching_complete(struct batching *, struct batch_append *);
 
-/* Whether there is room for more appends. */
-bool batching_has_room(const struct batching *);
+/* The incomplete append with this id, or NULL. */
+struct batch_append *batch_append_find(
+    struct batch_call *, const struct guid *id);
 
 /*
- * Give the writer what is complete.  A replica sends it to the master and
- * waits; while earlier appends are unanswered, it leaves it for the next call.
+ * Count a message's bytes before its events are added.  Beyond max_body_bytes
+ * the append's result is ERR_TOO_LARGE.
  */
-void batching_submit(struct batching *);
+void batch_append_count(struct batch_append *, size_t bytes);
 
-/* Add the answers that there are to the body of the reply. */
-void batching_answer(struct batching *, struct request *);
+/* Make its result ERR_INVALID, unless it has been refused already. */
+void batch_append_refuse(struct batch_append *, const char *why);
 
-/* How many complete appends have not been answered. */
-size_t batching_count(const struct batching *);
-
-/* Can be read when there are answers; see eventfd(2). */
-int batching_fd(const struct batching *);
+/* All of its messages have arrived. */
+void batch_append_complete(struct batch_append *);
 
 #endif

@@ -1,16 +1,14 @@
 #include "config.h"
 
-#include <stdio.h>
+#include <inttypes.h>
 #include <stdlib.h>
 
-#include "fcgi/http/redirect.h"
 #include "fcgi/server/callers.h"
 #include "fcgi/server/request.h"
 #include "fcgi/server/server.h"
 #include "fcgi/service/consumer.h"
 #include "fcgi/service/groups.h"
-#include "fcgi/tcp/relay.h"
-#include "protocol/groups.pb-c.h"
+#include "fcgi/service/master.h"
 #include "store/base/alloc.h"
 #include "store/base/clock.h"
 #include "store/base/conf.h"
@@ -25,33 +23,42 @@
 #include "store/streams/source.h"
 #include "store/subscriptions/status.h"
 
-#define MOST_HELD 4000 /* messages, whatever the client wants */
+#define MAX_IN_FLIGHT 4000 /* messages, whatever the client asks for */
 
-/* Answers that are carried out before more are heard. */
+/* Acks and nacks are committed when this many have been received. */
 #define MOST_ANSWERS 500
 
-/* Where a group's filter leaves much out, a thread looks so long at a time. */
+/*
+ * How long a thread searches at a time when a group's filter skips many events.
+ */
 #define SEEK_MS 50
 
-/* A replica is not told when somebody gives a message back. */
+/* A replica has to poll, since it is not woken when a message is given back. */
 #define LOOK_AGAIN_MS 1000
 
 /*
- * Consumers who share what there is are counted when one comes or goes.  One
- * may go with its worker, so they are counted again after so long for each.
+ * A group's consumers are recounted when one joins or leaves.  One can also die
+ * with its worker, so they are recounted after this long per consumer too.
  */
 #define COUNT_MS 20
 
-/* The store could not be asked. */
+/* The pause after the store has failed. */
 #define TRY_AGAIN_MS 200
+
+/* How long it is served before other calls have their turn. */
+#define TURN_MS 50
+
+#define MAX_MESSAGE ((size_t)256 << 10) /* bytes, from the client */
+
+enum { NACK_PARK = 1, NACK_SKIP = 3 };
 
 #define TICKS_PER_MS (CLOCK_TICKS_PER_S / 1000)
 
-/* What clients can say of a message. */
+/* The kinds of answer that a client can give. */
 #define ANSWERS (TASK_PARK + 1)
 
-/* A message that it has not answered for. */
-struct held {
+/* A message that has been delivered and not yet acknowledged. */
+struct in_flight {
 	struct guid id;     /* as the client knows it ... */
 	struct guid answer; /* ... and the group */
 	int64_t due;        /* see struct task */
@@ -62,34 +69,25 @@ struct consumer {
 	struct identity *who;
 	struct buf names; /* stream and group */
 	struct slice stream, group;
-	const struct consumer_voice *voice;
+	const struct consumer_codec *codec;
 	unsigned int form;
 	bool is_index, needs_master, is_confirmed;
 	bool is_counted; /* among the group's consumers */
 	bool has_begun;
 	uint16_t mark; /* see struct task */
-	struct held *held;
-	size_t nheld, most;
+	struct in_flight *in_flight;
+	size_t n_in_flight, most;
 	size_t sent, counted; /* for clients.h: messages by this run, and those
-				 that it held after the last one */
+				 that it in_flight after the last one */
 	size_t sharers;       /* consumers of the group, and ... */
 	int64_t sharers_ms;   /* ... when they were counted */
-	struct wakeup_mark crowd;    /* it moves when one comes or goes */
+	struct wakeup_mark
+	    sharers_mark;            /* moves when a consumer joins or leaves */
 	struct buf answers[ANSWERS]; /* ids, for each enum task_answer */
 	int64_t next_ms;             /* see struct task */
-	bool has_more;               /* messages wait that it has room for */
-	unsigned int in_vain;        /* looks, one after the other */
+	bool has_more;               /* more messages wait, and it has room */
+	unsigned int idle_reads;     /* in a row, that found no message */
 };
-
-struct consumer *
-consumer_new(struct server *server, const struct consumer_voice *voice)
-{
-	struct consumer *c = xcalloc(1, sizeof(*c));
-
-	c->server = server;
-	c->voice = voice;
-	return c;
-}
 
 static int64_t
 now_ms(void)
@@ -107,14 +105,8 @@ count_answers(const struct consumer *c)
 	return n;
 }
 
-bool
-consumer_is_full(const struct consumer *c)
-{
-	return count_answers(c) >= MOST_ANSWERS;
-}
-
 const char *
-consumer_join(struct consumer *c, const struct consumer_wish *w)
+consumer_join(struct consumer *c, const struct consumer_options *w)
 {
 	struct index_name unused;
 
@@ -132,29 +124,34 @@ consumer_join(struct consumer *c, const struct consumer_wish *w)
 	c->form = w->form;
 	c->needs_master = w->needs_master;
 	c->is_confirmed = w->is_confirmed;
-	c->most = w->buffer > MOST_HELD ? MOST_HELD : (size_t)w->buffer;
-	c->held = xcalloc(c->most, sizeof(*c->held));
+	c->most = w->buffer > MAX_IN_FLIGHT ? MAX_IN_FLIGHT : (size_t)w->buffer;
+	c->in_flight = xcalloc(c->most, sizeof(*c->in_flight));
 	return NULL;
 }
 
 bool
-consumer_is_confirmed(const struct consumer *c)
+consumer_is_confirmed(const struct request *r)
 {
+	const struct consumer *c = r->duplex.state;
+
 	return c->is_confirmed;
 }
 
-/* The id that answers for a message; that is not the consumer's any more. */
+/*
+ * Take a message off those in flight.  Returns the id by which the group knows
+ * it.
+ */
 static struct guid
-let_go(struct consumer *c, struct guid id)
+release_message(struct consumer *c, struct guid id)
 {
 	size_t i = 0;
 
-	while (i < c->nheld && guid_cmp(&c->held[i].id, &id) != 0)
+	while (i < c->n_in_flight && guid_cmp(&c->in_flight[i].id, &id) != 0)
 		i++;
-	if (i == c->nheld)
-		return id; /* it comes late, and may still count */
-	id = c->held[i].answer;
-	c->held[i] = c->held[--c->nheld];
+	if (i == c->n_in_flight)
+		return id; /* the answer is late, but may still count */
+	id = c->in_flight[i].answer;
+	c->in_flight[i] = c->in_flight[--c->n_in_flight];
 	return id;
 }
 
@@ -165,26 +162,26 @@ consumer_answer(struct consumer *c, enum task_answer answer, struct guid id)
 
 	if (ids->n / sizeof(id) >= TASK_MOST_IDS)
 		return "An ack or nack lists too many ids at once.";
-	id = let_go(c, id);
+	id = release_message(c, id);
 	buf_add(ids, id.b, sizeof(id.b));
 	return buf_failed(ids) ? "The server is out of memory." : NULL;
 }
 
 enum task_answer
-consumer_meaning(int action)
+consumer_nack_action(int action)
 {
-	if (action == PB__REFUSAL__PARK)
+	if (action == NACK_PARK)
 		return TASK_PARK;
-	return action == PB__REFUSAL__SKIP ? TASK_DONE : TASK_RETRY;
+	return action == NACK_SKIP ? TASK_DONE : TASK_RETRY;
 }
 
-const char *
-consumer_hear(struct consumer *c, struct slice message, struct page *pg)
+static const char *
+decode_message(struct consumer *c, struct slice message, struct page *pg)
 {
 	const char *why;
 
 	page_reset(pg);
-	why = c->voice->hear(c, message, pg);
+	why = c->codec->decode(c, message, pg);
 	page_reset(pg);
 	return why == NULL && c->stream.n == 0
 		   ? "The call must send options first, then acks and nacks."
@@ -205,7 +202,7 @@ answer_by(
 }
 
 /*
- * Several tasks in one commit, if this node does them, or else one by one.
+ * Submit tasks: in one commit on the master, and one by one from a replica.
  * Returns as submit_change().
  */
 static enum err
@@ -240,11 +237,11 @@ forget_answers(struct consumer *c)
 }
 
 /*
- * Have all answers carried out, and then the last task, if there is one.  If
- * that fails they stay, to be tried again.  ERR_OK: each task has its outcome.
+ * Commit all answers, followed by the last task if there is one.  If that fails
+ * the answers are kept for the next try.  ERR_OK: each task has its outcome.
  */
 static enum err
-carry_out(struct consumer *c, struct task *last)
+commit_answers(struct consumer *c, struct task *last)
 {
 	struct task tasks[ANSWERS], *first = last, *t;
 	struct change all;
@@ -260,7 +257,7 @@ carry_out(struct consumer *c, struct task *last)
 	}
 	if (first == NULL)
 		return ERR_OK;
-	/* Of a node that is no longer master only the first goes to the new. */
+	/* A node that has just lost its role forwards only the first. */
 	for (t = first; t != NULL; t = t->next)
 		t->outcome = ERR_NO_MASTER;
 	all = (struct change){.tasks = first};
@@ -272,24 +269,24 @@ carry_out(struct consumer *c, struct task *last)
 }
 
 /*
- * Give back all that was handed out together with the first, whatever rights
- * the client has by now.
+ * Give back the first message in flight and those delivered with it.  This
+ * needs no rights, which the client may have lost.
  */
 static void
-leave_some(struct consumer *c)
+give_back_some(struct consumer *c)
 {
-	int64_t due = c->held[0].due;
+	int64_t due = c->in_flight[0].due;
 	struct buf ids = {0};
 	struct task t;
 	size_t i, n = 0;
 
-	for (i = 0; i < c->nheld; i++)
-		if (c->held[i].due == due)
-			buf_add(&ids, c->held[i].answer.b,
-			    sizeof(c->held[i].answer.b));
+	for (i = 0; i < c->n_in_flight; i++)
+		if (c->in_flight[i].due == due)
+			buf_add(&ids, c->in_flight[i].answer.b,
+			    sizeof(c->in_flight[i].answer.b));
 		else
-			c->held[n++] = c->held[i];
-	c->nheld = n;
+			c->in_flight[n++] = c->in_flight[i];
+	c->n_in_flight = n;
 	t = answer_by(c, TASK_LEAVE, &ids);
 	t.due = due;
 	t.who = identity_server();
@@ -298,47 +295,46 @@ leave_some(struct consumer *c)
 	buf_fini(&ids);
 }
 
-/* Those whose time is up are not the consumer's any more. */
+/* Messages that have timed out belong to the group again. */
 static void
-drop_late(struct consumer *c)
+drop_timed_out(struct consumer *c)
 {
 	int64_t now = now_ms();
 	size_t i, n = 0;
 
-	for (i = 0; i < c->nheld; i++)
-		if (c->held[i].due > now)
-			c->held[n++] = c->held[i];
-	c->nheld = n;
+	for (i = 0; i < c->n_in_flight; i++)
+		if (c->in_flight[i].due > now)
+			c->in_flight[n++] = c->in_flight[i];
+	c->n_in_flight = n;
 }
 
-/* Those who share the group's messages count each other again. */
+/* Make the group's other consumers recount each other. */
 static void
-tell_crowd(const struct consumer *c)
+notify_sharers(const struct consumer *c)
 {
 	const struct slice names = buf_slice(&c->names);
 
 	wakeup_bump(store_wakeup(c->server->store), &names, 1);
 }
 
-void
-consumer_free(struct consumer **cp)
+/* Commit its answers, and give back the messages that it still has. */
+static void
+free_consumer(struct consumer *c)
 {
-	struct consumer *c = *cp;
 
 	if (c->is_counted)
-		tell_crowd(c);
+		notify_sharers(c);
 	if (c->has_begun) {
-		carry_out(c, NULL);
-		drop_late(c);
+		commit_answers(c, NULL);
+		drop_timed_out(c);
 	}
-	while (c->nheld > 0)
-		leave_some(c);
+	while (c->n_in_flight > 0)
+		give_back_some(c);
 	forget_answers(c);
 	identity_free(&c->who);
 	buf_fini(&c->names);
-	free(c->held);
+	free(c->in_flight);
 	free(c);
-	*cp = NULL;
 }
 
 /* A status_each_f. */
@@ -362,7 +358,7 @@ count_consumers(const struct consumer *c)
 	    c->server->conf->data, c->stream, c->group);
 }
 
-/* Whether the group is there, and takes one more.  False: the reply says so. */
+/* Fails unless the group exists and has room for another consumer. */
 static bool
 find_group(struct consumer *c, struct request *r)
 {
@@ -376,18 +372,19 @@ find_group(struct consumer *c, struct request *r)
 	enum err e =
 	    c->group.n == 0 ? ERR_NO_EVENT : submit_query(c->server->store, &q);
 
-	if (e != ERR_OK) {
-		group_refuse(r, e);
-		return false;
-	}
+	if (e != ERR_OK)
+		return groups_fail(r, c->stream, c->group, e);
 	if (limit > 0 && (int64_t)count_consumers(c) >= limit) {
-		group_refuse_more(r, limit);
+		groups_fail(r, c->stream, c->group, ERR_GROUP_FULL);
+		buf_printf(&r->failure.sentence,
+		    "The group's settings allow at most %" PRId64 " consumers.",
+		    limit);
 		return false;
 	}
 	callers_begin(r, &(struct clients_about){.kind = CLIENTS_CONSUMER,
 			     .stream = c->stream,
 			     .group = c->group});
-	tell_crowd(c);
+	notify_sharers(c);
 	return true;
 }
 
@@ -401,13 +398,13 @@ confirm(struct consumer *c, struct request *r)
 	buf_add_slice(&id, c->group);
 	buf_add_char(&id, '\0');
 	if (!buf_failed(&id))
-		c->voice->confirm(r, id.p);
+		c->codec->confirm(r, c->stream, id.p);
 	buf_fini_part(&id, &r->reply.body);
 	c->is_confirmed = true;
 }
 
 static void
-tell_messages(struct consumer *c, struct request *r, const struct task *t)
+print_messages(struct consumer *c, struct request *r, const struct task *t)
 {
 	size_t i, n = page_count(t->page);
 	struct entry *e;
@@ -415,48 +412,51 @@ tell_messages(struct consumer *c, struct request *r, const struct task *t)
 	for (i = 0; i < n; i++) {
 		e = page_entry(t->page, i);
 		if (c->is_index)
-			e->event.id = e->answer; /* nobody stored that link */
+			e->event.id =
+			    e->answer; /* an index's links have no ids */
 		if (e->retries > 0)
-			let_go(c, e->event.id); /* it may have had it before */
-		c->held[c->nheld++] =
-		    (struct held){e->event.id, e->answer, t->due};
-		c->voice->print(&r->reply.body, c->form, e);
+			release_message(
+			    c, e->event.id); /* it may be a redelivery */
+		c->in_flight[c->n_in_flight++] =
+		    (struct in_flight){e->event.id, e->answer, t->due};
+		c->codec->print(&r->reply.body, c->form, e);
 	}
 	c->sent = n;
-	c->has_more = n > 0 && t->goes_on && c->nheld < c->most;
+	c->has_more = n > 0 && t->goes_on && c->n_in_flight < c->most;
 	if (n > 0)
-		c->in_vain = 0;
+		c->idle_reads = 0;
 	else if (r->wait.due == DUE_MOVED)
-		c->in_vain++;
+		c->idle_reads++;
 }
 
-/* False: the group is another now, and the reply says so. */
+/* Fails if the group has been deleted or changed since the last delivery. */
 static bool
 is_same_group(struct consumer *c, struct request *r, const struct task *t)
 {
 	if (t->outcome != ERR_OK) {
 		if (t->outcome == ERR_NO_EVENT)
-			c->nheld = 0;
-		group_refuse(r, t->outcome);
-		return false;
+			c->n_in_flight = 0;
+		return groups_fail(r, c->stream, c->group, t->outcome);
 	}
 	if (c->has_begun && t->mark != c->mark) {
-		c->nheld = 0; /* they wait again */
-		group_refuse_changed(r);
-		return false;
+		c->n_in_flight = 0; /* the group has taken them back */
+		return groups_fail(r, c->stream, c->group, ERR_GROUP_CHANGED);
 	}
 	c->mark = t->mark;
 	return true;
 }
 
-/* Only a group that changes concerns who has all that it wants. */
+/*
+ * A consumer without room for more messages only waits for changes to the
+ * group.
+ */
 static void
 choose_marks(struct consumer *c, struct request *r, struct task *t)
 {
 	poll_look(r, task_parked_stream(t));
 	if (t->n > 0)
 		poll_look_also(r, source_wakes(c->stream));
-	r->wait.rests_until = poll_rest(c->in_vain);
+	r->wait.rests_until = poll_rest(c->idle_reads);
 }
 
 static void
@@ -465,10 +465,10 @@ count_sharers(struct consumer *c)
 	struct wakeup *w = store_wakeup(c->server->store);
 	int64_t now = clock_mono_ms();
 
-	if (c->sharers > 0 && !wakeup_has_moved(w, &c->crowd) &&
+	if (c->sharers > 0 && !wakeup_has_moved(w, &c->sharers_mark) &&
 	    now - c->sharers_ms < COUNT_MS * (int64_t)c->sharers)
 		return;
-	c->crowd = wakeup_mark(w, buf_slice(&c->names));
+	c->sharers_mark = wakeup_mark(w, buf_slice(&c->names));
 	c->sharers = count_consumers(c);
 	c->sharers_ms = now;
 }
@@ -476,7 +476,7 @@ count_sharers(struct consumer *c)
 static bool
 take_messages(struct consumer *c, struct request *r)
 {
-	size_t free = c->most - c->nheld;
+	size_t free = c->most - c->n_in_flight;
 	struct task t = {.kind = TASK_TAKE,
 	    .stream = c->stream,
 	    .name = c->group,
@@ -484,12 +484,12 @@ take_messages(struct consumer *c, struct request *r)
 	    .n = free < TASK_MOST_MESSAGES ? free : TASK_MOST_MESSAGES,
 	    .page = r->page,
 	    .sharers = c->sharers,
-	    .held = c->nheld,
+	    .held = c->n_in_flight,
 	    .wants_more = true};
 	enum err e;
 
 	choose_marks(c, r, &t);
-	e = carry_out(c, &t);
+	e = commit_answers(c, &t);
 	if (e == ERR_OK && t.outcome == ERR_OK &&
 	    (e = consume_on(c->server->store, &t, SEEK_MS)) == t.outcome)
 		e = ERR_OK;
@@ -503,11 +503,11 @@ take_messages(struct consumer *c, struct request *r)
 		confirm(c, r);
 	c->has_begun = true;
 	c->next_ms = t.n > 0 ? t.next_ms : INT64_MAX;
-	tell_messages(c, r, &t);
+	print_messages(c, r, &t);
 	return true;
 }
 
-/* Whether a group is as it was, and has nothing to hand out. */
+/* Whether a group is unchanged and has nothing to deliver. */
 struct look {
 	uint16_t mark;
 	bool is_quiet;
@@ -530,8 +530,8 @@ forget_quiet(void *look)
 }
 
 /*
- * Whether a replica, which looks again and again, knows that there is nothing
- * for which to ask the master.
+ * Whether a replica can tell from its own tables that asking the master would
+ * bring nothing.
  */
 static bool
 is_quiet(const struct consumer *c, const struct request *r)
@@ -551,23 +551,24 @@ is_quiet(const struct consumer *c, const struct request *r)
 	       look.is_quiet;
 }
 
-bool
-consumer_serve(struct consumer *c, struct request *r)
+/*
+ * Commit its answers, and append its next messages to the reply.  The request
+ * then has the marks to wait for.
+ */
+static bool
+deliver(struct consumer *c, struct request *r)
 {
 	identity_free(&c->who);
 	c->who = identity_keep(r->who);
-	r->args[0] = c->stream;
-	r->args[1] = c->group;
+
 	if (c->stream.n == 0)
 		return true;
-	if (!c->is_counted && c->needs_master && relayed_is_replica(r)) {
-		redirect_to_master(r);
-		return false;
-	}
+	if (!c->is_counted && c->needs_master && master_is_elsewhere(r, NULL))
+		return master_redirect(r);
 	if (!c->is_counted && !find_group(c, r))
 		return false;
 	c->is_counted = true;
-	drop_late(c);
+	drop_timed_out(c);
 	count_sharers(c);
 	c->has_more = false;
 	c->sent = 0;
@@ -575,13 +576,14 @@ consumer_serve(struct consumer *c, struct request *r)
 		return true;
 	if (!take_messages(c, r))
 		return false;
-	callers_move(r, c->sent, (int64_t)c->nheld - (int64_t)c->counted);
-	c->counted = c->nheld;
+	callers_move(r, c->sent, (int64_t)c->n_in_flight - (int64_t)c->counted);
+	c->counted = c->n_in_flight;
 	return true;
 }
 
-int64_t
-consumer_deadline(const struct consumer *c)
+/* When to serve it again if nothing happens, in clock_mono_ms(); 0: now. */
+static int64_t
+next_deadline(const struct consumer *c)
 {
 	int64_t now = now_ms(), next = c->next_ms;
 	size_t i;
@@ -593,10 +595,85 @@ consumer_deadline(const struct consumer *c)
 	if (!role_is_master(store_role(c->server->store), NULL) &&
 	    next > now + LOOK_AGAIN_MS)
 		next = now + LOOK_AGAIN_MS;
-	for (i = 0; i < c->nheld; i++)
-		if (c->held[i].due < next)
-			next = c->held[i].due;
+	for (i = 0; i < c->n_in_flight; i++)
+		if (c->in_flight[i].due < next)
+			next = c->in_flight[i].due;
 	if (next == INT64_MAX)
 		return next;
 	return clock_mono_ms() + (next > now ? next - now : 1);
+}
+
+/* A duplex_end_f.  The client may have sent acknowledgements before it left. */
+static void
+end_call(struct request *r)
+{
+	struct consumer *c = r->duplex.state;
+	struct page *pg = page_new();
+	struct slice message;
+
+	while (r->protocol->receive(r, MAX_MESSAGE, &message) ==
+		   RECEIVED_MESSAGE &&
+	       decode_message(c, message, pg) == NULL)
+		continue;
+	page_free(&pg);
+	callers_end(r);
+	free_consumer(c);
+}
+
+/*
+ * RECEIVED_MESSAGE: more may be waiting, but these answers are committed first.
+ */
+static enum received
+receive_answers(struct consumer *c, struct request *r)
+{
+	enum received got = RECEIVED_NOTHING;
+	struct slice message;
+	const char *why = NULL;
+
+	while (why == NULL && count_answers(c) < MOST_ANSWERS &&
+	       (got = r->protocol->receive(r, MAX_MESSAGE, &message)) ==
+		   RECEIVED_MESSAGE)
+		why = decode_message(c, message, r->page);
+	if (why == NULL)
+		return got;
+	fail_because(r, ERR_INVALID, why);
+	return RECEIVED_FAILURE;
+}
+
+/* False: the worker is stopping. */
+static bool
+take_turn(struct consumer *c, struct request *r)
+{
+	int64_t end = clock_mono_ms() + TURN_MS;
+	enum received got;
+	bool has_room;
+
+	do {
+		got = receive_answers(c, r);
+		if (got == RECEIVED_FAILURE || got == RECEIVED_END ||
+		    !deliver(c, r))
+			return true;
+		has_room = r->reply.body.n == 0 || streaming_send(r);
+	} while (has_room && clock_mono_ms() < end &&
+		 (got == RECEIVED_MESSAGE || next_deadline(c) == 0));
+	r->wait.gives_way = has_room && next_deadline(c) == 0;
+	return duplex_wait(r, next_deadline(c));
+}
+
+void
+consumer_serve(struct request *r, const struct consumer_codec *codec)
+{
+	struct consumer *c = r->duplex.state;
+
+	if (c == NULL) {
+		c = xcalloc(1, sizeof(*c));
+		*c = (struct consumer){.server = r->server, .codec = codec};
+		if (!duplex_begin(r, c, end_call)) {
+			free_consumer(c);
+			return;
+		}
+	}
+	if (!parking_may_wait(r) || !take_turn(c, r))
+		fail_because(r, ERR_UNAVAILABLE,
+		    "The node is restarting: subscribe again.");
 }

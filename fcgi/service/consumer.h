@@ -1,9 +1,9 @@
 /*
- * consumer - a client that is handed messages of a group and answers for
- * them, in one long call.
+ * consumer - a client that receives a group's messages and acknowledges them,
+ * in one duplex call.
  *
- * What it has answered and what it is handed next are one commit.  It has no
- * more messages at a time than it wants; what it still has when it goes comes
+ * Its acknowledgements and its next delivery share a commit.  It never has more
+ * messages in flight than it asked for.  When it leaves, those are redelivered
  * to others at once.
  */
 #ifndef FCGI_SERVICE_CONSUMER_H
@@ -20,69 +20,45 @@ struct consumer;
 struct entry;
 struct page;
 struct request;
-struct server;
 
-/* Bytes of a message that it sends. */
-#define CONSUMER_MOST ((size_t)256 << 10)
-
-/* How the messages of a protocol are read and printed. */
-struct consumer_voice {
-	/* As consumer_hear(), by consumer_join() and consumer_answer(). */
-	const char *(*hear)(
-	    struct consumer *, struct slice message, struct page *);
-	/* Add to the body of the reply that it is a consumer of STREAM::GROUP.
+/* How a protocol decodes and encodes a consumer's messages. */
+struct consumer_codec {
+	/*
+	 * Pass a message on to consumer_join() or consumer_answer(); the page
+	 * is scratch memory.  Returns what is wrong with it, or NULL.
 	 */
-	void (*confirm)(struct request *, const char *id);
+	const char *(*decode)(
+	    struct consumer *, struct slice message, struct page *);
+	/* Append the confirmation to the reply's body; id is STREAM::GROUP. */
+	void (*confirm)(struct request *, struct slice stream, const char *id);
 	void (*print)(struct buf *, unsigned int form, const struct entry *);
 };
 
-struct consumer *consumer_new(struct server *, const struct consumer_voice *);
-
-/*
- * Have carried out what it has answered, and give back the rest.  Its call is
- * none of clients.h any more.
- */
-void consumer_free(struct consumer **);
-
-/*
- * Take what it says: which group it wants, or answers.  The page is room for
- * that.  Returns what is wrong with it, or NULL.
- */
-const char *consumer_hear(
-    struct consumer *, struct slice message, struct page *);
-
-struct consumer_wish {
+struct consumer_options {
 	struct slice stream, group; /* they are copied */
-	int32_t buffer;             /* messages that it wants at a time */
-	unsigned int form;          /* in which: the voice's own */
-	bool needs_master;          /* a replica sends it there */
-	bool is_confirmed;          /* by another worker, before */
+	int32_t buffer;             /* messages in flight, at most */
+	unsigned int form;          /* for the codec's print() */
+	bool needs_master;          /* a replica redirects it */
+	bool is_confirmed;          /* by another worker, earlier */
 };
 
-/* For a voice; both return what is wrong, or NULL. */
-const char *consumer_join(struct consumer *, const struct consumer_wish *);
+/*
+ * The whole handler of the call, for each of its runs.  Afterwards the request
+ * waits, the client has finished, or the request has failed: as groups_fail(),
+ * duplex_begin() or master_redirect(), or with ERR_INVALID, ERR_GROUP_FULL,
+ * ERR_GROUP_CHANGED or ERR_UNAVAILABLE.
+ */
+void consumer_serve(struct request *, const struct consumer_codec *);
+
+/* Whether the client of such a call knows that it has joined. */
+bool consumer_is_confirmed(const struct request *);
+
+/* For codecs.  Both return a sentence on what is wrong, or NULL. */
+const char *consumer_join(struct consumer *, const struct consumer_options *);
 const char *consumer_answer(
     struct consumer *, enum task_answer, struct guid id);
 
-/* Of the action of a nak, which both protocols number alike. */
-enum task_answer consumer_meaning(int action);
-
-bool consumer_is_confirmed(const struct consumer *);
-
-/* Whether it has answered so much that the store should hear of it first. */
-bool consumer_is_full(const struct consumer *);
-
-/*
- * Have its answers carried out, and add the messages to the reply that it gets.
- * The request has marks then of what it waits for.  False: the call ends, and
- * the reply says why.
- */
-bool consumer_serve(struct consumer *, struct request *);
-
-/*
- * When to serve it again, if it says nothing and nothing moves, in
- * clock_mono_ms(); 0: now.
- */
-int64_t consumer_deadline(const struct consumer *);
+/* What the action of a nack means; all protocols number them alike. */
+enum task_answer consumer_nack_action(int action);
 
 #endif

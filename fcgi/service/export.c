@@ -1,6 +1,5 @@
 #include "config.h"
 
-#include "fcgi/grpc/errors.h"
 #include "fcgi/server/request.h"
 #include "fcgi/service/export.h"
 #include "store/base/identity.h"
@@ -8,18 +7,15 @@
 #include "store/subscriptions/moving.h"
 
 bool
-exporting_may(struct request *r)
+export_check_admin(struct request *r)
 {
-	if (identity_is_admin(r->who))
-		return true;
-	reply_refuse_why(&r->reply, 401, "Unauthorized",
-	    "Only members of $admins can do this.");
-	grpc_refuse_as(&r->reply, GRPC_DENIED, "access-denied");
-	return false;
+	return identity_is_admin(r->who) ||
+	       fail_because(
+		   r, ERR_DENIED, "Only members of $admins can do this.");
 }
 
 enum err
-exporting_groups(struct txn *tx, void *lines)
+export_all_groups(struct txn *tx, void *lines)
 {
 	struct subscription_key last = {.n = 0};
 	enum err e;

@@ -1,6 +1,6 @@
 /*
- * export - what another node gets that takes over the store, by HTTP or by
- * gRPC: see docs/moving-in.md.
+ * export - what another node needs beside the events to take over the store:
+ * see docs/moving-in.md.
  */
 #ifndef FCGI_SERVICE_EXPORT_H
 #define FCGI_SERVICE_EXPORT_H
@@ -13,12 +13,12 @@ struct request;
 struct txn;
 
 /*
- * Whether the request comes from a member of $admins, since an export has the
- * hashes of passwords.  False: the reply says that it does not.
+ * An export contains password hashes, so this fails with ERR_DENIED unless the
+ * client is a member of $admins.
  */
-bool exporting_may(struct request *);
+bool export_check_admin(struct request *);
 
 /* A body of run_read(): print all groups to a struct buf, which is reset. */
-enum err exporting_groups(struct txn *, void *lines);
+enum err export_all_groups(struct txn *, void *lines);
 
 #endif

@@ -1,88 +1,125 @@
 #include "config.h"
 
 #include <inttypes.h>
-#include <stdio.h>
 
-#include "fcgi/grpc/errors.h"
 #include "fcgi/server/request.h"
+#include "fcgi/server/server.h"
 #include "fcgi/service/groups.h"
 #include "fcgi/service/read.h"
+#include "store/node/role.h"
+#include "store/node/store.h"
+#include "store/node/submit.h"
 
-static void
-name_group(struct request *r)
+enum err
+groups_run(struct request *r, struct task *t)
 {
-	grpc_trailer(&r->reply, "stream-name", r->args[0]);
-	grpc_trailer(&r->reply, "group-name", r->args[1]);
+	enum err e;
+
+	t->who = r->who;
+	do
+		e = submit_change(
+		    r->server->store, &(struct change){.tasks = t});
+	while (e == ERR_OK && t->goes_on);
+	return e;
 }
 
+/* An empty name is a fact too: clients look for both. */
 static void
-refuse_as(struct request *r, enum grpc_status status, const char *exception,
-    const char *why)
+name_group(struct failure *f, struct slice stream, struct slice group)
 {
-	reply_refuse_why(&r->reply, 400, "Bad Request", why);
-	grpc_refuse_as(&r->reply, status, exception);
-	name_group(r);
+	f->stream = stream.n > 0 ? stream : slice("", 0);
+	f->group = group.n > 0 ? group : slice("", 0);
 }
 
-static const struct {
-	enum err err;
-	enum grpc_status status;
-	const char *exception, *why;
-} refusals[] = {
-    {ERR_NO_EVENT, GRPC_NOT_FOUND, "persistent-subscription-does-not-exist",
-	"The stream has no such consumer group."},
-    {ERR_TAKEN, GRPC_EXISTS, "persistent-subscription-exists",
-	"The stream already has a consumer group with this name."},
-    {ERR_INVALID, GRPC_INVALID, NULL,
-	"The names of the group and its stream must be UTF-8 without control "
-	"characters, and at most 966 bytes in total."},
-    {ERR_DENIED, GRPC_DENIED, "access-denied",
-	"Managing groups requires permission to write to $settings; viewing "
-	"them requires permission to read the stream."},
-};
-
-void
-group_refuse(struct request *r, enum err e)
+bool
+groups_fail(
+    struct request *r, struct slice stream, struct slice group, enum err e)
 {
-	const size_t n = sizeof(refusals) / sizeof(refusals[0]);
-	size_t i = 0;
+	name_group(&r->failure, stream, group);
+	if (e == ERR_TAKEN)
+		return fail_because(r, ERR_GROUP_EXISTS,
+		    "The stream already has a consumer group with this name.");
+	if (e == ERR_INVALID)
+		return fail_because(r, e,
+		    "The names of the group and its stream must be UTF-8 "
+		    "without control characters, and at most 966 bytes in "
+		    "total.");
+	if (e == ERR_DENIED)
+		return fail_titled(r, e, NULL,
+		    "Managing groups requires permission to write to "
+		    "$settings; viewing them requires permission to read the "
+		    "stream.");
+	return read_fail(r, e == ERR_NO_EVENT ? ERR_NO_GROUP : e);
+}
 
-	while (i < n && refusals[i].err != e)
-		i++;
-	if (i < n) {
-		refuse_as(r, refusals[i].status, refusals[i].exception,
-		    refusals[i].why);
-		return;
+/*
+ * PinnedByCorrelation is carried out as Pinned, which keeps each stream in
+ * order.
+ */
+static bool
+check_strategy(
+    struct request *r, struct subscription_settings *s, struct slice name)
+{
+	if (slice_is(name, "PinnedByCorrelation"))
+		name = slice_str("Pinned");
+	if (name.n > 0)
+		s->strategy = 0;
+	while (name.n > 0 && s->strategy < SUBSCRIPTION_STRATEGIES &&
+	       !slice_is(name, subscription_strategy_name(s->strategy)))
+		s->strategy++;
+	s->numbers[SUBSCRIPTION_ROUND_ROBIN] =
+	    s->strategy == SUBSCRIPTION_BY_TURNS;
+	return s->strategy < SUBSCRIPTION_STRATEGIES ||
+	       fail_because(r, ERR_GROUP_SETTINGS,
+		   "The strategy must be RoundRobin, DispatchToSingle, Pinned "
+		   "or PinnedByCorrelation.");
+}
+
+static bool
+check_numbers(struct request *r, const int64_t *n)
+{
+	const struct subscription_member *m;
+	unsigned int i;
+
+	for (i = 0; i < SUBSCRIPTION_SETTINGS; i++) {
+		m = subscription_member(i);
+		if (i != SUBSCRIPTION_START &&
+		    (n[i] < m->least || n[i] > INT32_MAX))
+			return fail_format(r, ERR_GROUP_SETTINGS,
+			    "%s is %" PRId64 ", but must be from %" PRId64
+			    " to %d.",
+			    m->name, n[i], m->least, INT32_MAX);
 	}
-	consistent_read_refuse(r, e);
-	name_group(r);
+	return n[SUBSCRIPTION_BUFFER] > n[SUBSCRIPTION_BATCH] ||
+	       fail_because(r, ERR_GROUP_SETTINGS,
+		   "The group's buffer size must be greater than its read "
+		   "batch size.");
 }
 
-/* The client's fault, but this is the error that clients know for it. */
-void
-group_refuse_settings(struct request *r, const char *why)
+bool
+groups_check_settings(struct request *r, struct task *t, struct slice strategy)
 {
-	refuse_as(r, GRPC_INTERNAL, "persistent-subscription-failed", why);
-	grpc_trailer(&r->reply, "reason", slice_str(why));
-}
-
-/* Python's client looks for the first words. */
-void
-group_refuse_more(struct request *r, int64_t limit)
-{
-	char why[100];
-
-	snprintf(why, sizeof(why),
-	    "The group's settings allow at most %" PRId64 " consumers.", limit);
-	reply_refuse_why(&r->reply, 400, "Maximum subscriptions reached", why);
-	grpc_refuse_as(
-	    &r->reply, GRPC_PRECONDITION, "maximum-subscribers-reached");
-	name_group(r);
+	if (check_strategy(r, &t->settings, strategy) &&
+	    check_numbers(r, t->settings.numbers))
+		return true;
+	name_group(&r->failure, t->stream, t->name);
+	return false;
 }
 
 void
-group_refuse_changed(struct request *r)
+groups_settle_parked(struct request *r, struct slice stream)
 {
-	refuse_as(r, GRPC_CANCELLED, "persistent-subscription-dropped",
-	    "The group was changed: subscribe again.");
+	struct task t = {.kind = TASK_SETTLE, .stream = stream};
+	struct role_view view;
+
+	if (!task_is_parked_stream(t.stream))
+		return;
+	role_look(store_role(r->server->store), &view);
+	if (view.kind == ROLE_NONE)
+		return; /* a reader does not wait for a master */
+	/* If this fails, they are parked the next time. */
+	submit_change(r->server->store, &(struct change){.tasks = &t});
+	/* The read must show what was just parked, replayed or discarded. */
+	if (view.kind == ROLE_REPLICA)
+		run_await_end(r->server->store, t.acked);
 }

@@ -1,24 +1,43 @@
 /*
- * groups - why something asked of a consumer group was refused, as
- * KurrentDB's clients are told.  The group is that of the request's args.
+ * groups - creating, changing and deleting consumer groups, and their parked
+ * messages.  consumer.h delivers their messages.
  */
 #ifndef FCGI_SERVICE_GROUPS_H
 #define FCGI_SERVICE_GROUPS_H
 
-#include <stdint.h>
+#include <stdbool.h>
 
 #include "store/base/err.h"
+#include "store/base/slice.h"
 
 struct request;
+struct task;
 
-/* For what came of a task; see task.h. */
-void group_refuse(struct request *, enum err);
+/*
+ * Carry out a task to its end, with the client's rights.  Returns as
+ * submit_change(); see task.h.
+ */
+enum err groups_run(struct request *, struct task *);
 
-/* For settings that no group can have; why is a sentence. */
-void group_refuse_settings(struct request *, const char *why);
+/*
+ * Fail with what the store said about a group.  ERR_NO_EVENT becomes
+ * ERR_NO_GROUP, and ERR_TAKEN becomes ERR_GROUP_EXISTS.  Returns false.
+ */
+bool groups_fail(
+    struct request *, struct slice stream, struct slice group, enum err);
 
-/* To consumers: it has so many already, or it was changed. */
-void group_refuse_more(struct request *, int64_t limit);
-void group_refuse_changed(struct request *);
+/*
+ * Complete and check the settings of a task, for protocols that send them as
+ * plain numbers.  A strategy's name, unless empty, overrides the one in the
+ * settings.  Fails with ERR_GROUP_SETTINGS.
+ */
+bool groups_check_settings(
+    struct request *, struct task *, struct slice strategy);
+
+/*
+ * Call this before reading a stream.  If it holds a group's parked messages,
+ * those that have just used up their retries are parked first.
+ */
+void groups_settle_parked(struct request *, struct slice stream);
 
 #endif

@@ -2,6 +2,7 @@
 
 #include <stdio.h>
 
+#include "fcgi/server/header.h"
 #include "fcgi/server/request.h"
 #include "fcgi/server/server.h"
 #include "fcgi/service/members.h"
@@ -16,6 +17,42 @@
 #define PATIENCE_MS  1000
 #define SILENT_MS    2000 /* who says nothing for so long is not alive */
 #define TICKS_PER_MS (CLOCK_TICKS_PER_S / 1000)
+
+struct host_port
+host_port_parse(struct slice host_port, int64_t default_port)
+{
+	struct host_port a = {host_port, default_port};
+	const char *end = memchr(host_port.p, ']', host_port.n), *colon;
+	size_t from = end == NULL ? 0 : (size_t)(end - host_port.p);
+
+	colon = memchr(host_port.p + from, ':', host_port.n - from);
+	if (colon != NULL) {
+		a.host.n = (size_t)(colon - host_port.p);
+		if (!header_number(
+			slice_from(host_port, a.host.n + 1), &a.port))
+			a.port = 0;
+	}
+	if (a.host.n >= 2 && a.host.p[0] == '[')
+		a.host = slice(a.host.p + 1, a.host.n - 2);
+	return a;
+}
+
+struct host_port
+host_port_of_url(struct slice url)
+{
+	bool is_https = url.n > 5 && url.p[4] == 's';
+	struct slice rest = slice_from(url, is_https ? 8 : 7);
+
+	return host_port_parse(slice_take(&rest, '/'), is_https ? 443 : 80);
+}
+
+struct host_port
+host_port_of_member(const struct member *m)
+{
+	if (m->url.n > 0)
+		return host_port_of_url(m->url);
+	return (struct host_port){host_port_parse(m->listen, 0).host, 0};
+}
 
 enum err
 members_ask(const struct request *r, struct control_call *call, json_t *request)
@@ -42,12 +79,12 @@ find_configured(const struct conf *conf, struct slice url)
 }
 
 /* What rill.json does not say of a node is as it is here. */
-static struct gossip_tcp
+static struct member_tcp
 tcp_as_configured(const struct request *r, struct slice url)
 {
 	const struct conf *conf = r->server->conf;
 	const struct conf_node *node = find_configured(conf, url);
-	struct gossip_tcp tcp = {members_endpoint(r, url).host, conf->tcp_port,
+	struct member_tcp tcp = {members_endpoint(r, url).host, conf->tcp_port,
 	    conf->secure_tcp_port};
 
 	if (node == NULL)
@@ -63,7 +100,7 @@ tcp_as_configured(const struct request *r, struct slice url)
 
 /* ERR_NO_MEMORY. */
 static enum err
-see_alone(struct gossip_member *m, const struct request *r)
+see_alone(struct member *m, const struct request *r)
 {
 	const struct server *server = r->server;
 	struct slice url = slice_str(server->conf->url);
@@ -71,10 +108,10 @@ see_alone(struct gossip_member *m, const struct request *r)
 	uint64_t end = 0;
 	enum err e = is_open ? run_read_end(server->store, &end) : ERR_OK;
 
-	*m = (struct gossip_member){.listen = slice_str(""),
+	*m = (struct member){.listen = slice_str(""),
 	    .url = url,
 	    .tcp = tcp_as_configured(r, url),
-	    .state = is_open ? GOSSIP_MASTER : GOSSIP_UNKNOWN,
+	    .state = is_open ? MEMBER_MASTER : MEMBER_UNKNOWN,
 	    .is_alive = true,
 	    .seen = clock_now_ticks(),
 	    .position = e == ERR_OK ? (int64_t)end - 1 : -1};
@@ -83,19 +120,19 @@ see_alone(struct gossip_member *m, const struct request *r)
 
 /* Without the agent nothing is known but that this node is there. */
 static size_t
-see_configured(struct gossip_member *members, const struct request *r)
+see_configured(struct member *members, const struct request *r)
 {
 	const struct conf_cluster *c = r->server->conf->cluster;
 	size_t i;
 
 	for (i = 0; i < c->nnodes; i++)
-		members[i] = (struct gossip_member){
-		    .listen = slice_str(c->nodes[i].listen),
-		    .url = slice_str(c->nodes[i].url),
-		    .tcp = tcp_as_configured(r, slice_str(c->nodes[i].url)),
-		    .is_alive = i == c->self,
-		    .seen = clock_now_ticks(),
-		    .position = -1};
+		members[i] =
+		    (struct member){.listen = slice_str(c->nodes[i].listen),
+			.url = slice_str(c->nodes[i].url),
+			.tcp = tcp_as_configured(r, slice_str(c->nodes[i].url)),
+			.is_alive = i == c->self,
+			.seen = clock_now_ticks(),
+			.position = -1};
 	return c->nnodes;
 }
 
@@ -117,11 +154,11 @@ number_of(const json_t *told, const char *name, int64_t otherwise)
 }
 
 /* The host is borrowed.  rill.json has the last word on the nodes it names. */
-static struct gossip_tcp
+static struct member_tcp
 tcp_as_told(const struct request *r, const json_t *told)
 {
 	struct slice url = text_of(told, "url");
-	struct gossip_tcp tcp = {.host = slice_str("")};
+	struct member_tcp tcp = {.host = slice_str("")};
 
 	if (url.n == 0)
 		return tcp;
@@ -136,25 +173,25 @@ tcp_as_told(const struct request *r, const json_t *told)
 }
 
 /* Clients must not be sent to a node that is no member. */
-static enum gossip_state
+static enum member_state
 state_of(const json_t *told)
 {
 	struct slice role = text_of(told, "role");
 
 	if (json_is_false(json_object_get(told, "isMember")))
-		return GOSSIP_UNKNOWN;
+		return MEMBER_UNKNOWN;
 	if (slice_is(role, role_text(ROLE_MASTER)))
-		return GOSSIP_MASTER;
+		return MEMBER_MASTER;
 	if (!slice_is(role, role_text(ROLE_REPLICA)))
-		return GOSSIP_UNKNOWN;
+		return MEMBER_UNKNOWN;
 	return json_is_false(json_object_get(told, "isVoter"))
-		   ? GOSSIP_READ_ONLY
-		   : GOSSIP_REPLICA;
+		   ? MEMBER_READ_ONLY
+		   : MEMBER_REPLICA;
 }
 
 /* What a node is now is not known when it is silent.  Fails as page_copy(). */
 static enum err
-see_member(struct gossip_member *m, const struct request *r, const json_t *told)
+see_member(struct member *m, const struct request *r, const json_t *told)
 {
 	struct slice role = text_of(told, "role");
 	int64_t age = number_of(told, "ageMs", 0);
@@ -162,8 +199,8 @@ see_member(struct gossip_member *m, const struct request *r, const json_t *told)
 	    role.n > 0 && !slice_is(role, "unlisted") && age <= SILENT_MS;
 	enum err e;
 
-	*m = (struct gossip_member){.tcp = tcp_as_told(r, told),
-	    .state = is_alive ? state_of(told) : GOSSIP_UNKNOWN,
+	*m = (struct member){.tcp = tcp_as_told(r, told),
+	    .state = is_alive ? state_of(told) : MEMBER_UNKNOWN,
 	    .is_alive = is_alive,
 	    .seen = clock_now_ticks() - age * TICKS_PER_MS,
 	    .position = number_of(told, "position", 0) - 1,
@@ -194,7 +231,7 @@ ask_for_nodes(const struct request *r)
  * hears.  Fails as page_copy().
  */
 static enum err
-see_cluster(struct gossip_member *members, const struct request *r, size_t *n)
+see_cluster(struct member *members, const struct request *r, size_t *n)
 {
 	size_t i, configured = r->server->conf->cluster->nnodes;
 	json_t *nodes = ask_for_nodes(r), *told;
@@ -214,8 +251,8 @@ see_cluster(struct gossip_member *members, const struct request *r, size_t *n)
 }
 
 enum err
-members_find(const struct request *r,
-    struct gossip_member members[MEMBERS_MOST], size_t *n)
+members_find(
+    const struct request *r, struct member members[MEMBERS_MOST], size_t *n)
 {
 	if (r->server->conf->cluster != NULL)
 		return see_cluster(members, r, n);
@@ -223,12 +260,12 @@ members_find(const struct request *r,
 	return see_alone(members, r);
 }
 
-struct gossip_tcp
+struct member_tcp
 members_tcp(
     const struct request *r, struct slice url, char host[CONF_TEXT_MAX + 1])
 {
 	const struct conf *conf = r->server->conf;
-	struct gossip_tcp tcp = tcp_as_configured(r, url);
+	struct member_tcp tcp = tcp_as_configured(r, url);
 	json_t *nodes = NULL, *told;
 	size_t i;
 
@@ -244,16 +281,16 @@ members_tcp(
 	return tcp;
 }
 
-struct gossip_endpoint
+struct host_port
 members_endpoint(const struct request *r, struct slice url)
 {
 	const struct conf *conf = r->server->conf;
-	struct gossip_endpoint node = gossip_endpoint(url), own, asked;
+	struct host_port node = host_port_of_url(url), own, asked;
 
 	if (r->base.n == 0) /* neither Host nor url can be used */
 		return node;
-	own = gossip_endpoint(slice_str(conf->url));
-	asked = gossip_endpoint(buf_slice(&r->base));
+	own = host_port_of_url(slice_str(conf->url));
+	asked = host_port_of_url(buf_slice(&r->base));
 	if (conf->cluster == NULL)
 		return asked;
 	if (node.port == own.port)

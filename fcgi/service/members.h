@@ -10,13 +10,48 @@
 #include <jansson.h>
 #include <stddef.h>
 
-#include "fcgi/http/gossip.h"
 #include "store/base/conf_cluster.h"
 #include "store/base/conf_text.h"
 #include "store/base/err.h"
+#include "store/base/slice.h"
 
 struct control_call;
 struct request;
+
+/* Where clients of the TCP protocol reach a node; a port of 0: they do not. */
+struct member_tcp {
+	struct slice host;
+	int64_t port, secure_port;
+};
+
+enum member_state {
+	MEMBER_UNKNOWN, /* it does not serve, as far as is known */
+	MEMBER_MASTER,
+	MEMBER_REPLICA,
+	MEMBER_READ_ONLY /* a replica that does not vote */
+};
+
+struct member {
+	struct slice listen; /* HOST:PORT; empty: the node is alone */
+	struct slice url;    /* what clients call it; empty: not known */
+	struct member_tcp tcp;
+	enum member_state state;
+	bool is_alive;
+	int64_t seen;     /* when that was known, in ticks */
+	int64_t position; /* of its last event, -1: none, or not known */
+	int64_t priority;
+};
+
+/* The parts of a well-formed host[:port], or of a URL. */
+struct host_port {
+	struct slice host; /* without brackets */
+	int64_t port;
+};
+struct host_port host_port_parse(struct slice, int64_t default_port);
+struct host_port host_port_of_url(struct slice url);
+
+/* That of its url; of a member without one, the host of listen and port 0. */
+struct host_port host_port_of_member(const struct member *);
 
 /* Those that rill.json names, the cluster's members, and this node. */
 #define MEMBERS_MOST (3 * CONF_MAX_NODES)
@@ -26,22 +61,21 @@ struct request;
  * that is alone is the only one.  *n gets how many they are.  Their texts are
  * in the request's page.  ERR_NO_MEMORY.
  */
-enum err members_find(const struct request *,
-    struct gossip_member members[MEMBERS_MOST], size_t *n);
+enum err members_find(
+    const struct request *, struct member members[MEMBERS_MOST], size_t *n);
 
 /*
  * Where a gRPC client reaches the node of this url: at the port by which it
  * came here, if the nodes' urls have the same port, since they will have the
  * same ports for gRPC as well.  One that is alone is reached as it just was.
  */
-struct gossip_endpoint members_endpoint(
-    const struct request *, struct slice url);
+struct host_port members_endpoint(const struct request *, struct slice url);
 
 /*
  * The same for a client of the TCP protocol; host is room for that text.  The
  * agent is asked about a node that rill.json does not name.
  */
-struct gossip_tcp members_tcp(
+struct member_tcp members_tcp(
     const struct request *, struct slice url, char host[CONF_TEXT_MAX + 1]);
 
 /*

@@ -13,41 +13,39 @@
 #include "store/node/role.h"
 #include "store/node/store.h"
 
-/* The agent takes up to 15 s for what other nodes have a part in. */
+/* The agent needs up to 15 s for a command that involves other nodes. */
 #define CLUSTER_PATIENCE_MS 20000
 
 bool
-operating_may(struct request *r)
+operations_check_right(struct request *r)
 {
 	return identity_is_operator(r->who) ||
-	       reply_refuse_why(&r->reply, 401, "Unauthorized",
+	       fail_because(r, ERR_DENIED,
 		   "Only members of $admins and $ops can do this.");
 }
 
-void
-operating_refuse(struct request *r, const char *why)
+bool
+operations_refuse(struct request *r, const char *why)
 {
 	log_warn("admin", "%s", why);
-	reply_refuse_why(&r->reply, 503, "Server Is Not Ready", why);
+	return fail_because(r, ERR_UNAVAILABLE, why);
 }
 
 bool
-operating_scavenge(struct request *r, int64_t *pass)
+operations_scavenge(struct request *r, int64_t *pass)
 {
-	struct control_call call = {.patience_ms = OPERATING_PATIENCE_MS};
+	struct control_call call = {.patience_ms = OPERATIONS_PATIENCE_MS};
 	enum err e;
 
 	*pass = 0;
-	if (!operating_may(r))
+	if (!operations_check_right(r))
 		return false;
 	e = members_ask(r, &call, json_pack("{s:s}", "command", "scavenge"));
 	if (e == ERR_OK)
 		*pass =
 		    json_integer_value(json_object_get(call.result, "pass"));
 	json_decref(call.result);
-	if (e != ERR_OK && e != ERR_TAKEN)
-		operating_refuse(r, call.why);
-	return e == ERR_OK || e == ERR_TAKEN;
+	return e == ERR_OK || e == ERR_TAKEN || operations_refuse(r, call.why);
 }
 
 /* The request is freed. */
@@ -58,17 +56,17 @@ ask_cluster(struct request *r, json_t *request)
 	enum err e = members_ask(r, &call, request);
 
 	json_decref(call.result);
-	if (e == ERR_OK || e == ERR_NOT_MASTER)
-		return true;
-	operating_refuse(r, call.why);
-	return false;
+	return e == ERR_OK || e == ERR_NOT_MASTER ||
+	       operations_refuse(r, call.why);
 }
 
 bool
-operating_resign(struct request *r)
+operations_resign(struct request *r)
 {
 	struct store *st = r->server->store;
 
+	if (!operations_check_right(r))
+		return false;
 	if (r->server->conf->cluster == NULL || !store_is_open(st) ||
 	    !role_is_master(store_role(st), NULL))
 		return true;
@@ -76,8 +74,10 @@ operating_resign(struct request *r)
 }
 
 bool
-operating_set_priority(struct request *r, int32_t priority)
+operations_set_priority(struct request *r, int32_t priority)
 {
+	if (!operations_check_right(r))
+		return false;
 	if (r->server->conf->cluster == NULL)
 		return true;
 	return ask_cluster(r, json_pack("{s:s, s:i}", "command", "priority",

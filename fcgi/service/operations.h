@@ -1,5 +1,8 @@
 /*
- * operations - what members of $admins and $ops have the node's agent do.
+ * operations - what members of $admins and $ops can have the node's agent do.
+ *
+ * These fail with ERR_DENIED for other clients, and with ERR_UNAVAILABLE if the
+ * agent refuses or does not answer.
  */
 #ifndef FCGI_SERVICE_OPERATIONS_H
 #define FCGI_SERVICE_OPERATIONS_H
@@ -10,28 +13,24 @@
 struct request;
 
 /* How long the agent may take to answer. */
-#define OPERATING_PATIENCE_MS 5000
+#define OPERATIONS_PATIENCE_MS 5000
 
-/* False: who asks is neither, and the reply says so. */
-bool operating_may(struct request *);
+bool operations_check_right(struct request *);
 
-/* The agent refused, for this reason: the log and the reply say so. */
-void operating_refuse(struct request *, const char *why);
-
-/*
- * Have what is hidden removed for good.  *pass is the number of the pass that
- * begins, or 0: one is under way already, which is as good.  False: the reply
- * says why not.
- */
-bool operating_scavenge(struct request *, int64_t *pass);
+/* Log the agent's reason for a refusal, and fail with it.  Returns false. */
+bool operations_refuse(struct request *, const char *why);
 
 /*
- * For who may: have the node hand over the master role, or set its priority.
- * As in KurrentDB, it succeeds where there is nothing to do: a replica does not
- * resign, and a node that is alone stays master.  False: the reply says why
- * not.
+ * Start scavenging.  *pass gets the number of the new pass, or 0 if one is
+ * already running.
  */
-bool operating_resign(struct request *);
-bool operating_set_priority(struct request *, int32_t priority);
+bool operations_scavenge(struct request *, int64_t *pass);
+
+/*
+ * Hand over the master role; set the node's priority.  As in KurrentDB, both
+ * succeed where there is nothing to do: on a replica, or on a lone node.
+ */
+bool operations_resign(struct request *);
+bool operations_set_priority(struct request *, int32_t priority);
 
 #endif

@@ -7,21 +7,33 @@
 #include "fcgi/server/request.h"
 #include "fcgi/server/server.h"
 #include "fcgi/service/pending.h"
+#include "store/base/alloc.h"
+#include "store/base/conf.h"
 #include "store/base/log.h"
 #include "store/node/role.h"
 #include "store/node/store.h"
 #include "store/node/submit.h"
 
 /*
- * How long a web server may take nothing of an answer: other requests wait for
- * this thread.  A socket has room for such an answer.
+ * How long sending a reply may block, since other writes wait for this thread.
+ * Such a reply fits into the socket's buffer.
  */
 #define ANSWERING_MS 100
+
+struct pending *
+pending_begin(struct request *r)
+{
+	if (r->pending == NULL)
+		r->pending = xcalloc(1, sizeof(*r->pending));
+	r->pending->events = (struct new_events){
+	    .max_event_bytes = r->server->conf->max_event_bytes};
+	return r->pending;
+}
 
 void
 pending_leave(struct request *r, pending_answer_f *answer)
 {
-	r->pending.answer = answer;
+	r->pending->answer = answer;
 	request_step(r, REQUEST_WRITING);
 }
 
@@ -29,8 +41,8 @@ void
 pending_leave_append(
     struct request *r, const struct append *a, pending_answer_f *answer)
 {
-	r->pending.append = *a;
-	r->pending.change = (struct change){.appends = &r->pending.append};
+	r->pending->append = *a;
+	r->pending->change = (struct change){.appends = &r->pending->append};
 	pending_leave(r, answer);
 }
 
@@ -38,20 +50,38 @@ void
 pending_leave_task(
     struct request *r, const struct task *t, pending_answer_f *answer)
 {
-	r->pending.task = *t;
-	r->pending.change = (struct change){.tasks = &r->pending.task};
+	r->pending->task = *t;
+	r->pending->change = (struct change){.tasks = &r->pending->task};
 	pending_leave(r, answer);
+}
+
+static void
+free_list(struct append_list *l)
+{
+	struct append *a;
+	struct task *t;
+
+	while ((a = l->appends) != NULL) {
+		l->appends = a->next;
+		free(a);
+	}
+	while ((t = l->tasks) != NULL) {
+		l->tasks = t->next;
+		free((void *)(uintptr_t)t->ids); /* its own */
+		free(t);
+	}
+	buf_fini(&l->names);
 }
 
 void
 pending_forget(struct request *r)
 {
-	struct pending *p = &r->pending;
+	struct pending *p = r->pending;
 
 	free(p->ids);
 	p->ids = NULL;
-	append_list_fini(&p->list);
-	body_fini(&p->body);
+	free_list(&p->list);
+	new_events_fini(&p->events);
 	p->answers_slowly = false;
 }
 
@@ -62,27 +92,27 @@ pending_may_park(struct server *server)
 	       parking_has_place(server->parking, PARKING_APPEND);
 }
 
-/* Called by the writer when it is through with the change. */
+/* Called by the writer when it has finished the change. */
 static void
 note_result(void *arg, enum err e)
 {
 	struct request *r = arg;
 
-	r->pending.result = e;
+	r->pending->result = e;
 	parking_call(r);
 }
 
 /*
- * Hand the change to the writer.  True: from now on it may be answered at any
- * moment.  False: the writer takes no more.
+ * Hand the change to the writer.  True: another thread may answer the request
+ * at any moment.  False: the writer's queue is full.
  */
 static bool
 hand_over(struct request *r)
 {
 	request_step(r, REQUEST_PARKED);
 	log_about(NULL);
-	if (submit_change_later(
-		r->server->store, &r->pending.change, note_result, r) == ERR_OK)
+	if (submit_change_later(r->server->store, &r->pending->change,
+		note_result, r) == ERR_OK)
 		return true;
 	request_step(r, REQUEST_WRITING);
 	log_about(r->id);
@@ -95,8 +125,8 @@ park_request(struct request *r)
 {
 	struct request *other;
 
-	if (!submit_would_wait(r->server->store) || r->pending.answers_slowly ||
-	    !intake_skip(r) ||
+	if (!submit_would_wait(r->server->store) ||
+	    r->pending->answers_slowly || !intake_skip(r) ||
 	    (other = parking_swap(r, PARKING_APPEND)) == NULL)
 		return NULL;
 	request_pass_on(r, other);
@@ -113,8 +143,8 @@ pending_carry_out(struct request *r)
 
 	if (other != NULL)
 		return other;
-	r->pending.answer(
-	    r, submit_change(r->server->store, &r->pending.change));
+	r->pending->answer(
+	    r, submit_change(r->server->store, &r->pending->change));
 	pending_forget(r);
 	return NULL;
 }
@@ -122,9 +152,7 @@ pending_carry_out(struct request *r)
 void
 pending_answer(struct request *r)
 {
-	request_resume(r);
 	r->answering_ms = ANSWERING_MS;
-	r->pending.answer(r, r->pending.result);
+	r->pending->answer(r, r->pending->result);
 	pending_forget(r);
-	request_end(r);
 }

@@ -1,72 +1,75 @@
 /*
- * pending - what a request asks to have written, until it is answered.
+ * pending - a request's write, from when it is parsed until it is answered.
  *
- * A handler fills in the change, leaves it with pending_leave() and returns;
- * whoever has the request then carries it out.  While the store's writer is at
- * work, the request is parked, and the thread goes on to the next.  One thread
- * answers those that the writer is through with, one after the other, so that
- * no thread has to be woken for each.  A change that finds nothing under way is
- * carried out and answered by the thread that has read it.
+ * A handler fills in the change, hands it over with pending_leave() and
+ * returns. If the store's writer is idle, the same thread carries the change
+ * out and answers it.  Otherwise the request is parked and the thread moves on.
+ * A single thread then answers all finished writes in a row, which saves waking
+ * one for each.
  */
 #ifndef FCGI_SERVICE_PENDING_H
 #define FCGI_SERVICE_PENDING_H
 
-#include <stdbool.h>
-
-#include "fcgi/http/append_list.h"
-#include "fcgi/http/body.h"
-#include "store/base/err.h"
+#include "fcgi/service/new_events.h"
+#include "store/base/buf.h"
 #include "store/subscriptions/change.h"
 
 struct request;
 struct server;
 
-/* Makes the reply; it may write again. */
+/* Builds the reply from the change's result; it may write again. */
 typedef void pending_answer_f(struct request *, enum err result);
+
+/* The parts of a multi-stream append.  All of them are owned. */
+struct append_list {
+	struct append *appends; /* linked, in the order of the request */
+	struct task *tasks;     /* linked; messages to acknowledge or reject */
+	struct buf names;       /* of their streams and groups */
+};
 
 struct pending {
 	struct change change;
 	pending_answer_f *answer;
-	bool answers_slowly; /* so others must not wait for it */
+	bool answers_slowly; /* so it must not hold up other writes' answers */
 	enum err result;
 
-	/* What the change is made of, for handlers to use. */
+	/* Room for the parts of the change. */
 	struct append append;
-	int64_t expected; /* of a deletion, as its client said it */
+	int64_t expected; /* of a deletion, as the client sent it */
 	struct task task;
-	struct guid *ids; /* that the task answers for */
+	struct guid *ids; /* the task's; owned */
 	struct append_list list;
-	struct body body;
+	struct new_events events;
 };
 
-/*
- * Have r->pending.change carried out when the handler has returned, and then
- * answered.
- */
-void pending_leave(struct request *, pending_answer_f *answer);
+/* Start a write: returns request->pending, without events. */
+struct pending *pending_begin(struct request *);
+
+/* Have the change carried out when the handler has returned, then answered. */
+void pending_leave(struct request *, pending_answer_f *);
 
 /* The same for one append or one task, which is copied. */
 void pending_leave_append(
-    struct request *, const struct append *, pending_answer_f *answer);
+    struct request *, const struct append *, pending_answer_f *);
 void pending_leave_task(
-    struct request *, const struct task *, pending_answer_f *answer);
+    struct request *, const struct task *, pending_answer_f *);
 
-/* Free what the change is made of: for a handler of which nothing comes. */
+/* Free the parts of a change that will not be left after all. */
 void pending_forget(struct request *);
 
 /*
- * Whether a change may be parked: not in a cluster, where it may wait for other
- * nodes, nor when there are too many.
+ * Whether a write may be parked.  In a cluster it may not, since it waits for
+ * other nodes; nor when all places are taken.
  */
 bool pending_may_park(struct server *);
 
 /*
- * Carry out what was left.  Returns another request to go on with, if this one
- * waits; NULL: its reply is complete.
+ * Carry out the change that was left.  If the request is parked for it, returns
+ * an empty request for the thread to go on with.  NULL: it has been answered.
  */
 struct request *pending_carry_out(struct request *);
 
-/* A parking_run_f: answer a request that the writer is through with. */
+/* Answer a parked request whose change the writer has finished. */
 void pending_answer(struct request *);
 
 #endif

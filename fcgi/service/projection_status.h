@@ -1,9 +1,9 @@
 /*
- * projection_status - how projections are, and what they computed.
+ * projection_status - the status of projections, and what they have computed.
  *
- * Those that people write are run by rill-projector; what is told of them here
- * stands in the store, so every node can tell it.  The server's own always run:
- * what they wrote for the reference are indexes here.
+ * rill-projector runs the users' projections and records their progress in the
+ * store, so any node can report it.  The built-in ones always run: their output
+ * is Rill's indexes.
  */
 #ifndef FCGI_SERVICE_PROJECTION_STATUS_H
 #define FCGI_SERVICE_PROJECTION_STATUS_H
@@ -13,19 +13,18 @@
 
 #include "store/base/err.h"
 #include "store/base/slice.h"
+#include "store/projections/projection.h"
 
 struct buf;
 struct projected_query;
-struct projection;
 struct request;
 
-/* Whether the server's own have one of this name. */
+/* Whether a built-in projection has this name. */
 bool projection_is_own(struct slice name);
 
-/* How one is. */
+/* The status of a projection. */
 struct projection_standing {
 	struct slice name;
-	struct slice base; /* what its links begin with */
 	int version;
 	struct slice mode, status;
 	struct slice reason;   /* why it does not run */
@@ -40,6 +39,24 @@ struct projection_telling {
 	void *arg;
 };
 
+/* A projection that the client may see. */
+struct projection_view {
+	struct slice name;
+	bool is_own; /* built in */
+	struct projection projection;
+};
+
+/*
+ * Look one up.  Call projection_fini() on its projection whatever the result.
+ * ERR_NO_STREAM: there is none that the client may see.
+ */
+enum err projection_find(
+    struct request *, struct slice name, struct projection_view *);
+
+/* Pass its status to the callback.  Returns the store's error. */
+enum err projection_status(struct request *, const struct projection_view *,
+    const struct projection_telling *);
+
 enum projections_kind {
 	PROJECTIONS_ANY,
 	PROJECTIONS_LASTING, /* all but transient ones */
@@ -49,8 +66,9 @@ enum projections_kind {
 };
 
 /*
- * Tell how each projection of a list is, or the one of this name, if whoever
- * asks may see it.  ERR_NO_STREAM: there is none.  Else what the store returns.
+ * Pass the status of each projection of a kind, or of the named one, to the
+ * callback, if the client may see it.  ERR_NO_STREAM: there is none of that
+ * name.  Otherwise they return the store's error.
  */
 enum err projections_each(
     struct request *, enum projections_kind, const struct projection_telling *);
@@ -58,28 +76,17 @@ enum err projection_tell(
     struct request *, struct slice name, const struct projection_telling *);
 
 /*
- * Add what one has computed, as projected_state() does; the query's run is
- * filled in.  Fails as projection_tell().
+ * Append a projection's state or result, as projected_state() does; the query's
+ * run is filled in here.  Returns as projection_tell().
  */
 enum err projection_computed(struct request *, struct slice name,
     struct projected_query *, struct buf *json);
 
-/* Answer GET of /projections/<word>: those that whoever asks may see. */
-void projections_list(struct request *);
-
-/* Answer GET of /projection/<name>, or of a part of it: /state, /query, ... */
-void projection_show(struct request *);
-
-/*
- * Whether it was stopped by a fault.  False: the reply says why nobody knows.
- */
+/* Whether a fault has stopped it.  Fails as projection_fail(). */
 bool projection_find_fault(
     struct request *, const struct projection *, bool *has);
 
-/* The headers of an answer in JSON, which no cache may keep. */
-void projection_begin_answer(struct request *);
-
-/* Answer what an error means that the store returned for one. */
-void projection_refuse(struct request *, enum err);
+/* Fail with an error of the above, which may be ERR_NO_PROJECTION; false. */
+bool projection_fail(struct request *, enum err);
 
 #endif

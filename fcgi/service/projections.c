@@ -15,41 +15,40 @@
 static bool
 refuse_right(struct request *r)
 {
-	return reply_refuse_why(&r->reply, 401, "Not authorized",
+	return fail_titled(r, ERR_DENIED, "Not authorized",
 	    "Only members of $admins can do this, or, for a transient "
 	    "projection, the user who created it.");
 }
 
-/* For the server's own, which nobody changes: an index is always there. */
+/*
+ * Even a command that does nothing to a built-in projection needs this right.
+ */
 static bool
 check_admin(struct request *r)
 {
 	return identity_is_admin(r->who) ||
-	       reply_refuse_why(&r->reply, 401, "Not authorized",
+	       fail_titled(r, ERR_DENIED, "Not authorized",
 		   "Only members of $admins can do this.");
 }
 
-/* The reply says why there is no definition. */
+/* Fail because rill-projector gave no definition. */
 static void
 refuse_source(struct request *r, enum err e, const json_t *answer)
 {
 	const char *fault = json_string_value(json_object_get(answer, "fault"));
 
 	if (e == ERR_NO_STREAM)
-		reply_refuse_why(
-		    &r->reply, 501, "Not Implemented", PROJECTOR_MISSING);
+		fail_because(r, ERR_NO_PROJECTOR, PROJECTOR_MISSING);
 	else if (e == ERR_UNAVAILABLE)
-		reply_refuse_why(
-		    &r->reply, 503, "Server Is Not Ready", PROJECTOR_MISSING);
+		fail_because(r, ERR_UNAVAILABLE, PROJECTOR_MISSING);
 	else if (e == ERR_INVALID)
-		reply_refuse_why(
-		    &r->reply, 400, "Bad Request", "The source must be UTF-8.");
+		fail_because(r, ERR_INVALID, "The source must be UTF-8.");
 	else if (fault == NULL)
-		reply_refuse_why(&r->reply, 503, "Server Is Not Ready",
+		fail_because(r, ERR_UNAVAILABLE,
 		    "rill-projector is busy checking other sources; try again "
 		    "in a moment.");
 	else
-		reply_refuse_why(&r->reply, 400, "Bad Request", fault);
+		fail_because(r, ERR_INVALID, fault);
 }
 
 json_t *
@@ -65,11 +64,9 @@ projections_ask(struct request *r, json_t *question, const char *wanted)
 	return found;
 }
 
-/*
- * Have rill-projector look at a definition's source, and note what that reads.
- */
+/* Have rill-projector check a definition's source, and record what it reads. */
 static bool
-find_what_it_reads(struct request *r, json_t *definition)
+check_source(struct request *r, json_t *definition)
 {
 	struct slice source = projection_text(definition, "query");
 	json_t *found = projections_ask(
@@ -103,7 +100,7 @@ projections_name(struct request *r, enum projection_mode mode,
 	}
 	if (projection_name_check(asked, &why))
 		return asked;
-	reply_refuse_why(&r->reply, 400, "Bad Request", why);
+	fail_because(r, ERR_INVALID, why);
 	return slice("", 0);
 }
 
@@ -130,14 +127,12 @@ make_definition(struct request *r, const struct projection_wanted *w)
 }
 
 static bool
-answer_made(struct request *r, enum err e)
+check_made(struct request *r, enum err e)
 {
 	if (e == ERR_TAKEN)
-		return reply_refuse_why(&r->reply, 409, "Conflict",
+		return fail_because(r, ERR_PROJECTION_EXISTS,
 		    "A projection with this name already exists.");
-	if (e != ERR_OK)
-		reply_error(&r->reply, e);
-	return e == ERR_OK;
+	return e == ERR_OK || fail_with(r, e);
 }
 
 bool
@@ -147,28 +142,30 @@ projections_make(struct request *r, const struct projection_wanted *w)
 	bool is_made = false;
 
 	if (d == NULL)
-		reply_error(&r->reply, ERR_NO_MEMORY);
-	else if (find_what_it_reads(r, d))
-		is_made = answer_made(
+		fail_with(r, ERR_NO_MEMORY);
+	else if (check_source(r, d))
+		is_made = check_made(
 		    r, projection_make(r->server->store, w->name, d));
 	json_decref(d);
 	return is_made;
 }
 
-/* What becomes of a definition; what is NULL or false here changes nothing. */
+/* A change to a definition; members that are NULL or false change nothing. */
 struct edit {
 	struct request *request;
 	struct slice name;
-	json_t *members;  /* that it gets */
-	json_t *settings; /* that its "config" gets */
-	json_t
-	    *enabled;   /* the definition that is to run, as it was looked at */
-	bool resets;    /* see projection_renew() */
-	bool must_rest; /* ERR_INVALID if it is enabled */
-	bool adopts;    /* see projection_renew_maker() */
+	json_t *members;  /* to set in the definition */
+	json_t *settings; /* to set in its "config" */
+	json_t *enabled;  /* to enable it: the definition that was checked */
+	bool resets;      /* see projection_renew() */
+	bool must_rest;   /* ERR_INVALID if it is enabled */
+	bool adopts;      /* see projection_renew_maker() */
 };
 
-/* A new event of the definition, by which a fault is forgotten. */
+/*
+ * Counting the start makes a new version of the definition, which clears a
+ * fault.
+ */
 static void
 enable(json_t *definition, const json_t *seen)
 {
@@ -208,7 +205,7 @@ make_change(json_t *definition, void *arg)
 	return ERR_OK;
 }
 
-/* Those who may not change it are not told whether it is there. */
+/* A client that may not change a projection is not told whether it exists. */
 static bool
 refuse_change(struct request *r, enum err e)
 {
@@ -216,10 +213,10 @@ refuse_change(struct request *r, enum err e)
 	    (e == ERR_NO_STREAM && !identity_is_admin(r->who)))
 		refuse_right(r);
 	else if (e == ERR_INVALID)
-		reply_refuse_why(&r->reply, 409, "Conflict",
+		fail_because(r, ERR_CONFLICT,
 		    "The projection is running: disable it first.");
 	else
-		projection_refuse(r, e);
+		projection_fail(r, e);
 	return false;
 }
 
@@ -238,11 +235,11 @@ check_others(struct request *r, struct slice name)
 {
 	return !projection_is_own(name) ||
 	       (check_admin(r) &&
-		   reply_refuse_why(&r->reply, 409, "Conflict",
+		   fail_because(r, ERR_CONFLICT,
 		       "Built-in projections cannot be changed or deleted."));
 }
 
-/* It is to be freed if this returns true. */
+/* On success the caller frees the projection. */
 static bool
 read_for_change(struct request *r, struct slice name, struct projection *p)
 {
@@ -281,7 +278,7 @@ projections_set_source(struct request *r, struct slice name,
 	    c.members, "query", json_stringn(source.p, source.n));
 	if (identity_is_admin(r->who) && emits != NULL)
 		c.settings = json_pack("{s:b}", "emitEnabled", *emits);
-	is_done = find_what_it_reads(r, c.members) && change_projection(&c);
+	is_done = check_source(r, c.members) && change_projection(&c);
 	json_decref(c.members);
 	json_decref(c.settings);
 	return is_done;
@@ -321,10 +318,10 @@ carry_out(struct request *r, struct slice name, enum projection_command c,
 				   : c != PROJECTION_RESET && !is_enabled)
 		return true;
 	if (c == PROJECTION_ENABLE) {
-		/* Nobody has looked at the source of one that was brought. */
+		/* The source of an imported one is not yet checked. */
 		if (!json_is_object(
 			json_object_get(p->definition, "definition")) &&
-		    !find_what_it_reads(r, p->definition))
+		    !check_source(r, p->definition))
 			return false;
 		edit.enabled = p->definition;
 		edit.adopts = true;
@@ -346,7 +343,7 @@ projections_command(
 	if (is_own ? !check_admin(r) : !read_for_change(r, name, &p))
 		return false;
 	if (c == PROJECTION_COMMANDS)
-		is_done = reply_refuse_why(&r->reply, 404, "Not Found",
+		is_done = fail_because(r, ERR_NO_ROUTE,
 		    "The command must be enable, disable, reset or abort.");
 	else
 		is_done = is_own || carry_out(r, name, c, &p);
@@ -364,7 +361,7 @@ projections_delete(struct request *r, struct slice name, bool with_emitted)
 	if (!check_others(r, name) || !read_for_change(r, name, &p))
 		return false;
 	c.members = json_pack("{s:b, s:b}", "enabled", 0, "deleted", 1);
-	/* A transient one has written to none. */
+	/* Other users' projections have emitted nothing. */
 	if (identity_is_admin(r->who) && with_emitted)
 		json_object_set_new(
 		    c.members, "deleteEmitted", projection_asker(r));

@@ -5,7 +5,9 @@
  * nothing, for everybody who has an account.  The server's own always run, and
  * nobody changes them.
  *
- * Where these return false or NULL, the reply says why.
+ * Where these return false or NULL, the request has failed: with ERR_DENIED,
+ * ERR_INVALID, ERR_NO_PROJECTION, ERR_PROJECTION_EXISTS, ERR_CONFLICT,
+ * ERR_NO_PROJECTOR, or an error of the store.
  */
 #ifndef FCGI_SERVICE_PROJECTIONS_H
 #define FCGI_SERVICE_PROJECTIONS_H
@@ -31,31 +33,35 @@ struct projection_wanted {
 	struct slice name;
 	struct slice source;
 	bool is_enabled, emits;
-	bool tracks_emitted; /* the streams that it makes */
+	bool tracks_emitted; /* it records the streams that it creates */
 };
 
 bool projections_may_make(struct request *, enum projection_mode);
 
 /*
- * A name for a new one: that which is asked for, or, if it is empty, a new GUID
- * in room.  A continuous one must have a name.  Empty: it cannot be called so.
+ * The name of a new projection: the one asked for, or if that is empty a new
+ * GUID in room.  A continuous one must be given a name.  Empty: the request has
+ * failed.
  */
 struct slice projections_name(struct request *, enum projection_mode,
     struct slice asked, char room[GUID_TEXT_LEN + 1]);
 
 bool projections_make(struct request *, const struct projection_wanted *);
 
-/* Ask this before the body is read; the functions below do by themselves. */
+/*
+ * Check this before reading the source; the functions below check it
+ * themselves.
+ */
 bool projections_may_change(struct request *, struct slice name);
 
 /*
- * Give it another source, and let it write events or not, if emits is not NULL.
- * State and position stay: old events are not read again.
+ * Replace the source, and unless emits is NULL set whether it may emit.  State
+ * and position stay, so old events are not read again.
  */
 bool projections_set_source(struct request *, struct slice name,
     struct slice source, const bool *emits);
 
-/* Give it other settings, an object; what that does not name stays. */
+/* Change the settings that an object names; the others stay. */
 bool projections_may_configure(struct request *, struct slice name);
 bool projections_configure(
     struct request *, struct slice name, struct json_t *settings);
@@ -70,12 +76,15 @@ enum projection_command {
 bool projections_command(
     struct request *, struct slice name, enum projection_command);
 
-/* rill-projector removes what it wrote, then the definition. */
+/*
+ * Mark it deleted.  rill-projector then removes its output, and last the
+ * definition.
+ */
 bool projections_delete(struct request *, struct slice name, bool with_emitted);
 
 /*
- * Ask rill-projector, which drops the question.  Returns the member that is
- * wanted of its answer, for the caller to drop.
+ * Ask rill-projector; the question is released.  Returns the wanted member of
+ * the answer, which the caller releases.
  */
 struct json_t *projections_ask(
     struct request *, struct json_t *question, const char *wanted);

@@ -1,70 +1,81 @@
 #include "config.h"
 
 #include <inttypes.h>
-#include <stdio.h>
 
 #include "fcgi/auth/auth.h"
-#include "fcgi/http/options.h"
-#include "fcgi/http/redirect.h"
-#include "fcgi/server/poll.h"
 #include "fcgi/server/request.h"
 #include "fcgi/server/server.h"
+#include "fcgi/service/master.h"
 #include "fcgi/service/read.h"
-#include "store/node/run.h"
+#include "store/node/role.h"
+#include "store/node/store.h"
+#include "store/node/submit.h"
 #include "store/streams/reading.h"
 
 /*
- * Whether to read now.  If not, the request waits or the reply is complete, as
- * with consistent_read().
+ * How long a read waits for its minimum position, unless it polls for longer.
  */
-static bool
-has_come_to(struct request *r, const struct options *o)
+#define LAG_WAIT_S 5
+
+bool
+read_check_name(struct request *r, struct slice stream)
 {
-	/* A long poll waits for an event as well, in the same time. */
-	int64_t seconds = o->poll_s > READ_WAIT_S ? o->poll_s : READ_WAIT_S;
+	const char *why;
+
+	return name_check(stream, &why) ||
+	       fail_titled(r, ERR_INVALID, "Invalid stream name", why);
+}
+
+/* False: the request waits, or has failed. */
+static bool
+has_reached_position(struct request *r, const struct read_options *o)
+{
 	uint64_t end = 0;
 	enum err e;
 
 	poll_look(r, slice_str("$all"));
-	e = run_read_end(r->server->store, &end);
-	if (e == ERR_OK && end > (uint64_t)o->min_position)
+	if ((e = run_read_end(r->server->store, &end)) != ERR_OK)
+		return fail_with(r, e);
+	if (end > (uint64_t)o->min_position)
 		return true;
-	if (e != ERR_OK)
-		reply_error(&r->reply, e);
-	else if (!poll_wait(r, seconds))
-		reply_refuse_why(&r->reply, 503, "Server Is Not Ready",
-		    "This node has not yet reached the position in "
-		    "ES-MinimumPosition; retry, or use another node.");
+	if (!poll_wait(r, o->poll_s > LAG_WAIT_S ? o->poll_s : LAG_WAIT_S))
+		fail_with(r, ERR_LAGGING);
 	return false;
 }
 
 bool
-consistent_read(struct request *r, struct consistent_read *read)
+read_consistently(struct request *r, struct consistent_read *read)
 {
-	const struct options *o = read->options;
+	const struct read_options *o = read->options;
 
-	if (o->min_position >= 0 && !has_come_to(r, o))
+	if (o->min_position >= 0 && !has_reached_position(r, o))
 		return false;
 	if (read->stream.n > 0)
 		poll_look(r, read->stream);
 	read->outcome = (o->require_master ? run_as_master : run_read)(
 	    r->server->store, read->body, read->arg);
-	if (read->outcome != ERR_NOT_MASTER && read->outcome != ERR_NO_MASTER)
-		return auth_holds(r);
-	redirect_to_master(r);
-	return false;
+	if (read->outcome == ERR_NOT_MASTER || read->outcome == ERR_NO_MASTER)
+		return master_redirect(r);
+	return auth_holds(r);
 }
 
 bool
-consistent_read_fitting(
-    struct request *r, struct consistent_read *read, size_t most)
+read_or_fail(struct request *r, struct consistent_read *read)
+{
+	return read_consistently(r, read) &&
+	       (read->outcome == ERR_OK || read_fail(r, read->outcome));
+}
+
+bool
+read_page_within(
+    struct request *r, struct consistent_read *read, size_t max_bytes)
 {
 	struct reading *rd = read->arg;
 	bool is_read;
 
 	read->body = reading_run;
-	page_limit(r->page, rd->n > 1 ? most : PAGE_MAX_BYTES);
-	while ((is_read = consistent_read(r, read)) &&
+	page_limit(r->page, rd->n > 1 ? max_bytes : PAGE_MAX_BYTES);
+	while ((is_read = read_consistently(r, read)) &&
 	       read->outcome == ERR_TOO_LARGE && rd->n > 1) {
 		rd->n /= 4;
 		if (rd->n <= 1)
@@ -75,31 +86,41 @@ consistent_read_fitting(
 	return is_read;
 }
 
-void
-consistent_read_refuse(struct request *r, enum err e)
+bool
+read_fail(struct request *r, enum err e)
 {
 	struct index_reach reach;
-	char why[160];
 
 	if (e == ERR_BEHIND)
 		e = run_read(r->server->store, source_reach, &reach);
-	if (e != ERR_OK) {
-		reply_error(&r->reply, e);
-		return;
-	}
-	snprintf(why, sizeof(why),
+	if (e != ERR_OK)
+		return fail_with(r, e);
+	return fail_format(r, ERR_BEHIND,
 	    "The indexes are being built: they have reached position %" PRIu64
 	    " of %" PRIu64 ".",
 	    reach.position, reach.end);
-	reply_refuse_why(&r->reply, 503, "Server Is Not Ready", why);
 }
 
 bool
-consistent_read_whole(struct request *r, struct consistent_read *read)
+read_catch_up(struct request *r, struct read_options *o)
 {
-	if (!consistent_read(r, read))
-		return false;
-	if (read->outcome != ERR_OK)
-		consistent_read_refuse(r, read->outcome);
-	return read->outcome == ERR_OK;
+	struct store *st = r->server->store;
+
+	if (!o->require_master || !role_has_peers(store_role(st)) ||
+	    role_is_master(store_role(st), NULL))
+		return true;
+	o->require_master = false;
+	return submit_catch_up(st) == ERR_OK || master_redirect(r);
+}
+
+static enum err
+open_source(struct txn *tx, void *source)
+{
+	return source_open(tx, source);
+}
+
+enum err
+read_source(struct request *r, struct source *s)
+{
+	return run_read(r->server->store, open_source, s);
 }

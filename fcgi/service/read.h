@@ -1,51 +1,68 @@
 /*
- * read - a read that is as recent as the request asks for.
+ * read - read transactions that are as recent as the client requires.
  */
 #ifndef FCGI_SERVICE_READ_H
 #define FCGI_SERVICE_READ_H
 
 #include <stdbool.h>
+#include <stdint.h>
 
 #include "store/node/run.h"
 #include "store/streams/stream.h"
 
-struct options;
 struct request;
+struct source;
 
-/* Seconds for which a read waits for the position it asks for. */
-#define READ_WAIT_S 5
-
-struct consistent_read {
-	const struct options *options;
-	struct slice stream; /* that poll_wait() is about; empty: none */
-	run_body_f *body;    /* see run_read() */
-	void *arg;
-	enum err outcome; /* of run_read() */
+struct read_options {
+	bool resolve_links;
+	bool require_master;
+	int64_t poll_s;       /* how long a long poll may wait; 0: it is none */
+	int64_t min_position; /* the node must have reached it; -1: none */
 };
 
-/*
- * Run it when the node has come to ES-MinimumPosition; and if the master is
- * required, until what was read is sure to stay and this node to have been the
- * master.  False: the request waits, see poll.h, or the reply is complete: it
- * waited in vain, or another node must be asked.
- */
-bool consistent_read(struct request *, struct consistent_read *);
+struct consistent_read {
+	const struct read_options *options;
+	struct slice stream; /* for a later poll_wait(); empty: none */
+	run_body_f *body;    /* see run_read() */
+	void *arg;
+	enum err outcome; /* out: what run_read() returned */
+};
+
+/* Whether a stream can have this name.  Fails with ERR_INVALID. */
+bool read_check_name(struct request *, struct slice stream);
 
 /*
- * Read events to a page: read->arg is a struct reading, read->body is set here.
- * They are fewer than it says where they have more than most bytes, but never
- * none.
+ * Run the transaction once the node has reached the minimum position.  If the
+ * master is required, also confirm that this node still was the master.
+ *
+ * True: it has run, with any outcome.  False: the request waits (see poll.h),
+ * or has failed with ERR_LAGGING, as master_redirect(), or as auth_holds().
  */
-bool consistent_read_fitting(
-    struct request *, struct consistent_read *, size_t most);
+bool read_consistently(struct request *, struct consistent_read *);
 
-/* The same for who has no use for a failure: then the reply says why. */
-bool consistent_read_whole(struct request *, struct consistent_read *);
+/* The same, but an outcome other than ERR_OK goes to read_fail(). */
+bool read_or_fail(struct request *, struct consistent_read *);
 
 /*
- * Answer with what the store said.  While an index is not complete yet, that is
- * 503, and how far the indexes are.
+ * As read_consistently(), for a page of events: read->arg is a struct reading.
+ * It reads fewer events if they exceed max_bytes, but at least one.
  */
-void consistent_read_refuse(struct request *, enum err);
+bool read_page_within(
+    struct request *, struct consistent_read *, size_t max_bytes);
+
+/*
+ * Fail with an error of the store.  For ERR_BEHIND the sentence says how far
+ * the indexes are.  Returns false.
+ */
+bool read_fail(struct request *, enum err);
+
+/*
+ * Have a replica catch up with the master before a read that requires the
+ * master, so that the client need not go there.  Fails as master_redirect().
+ */
+bool read_catch_up(struct request *, struct read_options *);
+
+/* Open a source in a transaction of its own; returns as source_open(). */
+enum err read_source(struct request *, struct source *);
 
 #endif

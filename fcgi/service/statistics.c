@@ -3,7 +3,6 @@
 #include <inttypes.h>
 #include <stdio.h>
 
-#include "fcgi/http/json_out.h"
 #include "fcgi/server/request.h"
 #include "fcgi/server/server.h"
 #include "fcgi/service/snapshot.h"
@@ -16,111 +15,41 @@ bool
 statistics_may_look(struct request *r)
 {
 	return r->server->conf->stats_public || identity_is_operator(r->who) ||
-	       reply_refuse_why(&r->reply, 401, "Unauthorized",
+	       fail_because(r, ERR_DENIED,
 		   "Only members of $admins and $ops can read this.");
 }
 
-#define VALUE_SIZE 48
-
-/* While they are printed. */
-struct statistics {
-	struct json_out out;
-	const struct statistics_form *form;
-	const char *before; /* the last key, behind the form's path */
-};
-
-/* What stands behind the form's path in a key; NULL: it is not there. */
-static const char *
-find_rest(const char *key, const struct statistics_form *form)
+/* Returns the room for the value. */
+static char *
+add_statistic(
+    struct statistics *s, const char *key, const char *title, bool is_text)
 {
-	size_t i, n;
-
-	for (i = 0; i < form->depth; i++, key += n + 1) {
-		n = strcspn(key, "-");
-		if (key[n] == '\0' || !slice_eq(slice(key, n), form->path[i]))
-			return NULL;
-	}
-	return key;
-}
-
-/*
- * Close the groups that only the key before was in, and open those that only
- * this one is in.  Returns the last part of it, its name there.
- */
-static const char *
-change_groups(struct json_out *o, const char *before, const char *key)
-{
-	const char *p;
-	size_t i, common = 0;
-
-	for (i = 0; key[i] != '\0' && key[i] == before[i]; i++)
-		if (key[i] == '-')
-			common = i + 1;
-	for (p = before + common; (p = strchr(p, '-')) != NULL; p++)
-		json_out_close(o, '}');
-	for (key += common; (p = strchr(key, '-')) != NULL; key = p + 1) {
-		json_out_named(o, slice(key, (size_t)(p - key)));
-		json_out_open(o, '{');
-	}
-	return key;
-}
-
-/* json: a number, or a string. */
-static void
-add_value(
-    struct statistics *s, const char *key, const char *title, const char *json)
-{
-	const char *rest = find_rest(key, s->form);
-	struct json_out *o = &s->out;
-
-	if (rest == NULL)
-		return;
-	if (o->depth == 0)
-		json_out_open(o, '{');
-	json_out_name(
-	    o, s->form->is_flat ? rest : change_groups(o, s->before, rest));
-	s->before = rest;
-	if (!s->form->has_metadata) {
-		buf_add_str(o->buf, json);
-		return;
-	}
-	json_out_open(o, '{');
-	json_out_name(o, "value");
-	buf_add_str(o->buf, json);
-	json_out_string_member(o, "category", slice(key, strcspn(key, "-")));
-	json_out_string_member(o, "title", slice_str(title));
-	json_out_bool_member(o, "drawChart", json[0] != '"');
-	json_out_close(o, '}');
+	assert(s->n < STATISTICS_MAX);
+	s->all[s->n] = (struct statistic){key, title, is_text, ""};
+	return s->all[s->n++].value;
 }
 
 static void
 add_number(
     struct statistics *s, const char *key, const char *title, uint64_t value)
 {
-	char json[VALUE_SIZE];
-
-	snprintf(json, sizeof(json), "%" PRIu64, value);
-	add_value(s, key, title, json);
+	snprintf(add_statistic(s, key, title, false), STATISTIC_SIZE,
+	    "%" PRIu64, value);
 }
 
 static void
 add_real(struct statistics *s, const char *key, const char *title, double value)
 {
-	char json[VALUE_SIZE];
-
-	snprintf(json, sizeof(json), "%.6g", value);
-	add_value(s, key, title, json);
+	snprintf(
+	    add_statistic(s, key, title, false), STATISTIC_SIZE, "%.6g", value);
 }
 
-/* Of letters that need no escapes. */
 static void
 add_text(
     struct statistics *s, const char *key, const char *title, const char *value)
 {
-	char json[VALUE_SIZE + 2];
-
-	snprintf(json, sizeof(json), "\"%s\"", value);
-	add_value(s, key, title, json);
+	snprintf(
+	    add_statistic(s, key, title, true), STATISTIC_SIZE, "%s", value);
 }
 
 static double
@@ -152,7 +81,7 @@ add_machine(struct statistics *s, const struct snapshot *now)
 {
 	const struct usage *u = &now->usage;
 	uint64_t used = u->disk_bytes - u->disk_free_bytes;
-	char usage[VALUE_SIZE];
+	char usage[STATISTIC_SIZE];
 
 	add_number(
 	    s, "sys-freeMem", "Free memory (bytes)", now->free_memory_bytes);
@@ -213,20 +142,14 @@ add_store(struct statistics *s, const struct snapshot *now)
 	    now->usage.library.cache_misses);
 }
 
-bool
-statistics_print(
-    struct buf *b, struct server *server, const struct statistics_form *form)
+void
+statistics_read(struct statistics *s, struct server *server)
 {
-	struct statistics s = {.out.buf = b, .form = form, .before = ""};
 	struct snapshot now;
 
 	snapshot_take(&now, server);
-	add_processes(&s, &now);
-	add_machine(&s, &now);
-	add_store(&s, &now);
-	if (s.out.depth == 0)
-		return false;
-	while (s.out.depth > 0)
-		json_out_close(&s.out, '}');
-	return true;
+	s->n = 0;
+	add_processes(s, &now);
+	add_machine(s, &now);
+	add_store(s, &now);
 }

@@ -1,9 +1,9 @@
 /*
- * statistics - how the node does, under the reference's keys.
+ * statistics - the node's figures, under Event Store's keys.
  *
- * One such as sys-drive-data-usage names the groups that the value is in, with
- * '-' between them.  Keys for things that Rill does not have are left out.  The
- * drive is called "data", since nobody need know the path of the data folder.
+ * A key such as sys-drive-data-usage is a path of groups, separated by '-'.
+ * Keys for things that Rill does not have are left out.  The drive is called
+ * "data", so that the path of the data folder stays private.
  */
 #ifndef FCGI_SERVICE_STATISTICS_H
 #define FCGI_SERVICE_STATISTICS_H
@@ -11,27 +11,27 @@
 #include <stdbool.h>
 #include <stddef.h>
 
-#include "store/base/slice.h"
-
-struct buf;
 struct request;
 struct server;
 
-struct statistics_form {
-	const struct slice *path; /* the groups to go down to */
-	size_t depth;
-	bool is_flat;      /* keys as they are, not grouped; depth is 0 */
-	bool has_metadata; /* each value with its title and category */
+#define STATISTIC_SIZE 48
+#define STATISTICS_MAX 64
+
+struct statistic {
+	const char *key, *title; /* static */
+	bool is_text;            /* which needs no escapes; else a number */
+	char value[STATISTIC_SIZE];
 };
 
-/* False: who asks may not see them, and the reply says so. */
+/* Those of a group follow each other. */
+struct statistics {
+	struct statistic all[STATISTICS_MAX];
+	size_t n;
+};
+
+/* Whether the client may see them.  Fails with ERR_DENIED. */
 bool statistics_may_look(struct request *);
 
-/*
- * Add them as JSON.  False, nothing added: no group is at this path.  A single
- * value has no path of its own, as with the reference.
- */
-bool statistics_print(
-    struct buf *, struct server *, const struct statistics_form *);
+void statistics_read(struct statistics *, struct server *);
 
 #endif

@@ -1,8 +1,9 @@
 /*
- * subscriber - the events of a feed that come behind a number.
+ * subscriber - a client that follows a stream or $all from a place onward.
  *
- * For readers that remember how far they are: in a stream the number is that of
- * the event, in $all it is the position.
+ * A place is an event's number in a stream, or its position in $all.  One that
+ * lies beyond the last event may be lost, as after a backup was restored: its
+ * subscriber would silently miss every event up to it.
  */
 #ifndef FCGI_SERVICE_SUBSCRIBER_H
 #define FCGI_SERVICE_SUBSCRIBER_H
@@ -11,66 +12,78 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "store/base/slice.h"
+#include "fcgi/service/read.h"
 
 struct entry;
 struct filter;
-struct options;
-struct request;
 
-#define FOLLOWING_ALL (-1) /* from the first event on */
-#define FOLLOWING_END (-2) /* only what is yet to come */
+#define SUBSCRIBER_START (-1) /* before the first event */
+#define SUBSCRIBER_END   (-2) /* after the last event there is now */
 
-struct following {
+/* How many events are read at a time, unless the protocol wants fewer. */
+#define SUBSCRIBER_PAGE 256
+
+/* How long a poll from beyond the last event waits for it, at least. */
+#define SUBSCRIBER_PATIENCE_S 3
+
+struct subscriber {
+	/* The protocol fills these in. */
 	struct slice stream; /* a name, or $all */
-	const struct options *options;
 	const struct filter *filter;
-	size_t most;       /* events at a time */
-	size_t most_bytes; /* of them, unless one alone has more */
-	int64_t after;     /* the reader's place; it moves past what was read */
-	bool by_position;  /* the reader's places are positions */
-	bool is_all;       /* no more events are there now */
-	bool is_missing;   /* the stream is not there, or soft-deleted */
-	bool starts_over;  /* the place was lost: it begins with the first */
-	bool may_be_lost;  /* which is not known yet: see below */
-	int64_t beyond;    /* the place behind all that are there */
+	struct read_options options;
+	size_t max_events, max_bytes; /* of a page */
+	int64_t after; /* the subscriber's place; it advances with each read */
+	/*
+	 * What becomes of a lost place.  True: the subscriber starts over.
+	 * False: it keeps the place if it is confirmed, and otherwise fails.
+	 */
+	bool may_start_over;
+	bool is_confirmed; /* the client knows that it has subscribed */
+	int64_t newest;    /* start this many events before SUBSCRIBER_END */
+	int64_t wake_ms, end_ms; /* when to run anyway, and to end; 0: never */
+	/* Append the events of the request's page to the reply's body. */
+	void (*print)(struct request *, struct subscriber *);
+
+	/* What the last read found. */
+	bool by_position;  /* places are positions */
+	bool is_caught_up; /* there are no more events for now */
+	bool is_missing;   /* the stream does not exist, or is soft-deleted */
+	bool starts_over;  /* the page begins with the first event */
+	bool may_be_lost;  /* a replica cannot tell yet whether the place is */
+	bool is_doubtful;  /* so the subscriber must not be confirmed yet */
+
+	int64_t next_back;       /* where the search for the newest goes on */
+	unsigned int idle_reads; /* in a row, that found nothing */
 };
 
-/* How long a place beyond the last event waits for it at least. */
-#define FOLLOWING_PATIENCE_S 3
+/*
+ * Read the next events into the request's page, as the client may see them.  A
+ * missing stream has no events.  If the request waits afterwards, a new event
+ * or a change of rights wakes it.
+ *
+ * Fails as read_consistently(), with the store's error, or with ERR_PAST_END.
+ */
+bool subscriber_read(struct request *, struct subscriber *);
 
 /*
- * For a long poll that begins at a place: whether that is not to be served,
- * since it may be lost.  The reply then is a 307 to the feed's first page, or
- * the request waits, see poll.h, since the events before it may still come.
+ * Print and send the page that was read, and read on until the subscriber has
+ * caught up or others should have a turn.  Then the request waits, unless it
+ * has failed or must end.  It has a place: see streaming.h.
  */
-bool following_refuses_place(struct request *, const struct following *);
+void subscriber_send(struct request *, struct subscriber *);
+
+/* The place of an event that was read. */
+int64_t subscriber_place(const struct subscriber *, const struct entry *);
 
 /*
- * Read the next events to the request's page, as who asks may see them.  What
- * is written from now on, and who may read, wakes a request that waits
- * afterwards. A stream that is not there is one without events.  False: the
- * reply says why not.
+ * Whether the place lies beyond the last event.  False if that cannot be read.
  */
-bool following_read(struct request *, struct following *);
+bool subscriber_is_past_end(struct request *, const struct subscriber *);
 
 /*
- * One step of looking for the newest events, which may lie far apart.  It reads
- * a page down from *next, FOLLOWING_END at first, and moves the reader's place
- * to before the events in it.  *wanted is how many are still to be found, and 0
- * when there are no more.  The request's page is left empty.  False: the reply
- * says what is wrong.
+ * Whether such a place is lost for certain.  In a cluster other nodes may have
+ * the events, so only a request that has waited for them can tell.
  */
-bool following_step_back(
-    struct request *, struct following *, int64_t *wanted, int64_t *next);
-
-/*
- * Read how long a reader would wait, which stays as it is if it does not say.
- * False: the reply says what is wrong.
- */
-bool following_read_timeout(struct request *, int64_t *ms, int64_t most);
-
-/* The number of an event that was read, by which a reader goes on behind it. */
-int64_t following_number(const struct following *, const struct entry *);
+bool subscriber_is_lost(struct request *);
 
 #endif

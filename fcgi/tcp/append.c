@@ -1,95 +1,103 @@
 /*
- * append - appends, deletions and commits of the TCP protocol, all of a
- * connection in one call.
+ * append - a TCP connection's appends, deletions and commits, all in one call.
  *
- * A transaction comes whole, when it is committed: its start, its writes, and
- * the commit, one behind the other.
+ * The gateway holds a transaction back until it is committed, and then sends
+ * its start, its writes and the commit in a row.
  */
 #include "config.h"
 
-#include <stdio.h>
-
-#include "fcgi/grpc/append_messages.h"
-#include "fcgi/http/routes.h"
 #include "fcgi/server/request.h"
 #include "fcgi/server/server.h"
-#include "fcgi/service/batch_call.h"
+#include "fcgi/service/batch_append.h"
+#include "fcgi/service/master.h"
+#include "fcgi/tcp/commands.h"
+#include "fcgi/tcp/errors.h"
 #include "fcgi/tcp/messages.h"
 #include "fcgi/tcp/relay.h"
 #include "store/base/conf.h"
 #include "store/events/message.h"
 #include "store/streams/refusal.h"
 
-/* No more than one append is open at a time. */
+/* The id of the incomplete append; there is never more than one. */
 static const struct guid the_open_one;
 
+/* An append of the call, with what its response needs. */
+struct tcp_write {
+	struct batch_append base;
+	struct relay request; /* without its payload */
+	int64_t transaction;
+};
+
 static struct batch_append *
-begin_write(struct batching *b, struct request *r, ProtobufCBinaryData stream,
+begin_write(struct batch_call *b, struct request *r, ProtobufCBinaryData stream,
     int64_t expected)
 {
 	struct batch_append *a =
-	    batching_begin(b, r->who, &the_open_one, message_text(stream));
+	    batch_append_begin(b, r->who, &the_open_one, message_text(stream));
 
 	a->append.expected = expected;
 	if (expected < EXPECT_ANY && expected != EXPECT_STREAM)
-		batching_refuse(a,
+		batch_append_refuse(a,
 		    "The expected version must be an event number, -1 (no "
 		    "stream), -2 (any) or -4 (the stream exists).");
 	return a;
 }
 
-/* One that is only there to be refused, in its turn. */
+/*
+ * A malformed request is queued as a refused append, to be answered in order.
+ */
 static struct batch_append *
-begin_malformed(struct batching *b, struct request *r)
+begin_malformed(struct batch_call *b, struct request *r)
 {
 	struct batch_append *a =
-	    batching_begin(b, r->who, &the_open_one, slice_str("?"));
+	    batch_append_begin(b, r->who, &the_open_one, slice_str("?"));
 
-	batching_refuse(a, RELAYED_MALFORMED);
+	batch_append_refuse(a, RELAY_MALFORMED);
 	return a;
 }
 
 static void
-take_event(struct batch_append *a, const Pb__TcpNewEvent *m)
+decode_event(struct batch_append *a, const Pb__TcpNewEvent *m)
 {
 	char text[GUID_TEXT_LEN + 1];
-	struct body_event ev;
+	struct sent_event ev;
 	struct guid id;
 
 	if (m == NULL || m->id.len != sizeof(id.b)) {
-		batching_refuse(a,
+		batch_append_refuse(a,
 		    "An event is malformed, or its id is not 16 bytes long.");
 		return;
 	}
-	id = tcp_answer_guid(m->id.data);
+	id = tcp_message_guid(m->id.data);
 	guid_print(text, &id);
-	ev = (struct body_event){.id = slice(text, GUID_TEXT_LEN),
+	ev = (struct sent_event){.id = slice(text, GUID_TEXT_LEN),
 	    .type = message_text(m->type),
 	    .data = message_text(m->data),
 	    .metadata = message_text(m->metadata)};
-	a->result = proposed_add_bytes(&a->body, &ev, (m->is_json & 1) != 0);
+	a->result =
+	    new_events_add_bytes(&a->events, &ev, (m->is_json & 1) != 0);
 }
 
 static void
-take_events(struct batch_append *a, const ProtobufCBinaryData *events, size_t n,
-    struct page *pg)
+decode_events(struct batch_append *a, const ProtobufCBinaryData *events,
+    size_t n, struct page *pg)
 {
 	size_t i;
 
 	for (i = 0; i < n && a->result == ERR_OK; i++)
-		take_event(a, message_read(&pb__tcp_new_event__descriptor,
-				  message_text(events[i]), pg));
+		decode_event(a, message_read(&pb__tcp_new_event__descriptor,
+				    message_text(events[i]), pg));
 }
 
 static void
 insist_on_master(struct batch_append *a, struct request *r, bool needs_master)
 {
-	if (a->result == ERR_OK && needs_master && relayed_is_replica(r))
+	if (a->result == ERR_OK && needs_master && master_is_elsewhere(r, NULL))
 		a->result = ERR_NOT_MASTER;
 }
 
 static struct batch_append *
-take_append(struct batching *b, struct request *r, const struct relay *m)
+decode_append(struct batch_call *b, struct request *r, const struct relay *m)
 {
 	const Pb__TcpAppend *p =
 	    message_read(&pb__tcp_append__descriptor, m->payload, r->page);
@@ -99,17 +107,17 @@ take_append(struct batching *b, struct request *r, const struct relay *m)
 		return begin_malformed(b, r);
 	a = begin_write(b, r, p->stream, p->expected);
 	insist_on_master(a, r, p->needs_master);
-	batching_count_bytes(b, a, m->payload.n);
-	take_events(a, p->events, p->n_events, r->page);
+	batch_append_count(a, m->payload.n);
+	decode_events(a, p->events, p->n_events, r->page);
 	return a;
 }
 
 /*
- * A deletion's id is made of its ticket.  So when the gateway repeats it, it
- * does not delete what was appended behind it.
+ * A deletion's id comes from its ticket.  If the gateway repeats it, it
+ * therefore does not delete events that were appended afterwards.
  */
 static struct batch_append *
-take_change(struct batching *b, struct request *r, const struct relay *m)
+decode_change(struct batch_call *b, struct request *r, const struct relay *m)
 {
 	const Pb__TcpStreamChange *p = message_read(
 	    &pb__tcp_stream_change__descriptor, m->payload, r->page);
@@ -130,96 +138,67 @@ take_change(struct batching *b, struct request *r, const struct relay *m)
 }
 
 static void
-take_part(struct batching *b, struct request *r, struct batch_append *a,
-    const struct relay *m)
+decode_part(struct request *r, struct batch_append *a, const struct relay *m)
 {
 	const Pb__TcpTransactionWrite *p = message_read(
 	    &pb__tcp_transaction_write__descriptor, m->payload, r->page);
 
-	batching_count_bytes(b, a, m->payload.n);
+	batch_append_count(a, m->payload.n);
 	if (p == NULL)
-		batching_refuse(a, RELAYED_MALFORMED);
+		batch_append_refuse(a, RELAY_MALFORMED);
 	else
-		take_events(a, p->events, p->n_events, r->page);
+		decode_events(a, p->events, p->n_events, r->page);
 }
 
 static void
-take_commit(struct request *r, struct batch_append *a, const struct relay *m)
+decode_commit(struct request *r, struct batch_append *a, const struct relay *m)
 {
 	const Pb__TcpCommit *p =
 	    message_read(&pb__tcp_commit__descriptor, m->payload, r->page);
 
 	if (p == NULL) {
-		batching_refuse(a, RELAYED_MALFORMED);
+		batch_append_refuse(a, RELAY_MALFORMED);
 		return;
 	}
-	a->transaction = p->transaction;
+	((struct tcp_write *)a)->transaction = p->transaction;
 	insist_on_master(a, r, p->needs_master);
 }
 
-/* A batch_voice's take. */
 static bool
-take_write(struct batching *b, struct request *r, struct slice message)
+decode_write(struct batch_call *b, struct request *r, struct slice message)
 {
-	struct batch_append *a = batching_find(b, &the_open_one);
+	struct batch_append *a = batch_append_find(b, &the_open_one);
 	struct relay m = {.command = TCP_NOTHING};
 
 	relay_read(&m, message);
 	if (a == NULL && m.command == TCP_APPEND)
-		a = take_append(b, r, &m);
+		a = decode_append(b, r, &m);
 	else if (a == NULL && (m.command == TCP_DELETE ||
 				  m.command == TCP_TRANSACTION_START))
-		a = take_change(b, r, &m);
+		a = decode_change(b, r, &m);
 	else if (a != NULL && m.command == TCP_TRANSACTION_WRITE)
-		take_part(b, r, a, &m);
+		decode_part(r, a, &m);
 	else if (a != NULL && m.command == TCP_TRANSACTION_COMMIT)
-		take_commit(r, a, &m);
+		decode_commit(r, a, &m);
 	else
-		return reply_refuse_why(
-		    &r->reply, 400, "Bad Request", RELAYED_MALFORMED);
-	a->request = (struct relay){m.command, m.flags, m.note, slice("", 0)};
+		return fail_because(r, ERR_INVALID, RELAY_MALFORMED);
+	((struct tcp_write *)a)->request =
+	    (struct relay){m.command, m.flags, m.note, slice("", 0)};
 	if (m.command != TCP_TRANSACTION_START &&
 	    m.command != TCP_TRANSACTION_WRITE)
-		batching_complete(b, a);
+		batch_append_complete(a);
 	return true;
 }
 
-/* False: the protocol has no result for it. */
-static bool
-find_result(enum err e, Pb__TcpResult *result)
-{
-	static const struct {
-		enum err err;
-		Pb__TcpResult result;
-	} results[] = {
-	    {ERR_OK, PB__TCP_RESULT__TCP_DONE},
-	    {ERR_WRONG_VERSION, PB__TCP_RESULT__TCP_WRONG_VERSION},
-	    {ERR_DELETED, PB__TCP_RESULT__TCP_DELETED},
-	    {ERR_DENIED, PB__TCP_RESULT__TCP_DENIED},
-	    /* It may have been written; the client sends it again. */
-	    {ERR_NOT_ACKED, PB__TCP_RESULT__TCP_TIMED_OUT},
-	    {ERR_UNAVAILABLE, PB__TCP_RESULT__TCP_TIMED_OUT},
-	    {ERR_NO_MASTER, PB__TCP_RESULT__TCP_TIMED_OUT},
-	    {ERR_BUSY, PB__TCP_RESULT__TCP_TIMED_OUT},
-	    {ERR_BEHIND, PB__TCP_RESULT__TCP_TIMED_OUT},
-	};
-	const size_t n = sizeof(results) / sizeof(results[0]);
-	size_t i = 0;
-
-	while (i < n && results[i].err != e)
-		i++;
-	if (i < n)
-		*result = results[i].result;
-	return i < n;
-}
-
 static void
-print_refusal(struct request *r, const struct batch_append *a, enum err e)
+print_refusal(struct request *r, const struct tcp_write *w)
 {
+	const struct batch_append *a = &w->base;
+	enum err e = a->result;
 	struct buf why = {0};
 
-	if (a->body.why[0] != '\0')
-		buf_add_str(&why, a->body.why);
+	if (a->events.why[0] != '\0')
+		buf_add_str(&why, a->events.why);
 	else if (e == ERR_TOO_LARGE && !a->was_tried)
 		buf_printf(&why,
 		    "An append can be at most %zu bytes: see max_body_bytes in "
@@ -228,9 +207,8 @@ print_refusal(struct request *r, const struct batch_append *a, enum err e)
 	else if (e == ERR_INVALID || e == ERR_TOO_LARGE)
 		refusal_explain(&why, &a->append, e);
 	else
-		buf_add_str(&why,
-		    reply_failure(e) != NULL ? reply_failure(e) : err_text(e));
-	tcp_answer_refusal(&r->reply.body, a->request.note, buf_slice(&why));
+		buf_add_str(&why, failure_cause(e));
+	tcp_message_refusal(&r->reply.body, w->request.note, buf_slice(&why));
 	buf_fini_part(&why, &r->reply.body);
 }
 
@@ -253,7 +231,7 @@ set_appended(Pb__TcpAppended *m, const struct append *a)
 
 static void
 print_deleted(
-    struct buf *b, const struct batch_append *a, const Pb__TcpAppended *as)
+    struct buf *b, const struct tcp_write *a, const Pb__TcpAppended *as)
 {
 	Pb__TcpDeleted m = PB__TCP_DELETED__INIT;
 
@@ -262,15 +240,15 @@ print_deleted(
 	m.commit = m.prepare = as->commit;
 	m.has_current = as->has_current;
 	m.current = as->current;
-	tcp_answer_add(b, tcp_answer_to(&a->request), &m.base);
+	tcp_message_add(b, tcp_response_head(&a->request), &m.base);
 }
 
 static void
 print_committed(
-    struct buf *b, const struct batch_append *a, const Pb__TcpAppended *as)
+    struct buf *b, const struct tcp_write *a, const Pb__TcpAppended *as)
 {
 	Pb__TcpCommitted m = PB__TCP_COMMITTED__INIT;
-	struct relay head = tcp_answer_to(&a->request);
+	struct relay head = tcp_response_head(&a->request);
 
 	if (as->result == PB__TCP_RESULT__TCP_TIMED_OUT)
 		head.flags = RELAY_OPEN;
@@ -280,42 +258,40 @@ print_committed(
 	m.last = as->last;
 	m.has_commit = m.has_prepare = as->has_commit;
 	m.commit = m.prepare = as->commit;
-	tcp_answer_add(b, head, &m.base);
+	tcp_message_add(b, head, &m.base);
 }
 
-/* A batch_voice's answer. */
 static void
-print_outcome(struct request *r, const struct batch_append *a, enum err e)
+print_outcome(struct request *r, const struct batch_append *base)
 {
+	const struct tcp_write *a = (const struct tcp_write *)base;
+	enum err e = base->result;
 	Pb__TcpAppended m = PB__TCP_APPENDED__INIT;
 	struct buf *b = &r->reply.body;
 
 	if (e == ERR_NOT_MASTER) {
-		relayed_name_master(r, a->request.note);
+		relay_redirect(r, a->request.note);
 		return;
 	}
-	if (!find_result(e, &m.result)) {
-		print_refusal(r, a, e);
+	m.result = tcp_results_of(e)->write;
+	if (e != ERR_OK && m.result == 0) {
+		print_refusal(r, a);
 		return;
 	}
-	set_appended(&m, &a->append);
+	set_appended(&m, &base->append);
 	if (a->request.command == TCP_DELETE)
 		print_deleted(b, a, &m);
 	else if (a->request.command == TCP_TRANSACTION_COMMIT)
 		print_committed(b, a, &m);
 	else
-		tcp_answer_add(b, tcp_answer_to(&a->request), &m.base);
+		tcp_message_add(b, tcp_response_head(&a->request), &m.base);
 }
 
-static void
-serve_writes(struct request *r)
+void
+tcp_serve_writes(struct request *r)
 {
-	static const struct batch_voice voice = {take_write, print_outcome};
+	static const struct batch_codec codec = {
+	    sizeof(struct tcp_write), decode_write, print_outcome};
 
-	batch_call_serve(r, &voice);
+	batch_append_serve(r, &codec);
 }
-
-const struct resource h_tcp_write_resources[] = {
-    {RELAY_WRITE, CALL(RESOURCE_WAITS, serve_writes)},
-    {.path = NULL},
-};

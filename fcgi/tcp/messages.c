@@ -1,6 +1,6 @@
 #include "config.h"
 
-#include "fcgi/http/entry.h"
+#include "fcgi/server/request.h"
 #include "fcgi/tcp/messages.h"
 #include "store/base/clock.h"
 #include "store/events/message.h"
@@ -10,7 +10,7 @@
 #define DOTNET_1970 (INT64_C(621355968000000000) + (INT64_C(1) << 62))
 
 void
-tcp_answer_add(struct buf *b, struct relay head, const ProtobufCMessage *m)
+tcp_message_add(struct buf *b, struct relay head, const ProtobufCMessage *m)
 {
 	uint8_t *to;
 
@@ -21,7 +21,7 @@ tcp_answer_add(struct buf *b, struct relay head, const ProtobufCMessage *m)
 }
 
 struct relay
-tcp_answer_to(const struct relay *request)
+tcp_response_head(const struct relay *request)
 {
 	return (struct relay){
 	    .command = request->command == TCP_READ_FILTERED_BACK
@@ -31,22 +31,13 @@ tcp_answer_to(const struct relay *request)
 }
 
 void
-tcp_answer_refusal(struct buf *b, uint64_t note, struct slice why)
+tcp_message_refusal(struct buf *b, uint64_t note, struct slice why)
 {
 	relay_add(b, &(struct relay){TCP_BAD_REQUEST, 0, note, why});
 }
 
-void
-tcp_answer_dropped(struct buf *b, Pb__TcpDropped__Reason reason)
-{
-	Pb__TcpDropped m = PB__TCP_DROPPED__INIT;
-
-	m.reason = reason;
-	tcp_answer_add(b, (struct relay){.command = TCP_DROPPED}, &m.base);
-}
-
 int64_t
-tcp_answer_number(unsigned int flags, int64_t number)
+tcp_message_number(unsigned int flags, int64_t number)
 {
 	return (flags & RELAY_NARROW) != 0 && number == EVENT_NUMBER_TOMB
 		   ? INT32_MAX
@@ -54,7 +45,7 @@ tcp_answer_number(unsigned int flags, int64_t number)
 }
 
 struct guid
-tcp_answer_guid(const unsigned char b[16])
+tcp_message_guid(const unsigned char b[16])
 {
 	struct guid id = {{b[3], b[2], b[1], b[0], b[5], b[4], b[7], b[6]}};
 
@@ -67,13 +58,13 @@ static void
 set_record(Pb__TcpRecord *m, struct guid *id, const struct event *ev,
     struct slice stream)
 {
-	*id = tcp_answer_guid(ev->id.b);
+	*id = tcp_message_guid(ev->id.b);
 	*m = (Pb__TcpRecord)PB__TCP_RECORD__INIT;
 	m->stream = message_bytes(stream);
 	m->number = ev->number;
 	m->id = message_bytes(slice(id->b, sizeof(id->b)));
 	m->type = message_bytes(ev->type);
-	m->is_json = m->metadata_is_json = entry_data_is_json(ev);
+	m->is_json = m->metadata_is_json = event_data_is_json(ev);
 	m->data = message_bytes(ev->data);
 	m->metadata = message_bytes(ev->metadata);
 	m->created = (int64_t)((uint64_t)DOTNET_1970 + (uint64_t)ev->created);
@@ -82,14 +73,14 @@ set_record(Pb__TcpRecord *m, struct guid *id, const struct event *ev,
 
 /* Of a link that was followed the event is what it leads to. */
 void
-tcp_answer_set_event(
+tcp_message_set_event(
     struct tcp_event *t, unsigned int flags, const struct entry *e)
 {
 	t->message = (Pb__TcpEvent)PB__TCP_EVENT__INIT;
 	if (e->link != LINK_BROKEN) {
 		set_record(&t->event, &t->event_id, entry_subject(e),
 		    entry_subject_stream(e));
-		t->event.number = tcp_answer_number(flags, t->event.number);
+		t->event.number = tcp_message_number(flags, t->event.number);
 		t->message.event = &t->event;
 	}
 	if (e->link != LINK_NONE) {
@@ -99,7 +90,7 @@ tcp_answer_set_event(
 }
 
 void
-tcp_answer_set_position(struct tcp_event *t, const struct entry *e)
+tcp_message_set_position(struct tcp_event *t, const struct entry *e)
 {
 	t->message.has_commit = t->message.has_prepare = true;
 	t->message.commit = t->message.prepare =

@@ -3,14 +3,29 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "fcgi/server/request.h"
+#include "fcgi/server/server.h"
+#include "fcgi/service/read.h"
+#include "fcgi/tcp/errors.h"
 #include "fcgi/tcp/messages.h"
 #include "fcgi/tcp/read.h"
+#include "fcgi/tcp/relay.h"
 #include "store/base/alloc.h"
 #include "store/events/expression.h"
+#include "store/events/filter.h"
 #include "store/events/message.h"
 #include "store/events/page.h"
+#include "store/node/role.h"
+#include "store/node/store.h"
+#include "store/node/submit.h"
+#include "store/streams/reading.h"
 
 #define NEWEST (-1) /* as a number, and as a position */
+
+/*
+ * The bytes of a page, unless one event has more; the client asks for the rest.
+ */
+#define PAGE_BYTES ((size_t)16 << 20)
 
 static void
 refuse_read(struct tcp_read *t, const char *why)
@@ -162,7 +177,7 @@ read_request(struct tcp_read *t, struct slice s, struct page *pg)
 }
 
 bool
-tcp_read_init(struct tcp_read *t, const struct relay *m, struct page *pg)
+tcp_read_decode(struct tcp_read *t, const struct relay *m, struct page *pg)
 {
 	bool is_read;
 
@@ -203,9 +218,9 @@ list_events(const struct tcp_read *t)
 	e.list = xmalloc((e.n + 1) * sizeof(*e.list));
 	for (i = 0; i < e.n; i++) {
 		entry = page_entry(pg, t->reading.is_back ? e.n - 1 - i : i);
-		tcp_answer_set_event(&e.all[i], t->request.flags, entry);
+		tcp_message_set_event(&e.all[i], t->request.flags, entry);
 		if (t->is_all)
-			tcp_answer_set_position(&e.all[i], entry);
+			tcp_message_set_position(&e.all[i], entry);
 		e.list[i] = &e.all[i].message;
 	}
 	return e;
@@ -219,22 +234,13 @@ answer_event(
 	Pb__TcpEvent none = PB__TCP_EVENT__INIT;
 
 	m.event = e->n > 0 ? e->list[0] : &none;
-	if (t->outcome == ERR_NO_EVENT)
-		m.result = PB__TCP_EVENT_READ__RESULT__NO_EVENT;
-	else if (t->outcome == ERR_NO_STREAM)
-		m.result = PB__TCP_EVENT_READ__RESULT__NO_STREAM;
-	else if (t->outcome == ERR_DELETED)
-		m.result = PB__TCP_EVENT_READ__RESULT__DELETED;
-	else if (t->outcome == ERR_DENIED)
-		m.result = PB__TCP_EVENT_READ__RESULT__DENIED;
-	else if (t->outcome != ERR_OK)
-		m.result = PB__TCP_EVENT_READ__RESULT__FAILED;
+	m.result = tcp_results_of(t->outcome)->event;
 	m.has_why = t->outcome == ERR_INVALID;
 	m.why = message_bytes(slice_str(t->why));
-	tcp_answer_add(b, tcp_answer_to(&t->request), &m.base);
+	tcp_message_add(b, tcp_response_head(&t->request), &m.base);
 }
 
-/* Where to go on: not among numbers that are hidden, nor beyond the last. */
+/* The next number to read: neither a hidden one nor beyond the last. */
 static void
 set_next(Pb__TcpStreamRead *m, const struct reading *rd)
 {
@@ -263,22 +269,17 @@ answer_stream(
 	m.next = m.last = -1;
 	m.is_end = true;
 	m.last_position = (int64_t)t->end;
-	if (t->outcome == ERR_OK) {
+	m.result = tcp_results_of(t->outcome)->stream;
+	if (t->outcome == ERR_OK)
 		set_next(&m, &t->reading);
-	} else if (t->outcome == ERR_NO_STREAM) {
-		m.result = PB__TCP_STREAM_READ__RESULT__NO_STREAM;
-		m.last = t->reading.source.stream.last; /* if it was deleted */
-	} else if (t->outcome == ERR_DELETED) {
-		m.result = PB__TCP_STREAM_READ__RESULT__DELETED;
-		m.last = tcp_answer_number(t->request.flags, EVENT_NUMBER_TOMB);
-	} else {
-		m.result = t->outcome == ERR_DENIED
-			       ? PB__TCP_STREAM_READ__RESULT__DENIED
-			       : PB__TCP_STREAM_READ__RESULT__FAILED;
-	}
+	else if (t->outcome == ERR_NO_STREAM) /* it may be soft-deleted */
+		m.last = t->reading.source.stream.last;
+	else if (t->outcome == ERR_DELETED)
+		m.last =
+		    tcp_message_number(t->request.flags, EVENT_NUMBER_TOMB);
 	m.has_why = t->outcome == ERR_INVALID;
 	m.why = message_bytes(slice_str(t->why));
-	tcp_answer_add(b, tcp_answer_to(&t->request), &m.base);
+	tcp_message_add(b, tcp_response_head(&t->request), &m.base);
 }
 
 static void
@@ -321,7 +322,7 @@ answer_filtered(
 	m.result = all->result;
 	m.has_why = all->has_why;
 	m.why = all->why;
-	tcp_answer_add(b, tcp_answer_to(&t->request), &m.base);
+	tcp_message_add(b, tcp_response_head(&t->request), &m.base);
 }
 
 static void
@@ -336,20 +337,17 @@ answer_all(struct buf *b, const struct tcp_read *t, const struct told_events *e)
 	m.next_commit = m.next_prepare = -1;
 	if (t->outcome == ERR_OK)
 		set_positions(&m, t, e->n == 0);
-	else
-		m.result = t->outcome == ERR_DENIED
-			       ? PB__TCP_ALL_RESULT__TCP_ALL_DENIED
-			       : PB__TCP_ALL_RESULT__TCP_ALL_FAILED;
+	m.result = tcp_results_of(t->outcome)->all;
 	m.has_why = t->outcome == ERR_INVALID;
 	m.why = message_bytes(slice_str(t->why));
 	if (t->request.command >= TCP_READ_FILTERED)
 		answer_filtered(b, t, &m);
 	else
-		tcp_answer_add(b, tcp_answer_to(&t->request), &m.base);
+		tcp_message_add(b, tcp_response_head(&t->request), &m.base);
 }
 
 void
-tcp_read_answer(struct buf *b, const struct tcp_read *t)
+tcp_read_print(struct buf *b, const struct tcp_read *t)
 {
 	struct told_events e = list_events(t);
 
@@ -361,4 +359,108 @@ tcp_read_answer(struct buf *b, const struct tcp_read *t)
 		answer_stream(b, t, &e);
 	free(e.all);
 	free(e.list);
+}
+
+/* A run_body_f, with a struct reading: its one event. */
+static enum err
+find_event(struct txn *tx, void *reading)
+{
+	struct reading *rd = reading;
+	struct source *s = &rd->source;
+	enum err e;
+
+	page_reset(rd->page);
+	if ((e = source_open(tx, s)) != ERR_OK)
+		return e;
+	return source_event(
+	    tx, s, rd->at_end ? s->stream.last : rd->from, rd->page);
+}
+
+/* False: the request has failed, with an error that no result stands for. */
+static bool
+run_reading(struct request *r, struct tcp_read *t)
+{
+	struct read_options o = {
+	    .require_master = t->needs_master, .min_position = -1};
+	struct consistent_read read = {
+	    .options = &o, .body = find_event, .arg = &t->reading};
+	enum err e;
+
+	if (!(t->request.command == TCP_READ_EVENT
+		    ? read_consistently(r, &read)
+		    : read_page_within(r, &read, PAGE_BYTES)))
+		return false;
+	e = t->outcome = read.outcome;
+	return e == ERR_OK ||
+	       (e != ERR_INVALID && tcp_results_of(e)->event != 0) ||
+	       read_fail(r, e);
+}
+
+static bool
+is_beyond(const struct tcp_read *t)
+{
+	const struct reading *rd = &t->reading;
+
+	return t->outcome == ERR_OK && t->is_all && !rd->is_back &&
+	       rd->from > rd->source.beyond;
+}
+
+/*
+ * Refuse a position beyond the end: a catch-up subscription that brings one
+ * from another server would skip events without knowing.  A replica may only be
+ * behind, so it catches up first.
+ */
+static bool
+check_position(struct request *r, struct tcp_read *t)
+{
+	struct store *st = r->server->store;
+	enum err e = ERR_OK;
+
+	if (is_beyond(t) && role_has_peers(store_role(st)) &&
+	    (e = submit_catch_up(st)) == ERR_OK && !run_reading(r, t))
+		return false;
+	if (e != ERR_OK)
+		return fail_with(r, e);
+	if (is_beyond(t)) {
+		t->outcome = ERR_INVALID;
+		snprintf(t->why, sizeof(t->why),
+		    "This position is past the end of $all. To translate a "
+		    "position from another server, use rillctl migrate "
+		    "--reader.");
+	}
+	return true;
+}
+
+static bool
+carry_out_read(struct request *r, struct tcp_read *t)
+{
+	struct source *s = &t->reading.source;
+
+	s->who = r->who;
+	if (t->outcome != ERR_OK)
+		return true;
+	if (t->is_all)
+		return run_reading(r, t) && check_position(r, t);
+	if (slice_is(s->name, "$all")) { /* it has no event numbers */
+		s->stream.last = EVENT_NUMBER_NONE;
+		t->outcome = ERR_NO_STREAM;
+		return true;
+	}
+	if (!read_check_name(r, s->name) || !run_reading(r, t))
+		return false;
+	if (t->request.command != TCP_READ_EVENT)
+		run_read_end(r->server->store, &t->end); /* 0 on failure */
+	return true;
+}
+
+void
+tcp_serve_read(struct request *r, const struct relay *m)
+{
+	struct tcp_read t;
+
+	if (!tcp_read_decode(&t, m, r->page))
+		fail_because(r, ERR_INVALID, RELAY_MALFORMED);
+	else if (carry_out_read(r, &t))
+		tcp_read_print(&r->reply.body, &t);
+	tcp_read_fini(&t);
 }

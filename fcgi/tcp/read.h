@@ -19,6 +19,11 @@
 #include "store/events/filter.h"
 #include "store/streams/reading.h"
 
+struct request;
+
+/* Answer a request to read an event, a stream or $all. */
+void tcp_serve_read(struct request *, const struct relay *);
+
 struct tcp_read {
 	struct relay request;
 	struct reading reading; /* all but who asks is filled in */
@@ -36,15 +41,14 @@ struct tcp_read {
 };
 
 /*
- * Take a request to read apart; the page is room for that, and then for the
- * events.  False: it is malformed, or memory ran out.  Else the outcome may be
- * ERR_INVALID already.  Pair with tcp_read_fini() in either case.
+ * Its steps, which need no store.  The page is scratch memory for decoding, and
+ * then gets the events.  False: the request is malformed, or memory ran out.
+ * Otherwise the outcome may be ERR_INVALID already.  Call tcp_read_fini() in
+ * either case.
  */
-bool tcp_read_init(struct tcp_read *, const struct relay *, struct page *);
+bool tcp_read_decode(struct tcp_read *, const struct relay *, struct page *);
+void tcp_read_print(struct buf *, const struct tcp_read *);
 void tcp_read_fini(struct tcp_read *);
-
-/* Add its answer. */
-void tcp_read_answer(struct buf *, const struct tcp_read *);
 
 /*
  * Fill a whole filter, as expression_to_filter() does; the page is room for

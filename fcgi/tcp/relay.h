@@ -1,8 +1,6 @@
 /*
- * relay - what all requests of the TCP protocol share; see protocol/relay.h.
- *
- * What is refused as a gRPC call, the gateway turns into BadRequest,
- * NotAuthenticated or NotHandled.
+ * relay - requests of TCP clients, as the gateway relays them in gRPC calls:
+ * see protocol/relay.h.
  */
 #ifndef FCGI_TCP_RELAY_H
 #define FCGI_TCP_RELAY_H
@@ -14,23 +12,22 @@
 
 struct request;
 
-#define RELAYED_MALFORMED "The message is malformed."
+#define RELAY_MALFORMED "The message is malformed."
 
-/* Read the call's one message.  False: the reply says what is wrong. */
-bool relayed_read(struct request *, struct relay *);
-
-/* Take its payload apart, in the page.  NULL: the reply says that it cannot be.
- */
-void *relayed_message(
-    struct request *, const struct relay *, const ProtobufCMessageDescriptor *);
-
-/* Whether another node is known to be the master. */
-bool relayed_is_replica(const struct request *);
+/* Read the call's only message.  Fails as call_read_only(). */
+bool relay_receive(struct request *, struct relay *);
 
 /*
- * Add NotHandled to the body of the reply: where the master is, or else that
- * the client is to try again.
+ * Decode its payload into the request's page.  NULL: it has failed with
+ * ERR_INVALID.
  */
-void relayed_name_master(struct request *, uint64_t note);
+void *relay_decode(
+    struct request *, const struct relay *, const ProtobufCMessageDescriptor *);
+
+/*
+ * Append NotHandled to the reply.  It names the master, or if none is known
+ * tells the client to try again.
+ */
+void relay_redirect(struct request *, uint64_t note);
 
 #endif

@@ -1,181 +1,161 @@
 /*
- * subscription - a subscription of the TCP protocol: the events that come from
- * now on.  To catch up with older ones, clients read them by themselves.
+ * subscription - a TCP client's subscription: the events from now on.  To catch
+ * up with older ones, clients read them separately.
  */
 #include "config.h"
 
-#include "fcgi/grpc/errors.h"
-#include "fcgi/grpc/read_request.h"
-#include "fcgi/http/feed.h"
-#include "fcgi/http/options.h"
-#include "fcgi/http/routes.h"
+#include <stdlib.h>
+
 #include "fcgi/server/callers.h"
 #include "fcgi/server/request.h"
 #include "fcgi/server/server.h"
-#include "fcgi/service/sending.h"
 #include "fcgi/service/subscriber.h"
+#include "fcgi/tcp/commands.h"
+#include "fcgi/tcp/errors.h"
 #include "fcgi/tcp/messages.h"
 #include "fcgi/tcp/read.h"
 #include "fcgi/tcp/relay.h"
 #include "store/base/alloc.h"
+#include "store/events/filter.h"
 #include "store/events/message.h"
-#include "store/node/run.h"
 
-/* At a time, at most: a client that does not read holds them in memory. */
-#define EVENTS 256
-#define BYTES  ((size_t)64 << 10)
+/* Of a page: a client that does not read holds it in the worker's memory. */
+#define PAGE_BYTES ((size_t)64 << 10)
 
-/* One run of the call, from when it is due until it waits. */
-struct run {
-	struct sending sending;
-	struct read_call *call;
-	bool is_missing; /* the stream is not there */
+struct tcp_subscription {
+	struct subscriber subscriber; /* first, so each leads to the other */
+	struct filter filter;
+	unsigned int flags; /* of the relayed request */
+	int64_t window; /* positions between checkpoints; 0: it wants none */
+	int64_t checkpoint; /* the last one */
+	char stream[STREAM_MAX_META_NAME];
 };
 
-/* A bookmark is one more than the place that comes next, so never 0. */
+/*
+ * The head of a message after which the gateway would resume behind this place.
+ * Its bookmark is the place plus 2, so that it is never 0.
+ */
 static struct relay
-head_before(unsigned int command, int64_t next)
+head_at(unsigned int command, int64_t place)
 {
 	return (struct relay){.command = command,
 	    .flags = RELAY_MORE,
-	    .note = (uint64_t)next + 1};
-}
-
-/* False: the reply says what is wrong. */
-static bool
-begin_call(struct request *r)
-{
-	char why[PATTERN_WHY_SIZE];
-	const Pb__TcpSubscribe *m;
-	struct read_call *c;
-	struct relay request;
-
-	if (!relayed_read(r, &request) ||
-	    (m = relayed_message(
-		 r, &request, &pb__tcp_subscribe__descriptor)) == NULL)
-		return false;
-	c = r->reading = xcalloc(1, sizeof(*c));
-	buf_add_slice(&c->name,
-	    m->stream.len > 0 ? message_text(m->stream) : slice_str("$all"));
-	c->stream = buf_slice(&c->name);
-	c->is_all = slice_is(c->stream, "$all");
-	c->resolve_links = m->resolve_links;
-	c->relay_flags = request.flags;
-	c->has_begun = request.note != 0;
-	c->at_end = !c->has_begun;
-	c->from = c->at_end ? 0 : (int64_t)((request.note - 1) & INT64_MAX);
-	c->checkpoint = c->from - 1;
-	r->live = (struct live){.beat_ms = INT64_MAX, .end_ms = INT64_MAX};
-	if (request.command != TCP_SUBSCRIBE_FILTERED)
-		return feed_check_name(r, c->stream);
-	if (c->is_all && m->checkpoint_interval > 0)
-		c->window = (uint64_t)m->checkpoint_interval;
-	return feed_check_name(r, c->stream) &&
-	       (tcp_read_filter(m->filter, &c->filter, r->page, why) ||
-		   reply_refuse_why(&r->reply, 400, "Bad Request", why));
-}
-
-/* A place that was lost is kept: the client has seen its number. */
-static bool
-read_news(struct sending *s)
-{
-	struct run *run = (struct run *)s;
-	struct read_call *c = run->call;
-	struct options o = {
-	    .resolve_links = c->resolve_links, .min_position = -1};
-	struct following f = {.stream = c->stream,
-	    .options = &o,
-	    .filter = &c->filter,
-	    .most = EVENTS,
-	    .most_bytes = BYTES,
-	    .after = c->at_end ? FOLLOWING_END : c->from - 1};
-
-	if (!following_read(s->request, &f))
-		return false;
-	if (f.starts_over)
-		page_reset(s->request->page);
-	else
-		c->from = f.after + 1;
-	c->at_end = false;
-	run->is_missing = f.is_missing;
-	s->is_all = f.starts_over || f.is_all;
-	s->may_be_lost = f.may_be_lost;
-	return true;
+	    .note = (uint64_t)place + 2};
 }
 
 /*
- * A client that catches up reads on up to this number, so a stream that was
- * deleted, and cannot be read, has none.
+ * A client that catches up reads up to the last number, so a stream that cannot
+ * be read has none.
  */
 static void
-confirm_at(struct request *r, struct relay head, int64_t last)
+print_confirmation(struct request *r, struct relay head, int64_t last)
 {
+	const struct tcp_subscription *t = r->context;
 	Pb__TcpSubscribed m = PB__TCP_SUBSCRIBED__INIT;
-	uint64_t end = (uint64_t)r->reading->from;
+	uint64_t end = (uint64_t)t->subscriber.after + 1;
 
-	m.has_last = !r->reading->is_all;
-	m.last = tcp_answer_number(r->reading->relay_flags, last);
+	m.has_last = !slice_is(t->subscriber.stream, "$all");
+	m.last = tcp_message_number(t->flags, last);
 	if (m.has_last && run_read_end(r->server->store, &end) != ERR_OK)
 		end = 0;
 	m.last_position = (int64_t)end;
-	tcp_answer_add(&r->reply.body, head, &m.base);
+	tcp_message_add(&r->reply.body, head, &m.base);
 }
 
 static void
 print_event(struct request *r, struct relay head, const struct entry *e)
 {
+	const struct tcp_subscription *t = r->context;
 	Pb__TcpAppeared m = PB__TCP_APPEARED__INIT;
 	struct tcp_event event;
 
-	tcp_answer_set_event(&event, r->reading->relay_flags, e);
-	tcp_answer_set_position(&event, e);
+	tcp_message_set_event(&event, t->flags, e);
+	tcp_message_set_position(&event, e);
 	m.event = &event.message;
-	tcp_answer_add(&r->reply.body, head, &m.base);
+	tcp_message_add(&r->reply.body, head, &m.base);
 }
 
 static void
-print_checkpoint(struct request *r, struct read_call *c)
+print_checkpoint(struct buf *b, struct tcp_subscription *t)
 {
 	Pb__TcpCheckpoint m = PB__TCP_CHECKPOINT__INIT;
-	int64_t place = c->from - 1;
+	int64_t place = t->subscriber.after;
 
-	if (c->window == 0 || place - c->checkpoint < (int64_t)c->window)
+	if (t->window == 0 || place - t->checkpoint < t->window)
 		return;
-	c->checkpoint = place;
+	t->checkpoint = place;
 	m.commit = m.prepare = (int64_t)MESSAGE_POSITION(place);
-	tcp_answer_add(
-	    &r->reply.body, head_before(TCP_CHECKPOINT, c->from), &m.base);
+	tcp_message_add(b, head_at(TCP_CHECKPOINT, place), &m.base);
 }
 
 static void
-print_news(struct sending *s)
+print_page(struct request *r, struct subscriber *s)
 {
-	struct run *run = (struct run *)s;
-	struct read_call *c = run->call;
-	struct request *r = s->request;
-	struct relay head = head_before(TCP_NOTHING, c->from);
+	struct tcp_subscription *t = r->context;
+	struct relay bookmark = head_at(TCP_NOTHING, s->after);
 	const struct entry *e;
 	size_t i;
 
-	if (!c->has_begun) {
-		confirm_at(r, head_before(TCP_SUBSCRIBED, c->from),
-		    run->is_missing ? EVENT_NUMBER_NONE : c->from - 1);
-		c->checkpoint = c->from - 1;
+	if (!s->is_confirmed) {
+		print_confirmation(r, head_at(TCP_SUBSCRIBED, s->after),
+		    s->is_missing ? EVENT_NUMBER_NONE : s->after);
+		t->checkpoint = s->after;
 	}
-	c->has_begun = true;
+	s->is_confirmed = true;
 	for (i = 0; i < page_count(r->page); i++) {
 		e = page_entry(r->page, i);
-		print_event(r,
-		    head_before(
-			TCP_EVENT, 1 + (c->is_all ? (int64_t)e->event.position
-						  : e->event.number)),
-		    e);
+		print_event(r, head_at(TCP_EVENT, subscriber_place(s, e)), e);
 	}
 	callers_move(r, page_count(r->page), 0);
-	print_checkpoint(r, c);
-	/* So the gateway knows that one which goes on here has a worker. */
-	if (!r->pieces.has_begun && r->reply.body.n == 0)
-		relay_add(&r->reply.body, &head);
+	print_checkpoint(&r->reply.body, t);
+	/* The gateway must learn that a resumed subscription has a worker. */
+	if (!r->streaming.has_begun && r->reply.body.n == 0)
+		relay_add(&r->reply.body, &bookmark);
+}
+
+static void
+free_subscription(void *subscription)
+{
+	filter_fini(&((struct tcp_subscription *)subscription)->filter);
+	free(subscription);
+}
+
+static bool
+begin_subscription(struct request *r)
+{
+	char why[PATTERN_WHY_SIZE];
+	const Pb__TcpSubscribe *m;
+	struct tcp_subscription *t;
+	struct relay request;
+	struct slice name;
+
+	if (!relay_receive(r, &request) ||
+	    (m = relay_decode(r, &request, &pb__tcp_subscribe__descriptor)) ==
+		NULL)
+		return false;
+	name = m->stream.len > 0 ? message_text(m->stream) : slice_str("$all");
+	if (!read_check_name(r, name))
+		return false;
+	t = r->context = xcalloc(1, sizeof(*t));
+	r->free_context = free_subscription;
+	assert(name.n <= sizeof(t->stream));
+	t->flags = request.flags;
+	t->checkpoint = (int64_t)((request.note - 1) & INT64_MAX) - 1;
+	t->subscriber = (struct subscriber){
+	    .stream = slice(memcpy(t->stream, name.p, name.n), name.n),
+	    .filter = &t->filter,
+	    .options = {.resolve_links = m->resolve_links, .min_position = -1},
+	    .max_events = SUBSCRIBER_PAGE,
+	    .max_bytes = PAGE_BYTES,
+	    .after = request.note != 0 ? t->checkpoint : SUBSCRIBER_END,
+	    .is_confirmed = request.note != 0,
+	    .print = print_page};
+	if (request.command != TCP_SUBSCRIBE_FILTERED)
+		return true;
+	if (slice_is(name, "$all") && m->checkpoint_interval > 0)
+		t->window = m->checkpoint_interval;
+	return tcp_read_filter(m->filter, &t->filter, r->page, why) ||
+	       fail_because(r, ERR_INVALID, why);
 }
 
 /* A run_body_f, with the request. */
@@ -183,73 +163,55 @@ static enum err
 find_tombstone(struct txn *tx, void *request)
 {
 	struct request *r = request;
+	const struct subscriber *s = r->context;
 
 	page_reset(r->page);
-	return stream_tombstone(tx, r->reading->stream, r->page);
+	return stream_tombstone(tx, s->stream, r->page);
 }
 
 /*
- * A stream that is deleted for good ends with its tombstone.  The subscription
- * stays, as Event Store's does, but nothing will come, so the call ends.
+ * Report ERR_DELETED: the stream ends with its tombstone.  As in Event Store
+ * the client stays subscribed, but nothing more can come, so the call ends.
  */
 static void
-print_last(struct request *r)
+report_deleted(struct request *r, const struct subscriber *s)
 {
 	struct relay end = {.command = TCP_NOTHING};
 	enum err e;
 
-	if (!r->reading->has_begun)
-		confirm_at(r, (struct relay){.command = TCP_SUBSCRIBED},
+	r->failure.is_reported = true;
+	if (!s->is_confirmed)
+		print_confirmation(r, (struct relay){.command = TCP_SUBSCRIBED},
 		    EVENT_NUMBER_TOMB);
 	else if ((e = run_read(r->server->store, find_tombstone, r)) == ERR_OK)
 		print_event(r, (struct relay){.command = TCP_EVENT},
 		    page_entry(r->page, 0));
-	else if (e == ERR_NO_EVENT) /* as of the metadata of such a stream */
+	else if (e == ERR_NO_EVENT) /* the metadata of such a stream has none */
 		relay_add(&r->reply.body, &end);
 	else
-		reply_error(&r->reply, e);
+		fail_with(r, e);
 }
 
-/* For some refusals the protocol has a message. */
-static void
-end_subscription(struct request *r)
+void
+tcp_serve_subscription(struct request *r)
 {
-	bool is_deleted = r->reply.status == 410;
+	struct subscriber *s;
 
-	if (r->reply.status == 200)
-		reply_refuse_why(&r->reply, 503, "Server Is Not Ready",
-		    "The worker is restarting.");
-	if (!is_deleted && r->reply.grpc_status != GRPC_DENIED)
+	if (r->context == NULL && !begin_subscription(r))
 		return;
-	grpc_take_back(&r->reply);
-	if (is_deleted)
-		print_last(r);
-	else
-		tcp_answer_dropped(
-		    &r->reply.body, PB__TCP_DROPPED__REASON__DENIED);
-	if (r->pieces.has_begun && r->reply.status == 200)
-		pieces_send(r);
-}
-
-static void
-follow_feed(struct request *r)
-{
-	struct run run = {
-	    .sending = {.request = r, .read = read_news, .print = print_news}};
-
-	if (r->reading == NULL && !begin_call(r))
-		return;
-	run.call = r->reading;
-	if (sending_read(&run.sending) && sending_has_place(r, PARKING_LIVE)) {
-		callers_begin(
-		    r, &(struct clients_about){.stream = run.call->stream});
-		sending_go_on(&run.sending);
+	s = r->context;
+	if (subscriber_read(r, s) && streaming_take_place(r, PARKING_LIVE)) {
+		callers_begin(r, &(struct clients_about){.stream = s->stream});
+		subscriber_send(r, s);
 	}
-	if (r->state == REQUEST_RUNNING)
-		end_subscription(r);
+	if (r->state != REQUEST_RUNNING)
+		return;
+	if (r->failure.err == ERR_OK)
+		fail_because(r, ERR_UNAVAILABLE, "The worker is restarting.");
+	else if (r->failure.err == ERR_DELETED)
+		report_deleted(r, s);
+	else
+		tcp_report_dropped(r, false);
+	if (r->streaming.has_begun && r->failure.is_reported)
+		streaming_send(r);
 }
-
-const struct resource h_tcp_follow_resources[] = {
-    {RELAY_FOLLOW, CALL(RESOURCE_READS, follow_feed)},
-    {.path = NULL},
-};

@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include "fcgi/server/connections.h"
+#include "fcgi/server/intake.h"
 #include "fcgi/server/parking.h"
 #include "fcgi/server/queue.h"
 #include "fcgi/server/request.h"
@@ -78,8 +79,8 @@ will_wait(struct server *server, const struct resource_method *m)
 	if (!store_is_open(server->store))
 		return true;
 	return m != NULL &&
-	       (m->need == RESOURCE_WAITS ||
-		   (m->need == RESOURCE_APPENDS && !pending_may_park(server)));
+	       (m->need == HANDLER_WAITS ||
+		   (m->need == HANDLER_APPENDS && !pending_may_park(server)));
 }
 
 /* Serve a request; returns the one to go on with. */
@@ -87,10 +88,8 @@ static struct request *
 receive(struct thread *t, struct request *r)
 {
 	struct request *other;
-	struct route to;
+	struct route to = route_begin(r);
 
-	request_begin(r);
-	to = route_find(r);
 	if (will_wait(r->server, to.method))
 		turns_give(t->crew->turns, &t->turn);
 	served = r;
@@ -99,11 +98,23 @@ receive(struct thread *t, struct request *r)
 	    (other = pending_carry_out(r)) != NULL)
 		return other;
 	if (r->state != REQUEST_WAITING)
-		request_end(r);
+		route_end(r);
 	if (r->state != REQUEST_WAITING)
 		return r;
 	parking_park(r);
 	return request_make(t->crew->server);
+}
+
+/* Refuse a request because too many others are queued. */
+static void
+turn_away(struct request *r)
+{
+	route_begin(r);
+	fail_because(r, ERR_BUSY,
+	    "Too many requests are queued. Nothing was done; it is safe to "
+	    "retry in a moment.");
+	intake_skip_here(r);
+	route_end(r);
 }
 
 /* Serve a request from the queue, unless it has waited for too long. */
@@ -113,7 +124,7 @@ receive_waiting(struct thread *t, struct request *r)
 	request_limit_silence(r, SILENCE_MS);
 	if (clock_mono_us() - r->came_us <= LONGEST_IN_LINE_US)
 		return receive(t, r);
-	request_turn_away(r);
+	turn_away(r);
 	return r;
 }
 
@@ -160,7 +171,7 @@ let_in(struct thread *door, struct request *r)
 		spare = queue_spare(queue);
 		return spare != NULL ? spare : request_make(door->crew->server);
 	case QUEUE_FULL:
-		request_turn_away(r);
+		turn_away(r);
 		break;
 	}
 	return r;
@@ -176,7 +187,7 @@ turn_away_late(struct queue *queue, int64_t since_us)
 	struct request *r;
 
 	while ((r = queue_late(queue, since_us)) != NULL) {
-		request_turn_away(r);
+		turn_away(r);
 		request_free(&r);
 	}
 }
@@ -274,10 +285,10 @@ crew_say_last_word(void)
 {
 	struct request *r = served;
 
-	if (r == NULL || r->pieces.has_begun)
+	if (r == NULL || r->streaming.has_begun)
 		return;
-	reply_error(&r->reply, ERR_UNAVAILABLE);
-	request_end(r);
+	fail_with(r, ERR_UNAVAILABLE);
+	route_end(r);
 	pthread_exit(NULL);
 }
 

@@ -1,31 +1,39 @@
 /*
- * route - from method and path to the function that answers.
+ * route - from a request to its protocol and handler, and back to its reply.
  *
- * The tables of routes.h are searched in order, so literal paths stand before
- * those with placeholders.  docs/api/conventions.md, "Errors", has the order
- * of checks.
+ * docs/api/conventions.md, "Errors", has the order of the checks.
  */
 #ifndef FCGI_WORKER_ROUTE_H
 #define FCGI_WORKER_ROUTE_H
 
+#include "fcgi/grpc/services.h"
 #include "fcgi/http/routes.h"
 #include "store/base/err.h"
 
-/* What a request asks for. */
 struct route {
-	enum err fault;                  /* of its URI; why says more */
-	const char *why;                 /* static */
+	enum err fault;                  /* of the URI */
+	const char *why;                 /* static; says more about the fault */
 	const struct resource *resource; /* NULL: there is none at the path */
-	const struct resource_method *method; /* NULL: it has no such */
+	const struct resource_method *method; /* NULL: it has no such method */
+	const struct grpc_method *call; /* NULL: it is a resource of HTTP */
 };
 
-/* Find it.  This waits for nothing. */
-struct route route_find(struct request *);
+/*
+ * Set the request up for a run from its start, pick its protocol, and find its
+ * route.  This waits for nothing.
+ */
+struct route route_begin(struct request *);
 
 /*
- * Answer the request: afterwards its reply is complete, or it has something to
- * write, see pending.h, or it waits, see poll.h.
+ * Check the request and run its handler.  Afterwards the request waits (see
+ * parking.h), has a write to carry out (see pending.h), or is ready to end.
  */
 void route_request(struct request *, const struct route *);
+
+/*
+ * Have the protocol finish the reply, log a failure of the server, and call
+ * request_end().
+ */
+void route_end(struct request *);
 
 #endif

@@ -9,7 +9,6 @@
 #include <unistd.h>
 
 #include "fcgi/auth/auth.h"
-#include "fcgi/http/live_feed.h"
 #include "fcgi/server/connections.h"
 #include "fcgi/server/parking.h"
 #include "fcgi/server/queue.h"
@@ -37,10 +36,10 @@
 
 #define GIVE_BACK_MS 1000 /* between two times that memory is given back */
 
-#define MOST_KEPT      4096 /* connections, between their requests */
-#define MOST_READS     1024 /* that go on for as long as their clients take */
-#define MOST_DIALOGUES 4096
-#define OTHER_FILES    64 /* open besides the requests' connections */
+#define MOST_KEPT   4096 /* connections, between their requests */
+#define MOST_READS  1024 /* that go on for as long as their clients take */
+#define MOST_DUPLEX 4096
+#define OTHER_FILES 64 /* open besides the requests' connections */
 
 /* Appends that wait for the disk, for each thread. */
 #define PARKED_PER_THREAD 8
@@ -53,7 +52,7 @@
 #define SERVING_PER_RUNNER 8
 #define MAX_RUNNERS        4
 
-/* The same for dialogues, which wait for the disk meanwhile. */
+/* The same for duplex calls, whose threads also wait for the disk. */
 #define SERVING_PER_TALKER 4
 
 struct worker {
@@ -162,24 +161,27 @@ count_runners(unsigned int threads)
 	return n < MAX_RUNNERS ? n : MAX_RUNNERS;
 }
 
-/* Serve a long poll again from its start, with all checks. */
+/* Serve a request that has waited again from its start, with all checks. */
 static void
 run_again(struct request *r)
 {
 	enum err e = store_await(r->server->store, r->wait.patience);
-	struct route to;
+	struct route to = route_begin(r);
 
-	request_begin(r);
-	to = route_find(r);
 	if (e == ERR_OK)
 		route_request(r, &to);
 	else
-		reply_error(&r->reply, e);
-	if (r->state == REQUEST_RUNNING && r->pieces.has_begun &&
-	    r->reply.status != 200 && !r->reply.is_grpc)
-		live_break_off(r);
+		fail_with(r, e);
 	if (r->state == REQUEST_RUNNING)
-		request_end(r);
+		route_end(r);
+}
+
+static void
+answer_write(struct request *r)
+{
+	request_resume(r);
+	pending_answer(r);
+	route_end(r);
 }
 
 static enum err
@@ -198,11 +200,11 @@ make_parking(struct server *server, const unsigned int places[PARKING_KINDS])
 		.threads = count_runners(server->conf->threads),
 		.places = places[PARKING_READ],
 		.gauge = TALLY_GAUGES},
-	    [PARKING_DIALOGUE] = {.run = run_again,
+	    [PARKING_DUPLEX] = {.run = run_again,
 		.threads = 1 + server->conf->threads / SERVING_PER_TALKER,
-		.places = places[PARKING_DIALOGUE],
+		.places = places[PARKING_DUPLEX],
 		.gauge = TALLY_GAUGES},
-	    [PARKING_APPEND] = {.run = pending_answer,
+	    [PARKING_APPEND] = {.run = answer_write,
 		.threads = 1,
 		.places = places[PARKING_APPEND],
 		.spares = places[PARKING_APPEND],
@@ -229,7 +231,7 @@ make_places(struct server *server, struct queue **queue, int listen_fd)
 	places[PARKING_APPEND] =
 	    take_room(&room, PARKED_PER_THREAD * c->threads);
 	places[PARKING_READ] = take_room(&room, MOST_READS);
-	places[PARKING_DIALOGUE] = take_room(&room, MOST_DIALOGUES);
+	places[PARKING_DUPLEX] = take_room(&room, MOST_DUPLEX);
 
 	queued = count_places("max_queued", c->max_queued, room / 2);
 	*queue = queue_new(queued);
@@ -323,13 +325,13 @@ worker_run(const struct conf *conf, int listen_fd)
 	open_clients(&w.server);
 	w.server.auth = auth_new(conf);
 	w.server.refusals = refusals_new();
-	w.server.answers = answer_cache_new();
+	w.server.responses = response_cache_new();
 	e = run_threads(&w, listen_fd);
 	store_close(&w.server.store);
 	clients_close(&w.server.clients);
 	auth_free(&w.server.auth);
 	refusals_free(&w.server.refusals);
-	answer_cache_free(&w.server.answers);
+	response_cache_free(&w.server.responses);
 	log_info("worker", "stopped");
 	return e;
 }

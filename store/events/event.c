@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "store/base/be.h"
+#include "store/base/json.h"
 #include "store/events/event.h"
 
 #define AT_POSITION 0
@@ -131,4 +132,24 @@ event_key_read(struct slice key, uint64_t *stream_id, int64_t *number)
 	    !varint_take_number(&key, number) || key.n > 0)
 		return ERR_CORRUPT;
 	return ERR_OK;
+}
+
+static bool
+part_is_json(const struct event *ev, struct slice part, unsigned int flag)
+{
+	if ((ev->flags & flag) != 0)
+		return true;
+	return event_is_json(ev) && json_is_container(part);
+}
+
+bool
+event_data_is_json(const struct event *ev)
+{
+	return part_is_json(ev, ev->data, EVENT_DATA_IS_JSON);
+}
+
+bool
+event_metadata_is_json(const struct event *ev)
+{
+	return part_is_json(ev, ev->metadata, EVENT_METADATA_IS_JSON);
 }

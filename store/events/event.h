@@ -102,4 +102,12 @@ size_t event_key_put(
 /* ERR_CORRUPT: event_key_put() did not make it. */
 enum err event_key_read(struct slice key, uint64_t *stream_id, int64_t *number);
 
+/*
+ * Whether data or metadata is shown as a JSON value rather than as a string.
+ * Its flag says so; or the event's other part is JSON and this one is the text
+ * of an object or array, since older stores have such events without the flag.
+ */
+bool event_data_is_json(const struct event *);
+bool event_metadata_is_json(const struct event *);
+
 #endif

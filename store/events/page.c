@@ -223,3 +223,15 @@ page_drop_last(struct page *pg, size_t n)
 	assert(n <= pg->n);
 	pg->n -= n;
 }
+
+const struct event *
+entry_subject(const struct entry *e)
+{
+	return e->link == LINK_RESOLVED ? &e->target : &e->event;
+}
+
+struct slice
+entry_subject_stream(const struct entry *e)
+{
+	return e->link == LINK_RESOLVED ? e->target_stream : e->stream;
+}

@@ -40,6 +40,10 @@ struct entry {
 	uint32_t retries;   /* of it: how often it was given back before */
 };
 
+/* The event that an entry shows: the target of a resolved link. */
+const struct event *entry_subject(const struct entry *);
+struct slice entry_subject_stream(const struct entry *);
+
 struct page;
 
 struct page *page_new(void);

@@ -104,12 +104,9 @@ tally_move(struct tally *t, enum tally_gauge gauge, int64_t by)
 }
 
 void
-tally_request(struct tally *t, enum tally_method method, int status)
+tally_request(struct tally *t, enum tally_method method, enum tally_class class)
 {
-	size_t class = (size_t)(status / 100 - 2);
-
-	if (class < TALLY_CLASSES)
-		add_to(t, WORD(requests) + method * TALLY_CLASSES + class, 1);
+	add_to(t, WORD(requests) + method * TALLY_CLASSES + class, 1);
 }
 
 void

@@ -49,7 +49,14 @@ enum tally_method {
 	TALLY_METHODS
 };
 
-#define TALLY_CLASSES 4 /* of statuses: 2xx to 5xx */
+/* How a request ended; /metrics calls these 2xx to 5xx. */
+enum tally_class {
+	TALLY_SUCCESS,
+	TALLY_REDIRECT,
+	TALLY_CLIENT_ERROR,
+	TALLY_SERVER_ERROR,
+	TALLY_CLASSES
+};
 
 /* What is timed: appends, and reads that did not wait for events. */
 enum tally_timed { TALLY_READ, TALLY_APPEND, TALLY_TIMED };
@@ -85,8 +92,7 @@ void tally_close(struct tally **);
 void tally_add(struct tally *, enum tally_count, uint64_t n);
 void tally_move(struct tally *, enum tally_gauge, int64_t by);
 
-/* A request was answered with a status of 200 to 599. */
-void tally_request(struct tally *, enum tally_method, int status);
+void tally_request(struct tally *, enum tally_method, enum tally_class);
 void tally_time(struct tally *, enum tally_timed, uint64_t us);
 
 /* Since the data folder was made. */

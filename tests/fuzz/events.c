@@ -33,17 +33,17 @@ check_event(const struct new_event *made)
 
 /* The sentence becomes a line of the answer. */
 static void
-check_why(const struct body *b)
+check_why(const struct new_events *b)
 {
 	const char *p;
 
-	assert(b->reason != NULL && b->why[0] != '\0');
+	assert(b->title != NULL && b->why[0] != '\0');
 	for (p = b->why; *p != '\0'; p++)
 		assert(*p >= ' ' && *p <= '~');
 }
 
 void
-events_check(const struct body *b, enum err e)
+events_check(const struct new_events *b, enum err e)
 {
 	size_t i;
 

@@ -12,6 +12,6 @@
 #define EVENTS_MAX_BYTES 4096
 
 /* Asserts that what was read, or refused with e, is as body.h says. */
-void events_check(const struct body *, enum err e);
+void events_check(const struct new_events *, enum err e);
 
 #endif

@@ -4,7 +4,7 @@
 #include <stdint.h>
 
 #include "fcgi/grpc/append_messages.h"
-#include "fcgi/http/body.h"
+#include "fcgi/service/new_events.h"
 #include "store/base/json.h"
 #include "store/events/message.h"
 #include "store/events/page.h"
@@ -29,15 +29,16 @@ check_event(const struct new_event *made, const Pb__ProposedEvent *p)
 static void
 check_message(const Pb__AppendRequest *m)
 {
-	struct body b = {.max_event_bytes = 1000};
+	struct new_events b = {.max_event_bytes = 1000};
 	int64_t expected;
 
 	if (m->content_case == PB__APPEND_REQUEST__CONTENT_OPTIONS)
-		proposed_expected(m->options, &expected);
+		append_read_expected(m->options, &expected);
 	if (m->content_case == PB__APPEND_REQUEST__CONTENT_EVENT &&
-	    proposed_has_type(m->event) && proposed_add(&b, m->event) == ERR_OK)
+	    append_event_has_type(m->event) &&
+	    append_add_event(&b, m->event) == ERR_OK)
 		check_event(&b.events[0], m->event);
-	body_fini(&b);
+	new_events_fini(&b);
 }
 
 int

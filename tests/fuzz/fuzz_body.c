@@ -4,6 +4,8 @@
 #include <stdint.h>
 
 #include "fcgi/http/append_list.h"
+#include "fcgi/http/body.h"
+#include "fcgi/server/request.h"
 #include "store/base/encoding.h"
 #include "store/base/json.h"
 #include "tests/fuzz/events.h"
@@ -13,31 +15,30 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t n);
 static void
 check_batch(struct slice text)
 {
-	struct body b = {.max_event_bytes = EVENTS_MAX_BYTES};
+	struct new_events b = {.max_event_bytes = EVENTS_MAX_BYTES};
 
 	events_check(&b, body_read_batch(&b, text));
-	body_fini(&b);
+	new_events_fini(&b);
 }
 
 /* Every event belongs to an append, and every other append is a condition. */
 static void
 check_list(struct slice text)
 {
-	struct body b = {.max_event_bytes = EVENTS_MAX_BYTES};
-	struct append_list l = {.appends = NULL};
-	enum err e = append_list_read(&l, &b, text);
-	const struct append *a = e == ERR_OK ? l.appends : NULL;
+	struct pending p = {.events.max_event_bytes = EVENTS_MAX_BYTES};
+	struct request r = {.pending = &p};
+	enum err e = append_list_read(&p.list, &p.events, text);
+	const struct append *a = e == ERR_OK ? p.list.appends : NULL;
 	size_t n = 0;
 
 	for (; a != NULL; a = a->next) {
-		assert(a->n == 0 || a->events == b.events + n);
+		assert(a->n == 0 || a->events == p.events.events + n);
 		assert((a->kind == APPEND_EVENTS) == (a->n > 0));
 		n += a->n;
 	}
-	assert(e != ERR_OK || n == b.n);
-	events_check(&b, e);
-	append_list_fini(&l);
-	body_fini(&b);
+	assert(e != ERR_OK || n == p.events.n);
+	events_check(&p.events, e);
+	pending_forget(&r);
 }
 
 static void
@@ -55,7 +56,7 @@ check_kept(const struct new_event *made, struct slice text, bool is_json)
 static void
 check_single(struct slice text, bool json, bool xml)
 {
-	struct body b = {.max_event_bytes = EVENTS_MAX_BYTES};
+	struct new_events b = {.max_event_bytes = EVENTS_MAX_BYTES};
 	struct body_single single = {
 	    .type = slice_str("t"), .json = json, .xml = xml};
 	struct slice rest = json || xml ? encoding_without_mark(text) : text;
@@ -73,7 +74,7 @@ check_single(struct slice text, bool json, bool xml)
 		check_kept(&b.events[0], rest, json);
 	else
 		events_check(&b, e);
-	body_fini(&b);
+	new_events_fini(&b);
 }
 
 int

@@ -7,6 +7,7 @@
 
 #include "fcgi/auth/auth.h"
 #include "fcgi/auth/credentials.h"
+#include "fcgi/http/response.h"
 #include "fcgi/server/header.h"
 #include "fcgi/server/request.h"
 #include "fcgi/server/server.h"
@@ -75,7 +76,7 @@ check_trusted(struct slice s)
 	struct address front = {{0}};
 	const struct conf conf = {.trusted_auth = {&front, 1}};
 	struct server server = {.conf = &conf};
-	struct request r = {.server = &server};
+	struct request r = {.server = &server, .protocol = &http_protocol};
 	struct slice role;
 	size_t i;
 
@@ -89,6 +90,7 @@ check_trusted(struct slice s)
 			    role.n > 0 && memchr(role.p, ',', role.n) == NULL);
 	}
 	identity_free(&r.who);
+	failure_reset(&r.failure);
 	reply_fini(&r.reply);
 }
 

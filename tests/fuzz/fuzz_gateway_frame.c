@@ -35,11 +35,11 @@ check_read(const struct package *p)
 	struct buf answer = {0};
 	struct tcp_read t;
 
-	if (tcp_read_init(&t, &m, pg)) {
+	if (tcp_read_decode(&t, &m, pg)) {
 		assert(t.outcome != ERR_OK ||
 		       (t.reading.n >= 1 && t.reading.n <= PAGE_MAX_EVENTS));
 		assert(t.outcome == ERR_OK || t.why[0] != '\0');
-		tcp_read_answer(&answer, &t);
+		tcp_read_print(&answer, &t);
 		assert(answer.n > RELAY_PREFIX + RELAY_HEAD);
 	}
 	tcp_read_fini(&t);

@@ -20,7 +20,7 @@ check_call(const struct read_call *c)
 	assert(c->from >= -2);
 	assert(!(c->subscribes && c->is_back));
 	assert(c->is_all == slice_is(c->stream, "$all") || !c->is_all);
-	read_answer_event(&b, c, &e);
+	read_response_event(&b, c, &e);
 	assert(b.n > 5);
 	buf_fini(&b);
 }

@@ -5,11 +5,13 @@
 #include <stdlib.h>
 
 #include "fcgi/auth/auth.h"
-#include "fcgi/http/append.h"
+#include "fcgi/http/errors.h"
+#include "fcgi/http/response.h"
 #include "fcgi/http/xml_parse.h"
 #include "fcgi/server/request.h"
 #include "fcgi/server/response_cache.h"
 #include "fcgi/server/server.h"
+#include "fcgi/service/pending.h"
 #include "fcgi/worker/route.h"
 #include "store/base/alloc.h"
 #include "store/base/conf.h"
@@ -47,7 +49,7 @@ close_server(void)
 	request_free(&request);
 	store_close(&server.store);
 	auth_free(&server.auth);
-	answer_cache_free(&server.answers);
+	response_cache_free(&server.responses);
 	fixture_remove_dir(&fixture);
 }
 
@@ -73,7 +75,7 @@ LLVMFuzzerInitialize(int *argc, char ***argv)
 	fixture_make_dir(&fixture);
 	server.conf = &conf;
 	server.auth = auth_new(&conf);
-	server.answers = answer_cache_new();
+	server.responses = response_cache_new();
 	server.stopping = true; /* nobody is parked in a long poll */
 	assert(store_open(&server.store, &o) == ERR_OK);
 	request = request_make(&server);
@@ -155,18 +157,29 @@ check_head(struct slice head)
 	}
 }
 
+/* A call that failed says why, and HTTP has refused none without a failure. */
+static void
+check_call(const struct request *r)
+{
+	assert(r->http->status == 200);
+	assert(r->failure.err == ERR_OK || r->failure.is_reported);
+	assert(
+	    r->failure.err == ERR_OK || http_status_of(r->failure.err) != 500);
+	assert(memmem(r->out.p, r->out.n, "grpc-message: \r", 15) == NULL);
+}
+
 static void
 check_answer(struct request *r)
 {
 	const char *end;
 
-	reply_print(&r->reply, &r->out);
-	assert(!buf_failed(&r->out));
-	assert(r->reply.status >= 200 && r->reply.status <= 599);
-	/* The reference's 500, for a count that is too large. */
-	assert(r->reply.status != 500 ||
-	       slice_starts(buf_slice(&r->reply.body), "Read size"));
-	assert(r->reply.status < 400 || r->reply.body.n > 0);
+	r->protocol->print(r);
+	assert(!buf_failed(&r->out) && !reply_is_cut(&r->reply));
+	assert(r->http->status >= 200 && r->http->status <= 599);
+	assert(r->http->status != 500);
+	assert(r->http->status < 400 || r->reply.body.n > 0);
+	if (r->protocol->is_rpc)
+		check_call(r);
 	end = memmem(r->out.p, r->out.n, "\r\n\r\n", 4);
 	assert(end != NULL);
 	check_head(slice(r->out.p, (size_t)(end - r->out.p) + 2));
@@ -186,11 +199,11 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t n)
 	request->fcgx.envp = in.envp;
 	request->fcgx.in = &body;
 	request_step(request, REQUEST_READING);
-	request_begin(request);
-	to = route_find(request);
+	to = route_begin(request);
 	route_request(request, &to);
 	if (request->state == REQUEST_WRITING)
 		pending_carry_out(request);
+	request->protocol->finish(request);
 	request_step(request, REQUEST_SENDING);
 	check_answer(request);
 	request_step(request, REQUEST_EMPTY);

@@ -12,9 +12,9 @@ int
 LLVMFuzzerTestOneInput(const uint8_t *data, size_t n)
 {
 	struct slice text = slice(n == 0 ? "" : (const char *)data, n);
-	struct body b = {.max_event_bytes = EVENTS_MAX_BYTES};
+	struct new_events b = {.max_event_bytes = EVENTS_MAX_BYTES};
 
 	events_check(&b, xml_in_read_batch(&b, text));
-	body_fini(&b);
+	new_events_fini(&b);
 	return 0;
 }

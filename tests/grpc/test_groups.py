@@ -67,6 +67,12 @@ def test_strategies_have_two_names(client, stream, given, told):
     assert client.info(stream).strategy == told
 
 
+def test_an_error_has_both_names_even_if_one_is_empty(client, stream):
+    _, trailers, _ = refused(client.info, stream, "")
+    assert (trailers["exception"], trailers["stream-name"], trailers["group-name"]) == (
+        MISSING, stream, "")
+
+
 @pytest.mark.parametrize("given,why", [
     ({"batch": 500}, "must be greater"), ({"buffer": 0}, "bufferSize is 0"),
     ({"timeout_ms": -1}, "messageTimeoutMilliseconds is -1"),

@@ -245,9 +245,10 @@ def test_a_wrong_password_is_refused(client):
     assert code == grpc.StatusCode.UNAUTHENTICATED
 
 
-def test_a_call_that_is_not_there_is_unimplemented(client):
-    code, _, _ = refused(client.one, "/event_store.client.streams.Streams/Nope",
-                         pb.Nothing(), pb.Nothing)
+@pytest.mark.parametrize("path", ["/event_store.client.streams.Streams/Nope",
+                                  "/admin/scavenge"])
+def test_a_call_that_is_not_there_is_unimplemented(client, path):
+    code, _, _ = refused(client.one, path, pb.Nothing(), pb.Nothing)
     assert code == grpc.StatusCode.UNIMPLEMENTED
 
 

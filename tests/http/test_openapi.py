@@ -119,7 +119,7 @@ def test_an_operation_is_well_formed(path, method):
 def resources():
     """The paths in the tables of the worker: {path: methods for CORS}."""
     text = "".join(f.read_text() for f in sorted(
-        (SOURCE / "fcgi").glob("*/h_*.c")))
+        (SOURCE / "fcgi").glob("http/*.c")))
     return {path: methods.split(", ") for path, methods in
             re.findall(r'^    \{"(/[^"]*)", "([A-Z, ]+)",', text, re.M)}
 
@@ -141,8 +141,7 @@ def said():
     headers = set(re.findall(r'reply_header\(\s*[^,]+,\s*"([\w-]+)"', text))
     headers |= set(re.findall(r'buf_add_str\(\s*h,\s*"(?:\\r\\n)?'
                               r'([A-Z][\w-]+): ', text))
-    statuses = set(re.findall(r"reply_(?:refuse(?:_why)?|status)\(\s*[^,]+,"
-                              r"\s*(\d{3}),", text))
+    statuses = set(re.findall(r'[{,]\s*([2-5]\d\d),\s*"', text))
     return headers, statuses
 
 

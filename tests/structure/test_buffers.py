@@ -14,7 +14,6 @@ TOLD_OTHERWISE = {
     ("cluster-agent/consensus.c", "list_entries", "data"): "raft_log_read()",
     ("cluster-agent/peers.c", "peers_announce", "old"): "it is only for a swap",
     ("cluster-agent/peers.c", "send_queued", "empty"): "it is only for a swap",
-    ("fcgi/service/batch_call.c", "answer_last", "why"): "it is the reply's body again",
     ("fcgi/service/projection_owner.c", "print_for_older_nodes", "text"): "make_string()",
     ("fcgi/service/projection_owner.c", "projection_asker", "text"): "make_string()",
     ("gateway/output_buffer.c", "leave_rest", "out"): "write_out()",

@@ -9,7 +9,7 @@ import source
 ROOMS = {
     "store": ["base", "events", "settings", "bdb", "streams", "subscriptions", "node",
               "accounts", "projections", "upkeep", "ctl"],
-    "fcgi": ["formats", "server", "auth", "resources", "worker"],
+    "fcgi": ["server", "auth", "service", "http", "grpc", "tcp", "worker"],
 }
 
 DEFINED = set("TDRBCV")

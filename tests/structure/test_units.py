@@ -24,19 +24,26 @@ APART = {
         "checks": "a lock that knows nothing of passwords",
         "throttle": "counts failures, and is tested by a clock of its own",
     },
-    "fcgi/resources": {
-        "batching": "appends on their way, not the call that brings them",
-        "consumer": "what a consumer holds, not the call that it makes",
+    "fcgi/grpc": {
+        "error_details": "errors as programs read them",
+        "group_info": "a message of its own",
+        "group_settings": "a message of its own",
+    },
+    "fcgi/http": {
+        "append_list": "a format of its own",
         "description": "a document of its own",
         "namesakes": "a way to append that only CloudEvents need",
-        "records_refused": "errors as programs read them",
-        "streams": "a list, not a stream",
+        "projection_doc": "reads JSON with our parser, whose names clash with jansson's",
+        "stream_list": "a list, not a stream",
+        "xml_in": "a format of its own, which is fuzzed by itself",
     },
     "fcgi/server": {
-        "dialogue": "calls in which both sides talk",
+        "base_url": "needs no request, and is tested by itself",
+        "duplex": "all layers use it, by request.h",
+        "failure": "all layers use it, by request.h",
         "headers": "sorts what web servers say, and is tested by itself",
         "lookout": "the threads that watch, not what is parked",
-        "pieces": "replies that go on for minutes",
+        "streaming": "all layers use it, by request.h",
     },
     "fcgi/worker": {
         "crew": "the threads, not the process",

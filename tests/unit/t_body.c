@@ -38,7 +38,7 @@ mapped_bytes(void)
 }
 
 static enum err
-read_with_little_memory(struct body *b, struct slice text)
+read_with_little_memory(struct new_events *b, struct slice text)
 {
 	struct rlimit before, now;
 	enum err e;
@@ -58,7 +58,7 @@ an_id_that_memory_does_not_suffice_for_is_not_refused(void **state)
 	static const char head[] = "[{\"eventId\":\"", tail[] = "\"}]";
 	size_t n = sizeof(head) - 1 + ID_BYTES + sizeof(tail) - 1;
 	char *text = xmalloc(n);
-	struct body b = {.max_event_bytes = 1000};
+	struct new_events b = {.max_event_bytes = 1000};
 
 	(void)state;
 	memset(text, 'a', n);
@@ -68,7 +68,7 @@ an_id_that_memory_does_not_suffice_for_is_not_refused(void **state)
 		assert_int_equal(
 		    read_with_little_memory(&b, slice(text, n)), ERR_NO_MEMORY);
 	assert_int_equal(body_read_batch(&b, slice(text, n)), ERR_INVALID);
-	body_fini(&b);
+	new_events_fini(&b);
 	free(text);
 }
 
@@ -77,7 +77,7 @@ an_id_that_memory_does_not_suffice_for_is_not_refused(void **state)
 #define MARK "\xef\xbb\xbf"
 
 static struct event
-first_event(const struct body *b)
+first_event(const struct new_events *b)
 {
 	struct event ev;
 
@@ -92,7 +92,7 @@ first_event(const struct body *b)
 static void
 comes_to(const char *sent, const char *bytes, bool is_json)
 {
-	struct body b = {.max_event_bytes = 1000};
+	struct new_events b = {.max_event_bytes = 1000};
 	struct buf text = {0};
 	struct event ev;
 
@@ -106,7 +106,7 @@ comes_to(const char *sent, const char *bytes, bool is_json)
 		(is_json ? EVENT_DATA_IS_JSON | EVENT_METADATA_IS_JSON : 0u))
 		fail_msg("%s: %.*s, flags %u", sent, (int)ev.data.n, ev.data.p,
 		    ev.flags);
-	body_fini(&b);
+	new_events_fini(&b);
 	buf_fini(&text);
 }
 
@@ -141,12 +141,12 @@ a_string_is_what_it_says_json_if_that_has_brackets(void **state)
 static void
 is_refused(const char *batch, const char *why)
 {
-	struct body b = {.max_event_bytes = 1000};
+	struct new_events b = {.max_event_bytes = 1000};
 
 	assert_int_equal(body_read_batch(&b, slice_str(batch)), ERR_INVALID);
 	if (strncmp(b.why, why, strlen(why)) != 0)
 		fail_msg("not \"%s\" but \"%s\"", why, b.why);
-	body_fini(&b);
+	new_events_fini(&b);
 }
 
 static void
@@ -162,9 +162,9 @@ what_is_refused_is_said_with_its_place(void **state)
 }
 
 static enum err
-read_single(struct body *b, struct body_single single, struct slice text)
+read_single(struct new_events *b, struct body_single single, struct slice text)
 {
-	*b = (struct body){.max_event_bytes = 10};
+	*b = (struct new_events){.max_event_bytes = 10};
 	single.type = slice_str("t");
 	return body_read_single(b, &single, text);
 }
@@ -173,14 +173,14 @@ static void
 a_single_event_is_kept(
     struct body_single single, const char *sent, const char *kept)
 {
-	struct body b;
+	struct new_events b;
 	struct event ev;
 
 	assert_int_equal(read_single(&b, single, slice_str(sent)), ERR_OK);
 	ev = first_event(&b);
 	assert_true(slice_is(ev.data, kept));
 	assert_int_equal(ev.flags, single.json ? EVENT_DATA_IS_JSON : 0);
-	body_fini(&b);
+	new_events_fini(&b);
 }
 
 static void
@@ -210,7 +210,7 @@ a_single_event_that_is_not_what_it_is_said_to_be_is_refused(void **state)
 	    {{.xml = true}, "\x1f\x8b\x08",
 		"Line 1, column 1: the data is compressed"},
 	};
-	struct body b;
+	struct new_events b;
 	size_t i;
 
 	(void)state;
@@ -220,7 +220,7 @@ a_single_event_that_is_not_what_it_is_said_to_be_is_refused(void **state)
 		    ERR_INVALID);
 		if (strncmp(b.why, cases[i].why, strlen(cases[i].why)) != 0)
 			fail_msg("%s: %s", cases[i].text, b.why);
-		body_fini(&b);
+		new_events_fini(&b);
 	}
 }
 

@@ -13,7 +13,7 @@
 #include "cluster-agent/scavenger.h"
 #include "fcgi/auth/checks.h"
 #include "fcgi/http/json_out.h"
-#include "fcgi/server/reply.h"
+#include "fcgi/server/request.h"
 #include "store/base/conf.h"
 #include "store/base/encoding.h"
 #include "store/bdb/env_copy.h"
@@ -286,7 +286,7 @@ close_what_is_not_open(void *arg)
 static void
 answer_with_a_header_of_two_lines(void *arg)
 {
-	struct reply r = {.status = 200};
+	struct reply r = {.is_streamed = false};
 
 	(void)arg;
 	reply_header(&r, "Location", "%s", "/a\r\nSet-Cookie: b");
@@ -295,10 +295,10 @@ answer_with_a_header_of_two_lines(void *arg)
 static void
 answer_with_the_error_that_is_none(void *arg)
 {
-	struct reply r = {.status = 200};
+	struct request r = {.state = REQUEST_RUNNING};
 
 	(void)arg;
-	reply_error(&r, ERR_OK);
+	fail_with(&r, ERR_OK);
 }
 
 static enum err

@@ -256,6 +256,33 @@ no_error_of_the_inside_travels(void **state)
 	buf_fini(&b);
 }
 
+/* Workers use an error as an index into tables, so no other may get through. */
+static void
+only_known_outcomes_are_read(void **state)
+{
+	static const enum err by_number[] = {ERR_OK, ERR_DENIED,
+	    ERR_WRONG_VERSION, ERR_DELETED, ERR_TOO_LARGE, ERR_INVALID,
+	    ERR_BUSY, ERR_UNAVAILABLE, ERR_DISK_FULL, ERR_NO_MEMORY, ERR_IO,
+	    ERR_CORRUPT, ERR_NOT_MASTER, ERR_NO_MASTER, ERR_NOT_ACKED,
+	    ERR_BEHIND, ERR_NO_EVENT, ERR_TAKEN};
+	const struct change c = {.appends = &(struct append){0}};
+	struct buf b = {0};
+	enum err e;
+	size_t n;
+
+	(void)state;
+	forward_msg_encode_answer(&b, &c, ERR_OK);
+	for (n = 0; n <= UINT8_MAX; n++) {
+		b.p[2] = (char)n; /* after the version and the kind */
+		assert_int_equal(
+		    forward_msg_decode_answer(buf_slice(&b), &c, &e),
+		    n < COUNT(by_number) ? ERR_OK : ERR_CORRUPT);
+		if (n < COUNT(by_number))
+			assert_int_equal(e, by_number[n]);
+	}
+	buf_fini(&b);
+}
+
 /* The sample's append, and a condition. */
 static void
 make_list(struct sample *s, struct append *condition)
@@ -373,6 +400,7 @@ main(void)
 		what_breaks_a_rule_is_refused, sample_make, sample_free),
 	    cmocka_unit_test(an_answer_arrives_as_it_was_sent),
 	    cmocka_unit_test(no_error_of_the_inside_travels),
+	    cmocka_unit_test(only_known_outcomes_are_read),
 	    cmocka_unit_test_setup_teardown(
 		a_list_of_appends_arrives_whole_or_not_at_all, sample_make,
 		sample_free),

@@ -14,11 +14,11 @@
 /* 2026-11-22T03:08:36.019822Z */
 #define SEEN INT64_C(17953169160198220)
 
-static const struct gossip_member members[] = {
+static const struct member members[] = {
     {{"10.0.0.1:7001", 13}, {"http://a.example:2113", 21},
-	{{"192.0.2.1", 9}, 1113, 1115}, GOSSIP_MASTER, true, SEEN, 2074, 0},
+	{{"192.0.2.1", 9}, 1113, 1115}, MEMBER_MASTER, true, SEEN, 2074, 0},
     {{"[fd00::2]:7001", 14}, {"https://[fd00::2]/es", 20},
-	{{"fd00::2", 7}, 0, 0}, GOSSIP_REPLICA, false, SEEN, -1, 0},
+	{{"fd00::2", 7}, 0, 0}, MEMBER_REPLICA, false, SEEN, -1, 0},
 };
 
 static const struct gossip cluster = {members, 2, {"https://[fd00::2]/es", 20}};
@@ -136,9 +136,9 @@ text_is_the_references(void **state)
 static void
 a_lone_node_is_one_member(void **state)
 {
-	static const struct gossip_member alone = {{"", 0},
+	static const struct member alone = {{"", 0},
 	    {"http://127.0.0.1:2113", 21}, {{"127.0.0.1", 9}, 1113, 0},
-	    GOSSIP_MASTER, true, SEEN, 7, 0};
+	    MEMBER_MASTER, true, SEEN, 7, 0};
 	static const struct gossip g = {&alone, 1, {"http://127.0.0.1", 16}};
 	const char *text = print(&g, MEDIA_JSON);
 
@@ -149,7 +149,7 @@ a_lone_node_is_one_member(void **state)
 }
 
 static const char *
-print_member(const struct gossip_member *m)
+print_member(const struct member *m)
 {
 	return print(&(struct gossip){m, 1, cluster.url}, MEDIA_JSON);
 }
@@ -157,10 +157,10 @@ print_member(const struct gossip_member *m)
 static void
 a_member_that_does_not_vote_is_a_read_only_replica(void **state)
 {
-	struct gossip_member m = members[0];
+	struct member m = members[0];
 
 	(void)state;
-	m.state = GOSSIP_READ_ONLY;
+	m.state = MEMBER_READ_ONLY;
 	assert_non_null(
 	    strstr(print_member(&m), "\"state\": \"ReadOnlyReplica\""));
 }
@@ -168,7 +168,7 @@ a_member_that_does_not_vote_is_a_read_only_replica(void **state)
 static void
 a_member_has_its_priority(void **state)
 {
-	struct gossip_member m = members[0];
+	struct member m = members[0];
 
 	(void)state;
 	m.priority = INT32_MIN;
@@ -179,7 +179,7 @@ a_member_has_its_priority(void **state)
 static void
 a_member_without_a_url_has_its_host_and_no_port(void **state)
 {
-	struct gossip_member m = members[1];
+	struct member m = members[1];
 	const char *text;
 
 	(void)state;
@@ -194,7 +194,7 @@ a_port_ends_with_its_url(void **state)
 {
 	(void)state;
 	assert_int_equal(
-	    gossip_endpoint(slice("http://a:211310.0.0.1", 13)).port, 2113);
+	    host_port_of_url(slice("http://a:211310.0.0.1", 13)).port, 2113);
 }
 
 int

@@ -1,77 +1,68 @@
 #include "config.h"
 
-#include <setjmp.h>
-#include <stdarg.h>
-#include <stddef.h>
-#include <stdint.h>
+#include "fcgi/http/response.h"
+#include "tests/unit/fixture_request.h"
 
-#include <cmocka.h>
-
-#include "fcgi/server/reply.h"
-
-static void
-assert_is_503(struct answer sent)
+static bool
+is_503(const char *sent)
 {
-	assert_true(slice_starts(sent.head, "Status: 503 "));
+	return slice_starts(slice_str(sent), "Status: 503 ");
+}
+
+/* The reply to a write, with room for so many bytes of headers; 0: any. */
+static const char *
+send_created(size_t limit)
+{
+	struct request *r = fixture_request_begin(&http_protocol);
+
+	r->out.limit = limit;
+	http_set_status(r, 201, "Created");
+	reply_header(&r->reply, "Location", "http://127.0.0.1/streams/a/0");
+	buf_add_str(&r->reply.body, "written");
+	return fixture_request_end(r);
 }
 
 /* However little of it fits: a front server would make a 302 of the rest. */
 static void
 an_answer_that_does_not_fit_is_503(void **state)
 {
-	struct reply r = {.status = 0};
-	struct buf out = {0};
-	struct answer sent;
-	size_t limit;
+	const char *sent = send_created(0);
+	size_t limit, head = strlen(sent) - strlen("written");
 
 	(void)state;
-	reply_reset(&r);
-	reply_status(&r, 201, "Created");
-	reply_header(&r, "Location", "http://127.0.0.1/streams/a/0");
-	buf_add_str(&r.body, "written");
-	sent = reply_print(&r, &out);
-	assert_true(slice_starts(sent.head, "Status: 201 "));
-	assert_true(slice_is(sent.body, "written"));
-	for (limit = 1; limit < sent.head.n; limit += 7) {
-		struct buf small = {.limit = limit};
-
-		assert_is_503(reply_print(&r, &small));
-		buf_fini(&small);
-	}
-	buf_fini(&out);
-	reply_fini(&r);
+	assert_true(slice_starts(slice_str(sent), "Status: 201 "));
+	assert_string_equal(sent + head - 4, "\r\n\r\nwritten");
+	for (limit = 1; limit < head; limit += 7)
+		assert_true(is_503(send_created(limit)));
 }
 
 /* The line that says so may find no room either. */
 static void
 an_answer_that_failed_is_503_whatever_comes_after(void **state)
 {
-	struct reply r = {.status = 0};
-	struct buf out = {0};
+	struct request *r = fixture_request_begin(&http_protocol);
+	const char *sent;
 
 	(void)state;
-	reply_reset(&r);
-	buf_fail(&r.body);
-	buf_add_str(&r.body, "the rest");
-	assert_is_503(reply_print(&r, &out));
-	assert_null(memmem(r.body.p, r.body.n, "the rest", 8));
-	buf_reset(&out);
+	buf_fail(&r->reply.body);
+	buf_add_str(&r->reply.body, "the rest");
+	sent = fixture_request_end(r);
+	assert_true(is_503(sent));
+	assert_null(strstr(sent, "the rest"));
 
-	reply_reset(&r);
-	r.body.limit = 1;
-	buf_fini(&r.body);
-	buf_fail(&r.headers);
-	assert_is_503(reply_print(&r, &out));
-	assert_int_equal(r.status, 503);
-	assert_true(buf_failed(&out));
-	buf_fini(&out);
-	reply_fini(&r);
+	r = fixture_request_begin(&http_protocol);
+	r->reply.body.limit = 1;
+	buf_fail(&r->reply.headers);
+	sent = fixture_request_end(r);
+	assert_true(is_503(sent));
+	assert_int_equal(r->http->status, 503);
+	assert_non_null(strstr(sent, "The server is out of memory"));
 }
 
 static void
 a_header_is_found_by_its_whole_name(void **state)
 {
-	struct reply r = {.status = 0};
+	struct reply r = {.is_streamed = false};
 
 	(void)state;
 	assert_null(reply_find(&r, "ETag").p);
@@ -89,23 +80,15 @@ a_header_is_found_by_its_whole_name(void **state)
 static void
 what_may_be_kept_says_so_itself(void **state)
 {
-	struct reply r = {.status = 0};
-	struct buf out = {0};
-	struct slice head;
+	struct request *r = fixture_request_begin(&http_protocol);
 
 	(void)state;
-	reply_reset(&r);
-	reply_error(&r, ERR_NO_EVENT);
-	head = reply_print(&r, &out).head;
+	fail_with(r, ERR_NO_EVENT);
 	assert_non_null(
-	    memmem(head.p, head.n, "\r\nCache-Control: no-store", 25));
-	buf_reset(&out);
-	reply_reset(&r);
-	reply_header(&r, "Cache-Control", "max-age=1");
-	head = reply_print(&r, &out).head;
-	assert_null(memmem(head.p, head.n, "no-store", 8));
-	buf_fini(&out);
-	reply_fini(&r);
+	    strstr(fixture_request_end(r), "\r\nCache-Control: no-store"));
+	r = fixture_request_begin(&http_protocol);
+	reply_header(&r->reply, "Cache-Control", "max-age=1");
+	assert_null(strstr(fixture_request_end(r), "no-store"));
 }
 
 int
@@ -118,5 +101,6 @@ main(void)
 	    cmocka_unit_test(what_may_be_kept_says_so_itself),
 	};
 
-	return cmocka_run_group_tests(tests, NULL, NULL);
+	return cmocka_run_group_tests(
+	    tests, fixture_server_setup, fixture_server_teardown);
 }

@@ -9,7 +9,8 @@
 
 #include <cmocka.h>
 
-#include "fcgi/server/intake.h"
+#include "fcgi/http/errors.h"
+#include "fcgi/http/response.h"
 #include "fcgi/server/request.h"
 #include "fcgi/server/server.h"
 #include "store/base/conf.h"
@@ -56,8 +57,10 @@ status_of(const char *length, void (*then)(FCGX_Stream *))
 	r->fcgx.envp = envp;
 	r->fcgx.in = &in;
 	request_begin(r);
-	is_read = intake_read(r, 100);
-	status = r->reply.status;
+	http_begin(r);
+	is_read = http_read_body(r, 100);
+	http_report(r);
+	status = r->http->status;
 	assert_int_equal(is_read, status == 200);
 	r->fcgx.envp = NULL;
 	r->fcgx.in = NULL;

@@ -3,6 +3,7 @@
 #include <stdio.h>
 
 #include "fcgi/auth/auth.h"
+#include "fcgi/http/response.h"
 #include "fcgi/server/request.h"
 #include "fcgi/server/response_cache.h"
 #include "fcgi/server/server.h"
@@ -34,14 +35,14 @@ ask(struct asking *a, int who)
 
 	r->fcgx.envp = envp;
 	request_step(r, REQUEST_READING);
-	request_begin(r);
+	to = route_begin(r);
 	reply_own_header(&r->reply, "X-Before", "%d", who);
-	to = route_find(r);
 	route_request(r, &to);
 	reply_own_header(&r->reply, "X-After", "%d", who);
-	assert_int_equal(r->reply.status, 200);
+	r->protocol->finish(r);
+	assert_int_equal(r->http->status, 200);
 	buf_reset(&a->told);
-	reply_print(&r->reply, &a->told);
+	buf_add_slice(&a->told, r->protocol->print(r).head);
 	r->fcgx.envp = NULL;
 	request_free(&r);
 }
@@ -81,7 +82,7 @@ what_is_said_to_one_is_not_repeated_to_others(void **state)
 	a.server = (struct server){.conf = &a.conf,
 	    .store = node->f.store,
 	    .auth = auth_new(&a.conf),
-	    .answers = answer_cache_new()};
+	    .responses = response_cache_new()};
 	assert_int_equal(
 	    fixture_post(&node->f, "s", EXPECT_ANY, "a").outcome, ERR_OK);
 	for (i = 0; i < TIMES; i++) {
@@ -97,7 +98,7 @@ what_is_said_to_one_is_not_repeated_to_others(void **state)
 	assert_true(count_repeated(&a) > 0);
 	buf_fini(&a.told);
 	auth_free(&a.server.auth);
-	answer_cache_free(&a.server.answers);
+	response_cache_free(&a.server.responses);
 }
 
 int

@@ -7,6 +7,7 @@
 
 #include <cmocka.h>
 
+#include "fcgi/http/response.h"
 #include "fcgi/server/request.h"
 #include "fcgi/server/server.h"
 #include "fcgi/worker/route.h"
@@ -27,11 +28,11 @@ without_memory_for_the_path_the_server_is_too_busy(void **state)
 	(void)state;
 	request_step(r, REQUEST_READING);
 	r->fcgx.envp = envp;
-	request_begin(r);
 	r->room.limit = 1;
-	to = route_find(r);
+	to = route_begin(r);
 	route_request(r, &to);
-	assert_int_equal(r->reply.status, 503);
+	r->protocol->finish(r);
+	assert_int_equal(r->http->status, 503);
 	r->fcgx.envp = NULL;
 	request_free(&r);
 }

@@ -14,6 +14,7 @@
 #include "fcgi/server/request.h"
 #include "fcgi/server/server.h"
 #include "fcgi/server/streaming.h"
+#include "fcgi/worker/route.h"
 #include "store/base/alloc.h"
 #include "store/base/clock.h"
 #include "store/base/conf.h"
@@ -44,7 +45,8 @@ static struct hall *hall;
 static bool
 print_news(struct request *r)
 {
-	struct stream_range range = {r->pieces.next, r->pieces.next + PAGE - 1};
+	int64_t *next = r->context;
+	struct stream_range range = {*next, *next + PAGE - 1};
 	struct page *pg = page_new();
 	const struct entry *e;
 	bool is_last = false;
@@ -58,7 +60,7 @@ print_news(struct request *r)
 			buf_add_char(&r->reply.body, '>');
 			for (size_t n = 0; n < hall->bytes; n++)
 				buf_add_char(&r->reply.body, '.');
-			r->pieces.next = e->event.number + 1;
+			*next = e->event.number + 1;
 			is_last = is_last || slice_is(e->event.type, "z");
 		}
 	page_free(&pg);
@@ -72,10 +74,14 @@ follow(struct request *r)
 
 	atomic_fetch_add(&hall->runs, 1);
 	r->answering_ms = hall->unread_ms;
+	if (r->context == NULL) {
+		r->context = xcalloc(1, sizeof(int64_t)); /* the next event */
+		r->free_context = free;
+	}
 	poll_look(r, slice_str("s"));
 	is_last = print_news(r);
 	reply_header(&r->reply, "X-Once", "said");
-	pieces_send(r);
+	streaming_send(r);
 	if (is_last || !parking_may_wait(r))
 		return;
 	r->wait.deadline = clock_mono_ms() + LONG_MS;
@@ -85,10 +91,10 @@ follow(struct request *r)
 static void
 serve(struct request *r)
 {
-	request_begin(r);
+	route_begin(r);
 	follow(r);
 	if (r->state == REQUEST_RUNNING)
-		request_end(r);
+		route_end(r);
 }
 
 /* As a thread of a worker: what the web server says at its other end. */
@@ -99,11 +105,11 @@ receive(struct hall *h, int fd)
 
 	assert_true(request_receive(
 	    r, (struct connection){.fd = fd}, FIXTURE_PATIENCE_MS));
-	request_begin(r);
+	route_begin(r);
 	assert_true(parking_take_place(r, PARKING_POLL));
 	follow(r);
 	if (r->state == REQUEST_RUNNING)
-		request_end(r);
+		route_end(r);
 	if (r->state == REQUEST_WAITING)
 		parking_park(r);
 	else
@@ -158,7 +164,7 @@ close_hall(struct hall *h)
 {
 	atomic_store(&h->server.stopping, true);
 	parking_free(&h->server.parking);
-	assert_int_equal(atomic_load(&h->server.unread), 0);
+	assert_int_equal(atomic_load(&h->server.backlog), 0);
 	connections_free(&h->server.connections);
 	close(h->listen_fd);
 }
@@ -272,9 +278,9 @@ await_unread(struct hall *h)
 	int64_t deadline = clock_mono_ms() + FIXTURE_PATIENCE_MS;
 
 	while (
-	    atomic_load(&h->server.unread) == 0 && clock_mono_ms() < deadline)
+	    atomic_load(&h->server.backlog) == 0 && clock_mono_ms() < deadline)
 		clock_sleep_ms(1);
-	assert_true(atomic_load(&h->server.unread) > 0);
+	assert_true(atomic_load(&h->server.backlog) > 0);
 }
 
 /* One piece is kept for it, whatever else is written. */
@@ -326,7 +332,7 @@ beyond_what_may_be_kept_it_is_cut_off(void **state)
 	struct front f;
 
 	open_hall(&h, *state);
-	h.bytes = PIECES_MOST_UNREAD;
+	h.bytes = STREAMING_MAX_BACKLOG;
 	f = connect_front(&h);
 	post(&h, "a");
 	assert_false(front_hears_end(&f));

@@ -137,17 +137,15 @@ requests_and_times_are_sorted(void **state)
 	struct tally *t = open_in(*state);
 	struct tally_sums s;
 
-	tally_request(t, TALLY_POST, 201);
-	tally_request(t, TALLY_OTHER, 503);
-	tally_request(t, TALLY_GET, 100); /* no answer has it */
-	tally_request(t, TALLY_GET, 600);
+	tally_request(t, TALLY_POST, TALLY_SUCCESS);
+	tally_request(t, TALLY_OTHER, TALLY_SERVER_ERROR);
 	tally_time(t, TALLY_READ, 100);
 	tally_time(t, TALLY_READ, 101);
 	tally_time(t, TALLY_APPEND, UINT32_MAX);
 	tally_sum(t, &s);
-	assert_int_equal(s.requests[TALLY_POST][0], 1);
-	assert_int_equal(s.requests[TALLY_OTHER][3], 1);
-	assert_int_equal(s.requests[TALLY_GET][3], 0);
+	assert_int_equal(s.requests[TALLY_POST][TALLY_SUCCESS], 1);
+	assert_int_equal(s.requests[TALLY_OTHER][TALLY_SERVER_ERROR], 1);
+	assert_int_equal(tally_requests(t), 2);
 	assert_int_equal(s.buckets[TALLY_READ][0], 1);
 	assert_int_equal(s.buckets[TALLY_READ][1], 1);
 	assert_int_equal(s.timed_us[TALLY_READ], 201);

@@ -223,7 +223,7 @@ static bool
 go_on_slowly(void *tally)
 {
 	if (tally != NULL)
-		tally_request(tally, TALLY_GET, 200);
+		tally_request(tally, TALLY_GET, TALLY_SUCCESS);
 	clock_sleep_ms(3);
 	return true;
 }

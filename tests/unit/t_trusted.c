@@ -10,6 +10,8 @@
 #include <cmocka.h>
 
 #include "fcgi/auth/auth.h"
+#include "fcgi/http/errors.h"
+#include "fcgi/http/response.h"
 #include "fcgi/server/client.h"
 #include "fcgi/server/request.h"
 #include "fcgi/server/server.h"
@@ -30,7 +32,7 @@ make(struct request *r, const char *peer, const char *forwarded)
 	assert_true(address_parse(&trusted[1], slice_str("::1")));
 	conf.trusted_auth = conf.trusted_proxies =
 	    (struct address_list){trusted, 2};
-	*r = (struct request){.server = &server};
+	*r = (struct request){.server = &server, .protocol = &http_protocol};
 	r->headers[HEADER_REMOTE_ADDRESS] = slice_str(peer);
 	r->headers[HEADER_FORWARDED_FOR] = slice_str(forwarded);
 	r->headers[HEADER_ES_TRUSTED_AUTH] = slice_str("root");
@@ -47,7 +49,8 @@ who_is(struct slice value)
 	r.headers[HEADER_ES_TRUSTED_AUTH] = value;
 	passed = auth_check(&r);
 	assert_int_equal(passed, r.who != NULL);
-	assert_true(passed || r.reply.status == 401);
+	assert_true(passed || http_status_of(r.failure.err) == 401);
+	failure_reset(&r.failure);
 	reply_fini(&r.reply);
 	return r.who;
 }

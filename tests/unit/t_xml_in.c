@@ -24,14 +24,14 @@
 #define MAX_BYTES   200000
 
 static enum err
-read_batch(struct body *b, struct slice text)
+read_batch(struct new_events *b, struct slice text)
 {
-	*b = (struct body){.max_event_bytes = MAX_BYTES};
+	*b = (struct new_events){.max_event_bytes = MAX_BYTES};
 	return xml_in_read_batch(b, text);
 }
 
 static struct event
-event_at(const struct body *b, size_t i)
+event_at(const struct new_events *b, size_t i)
 {
 	const struct new_event *made = &b->events[i];
 	struct event ev;
@@ -51,7 +51,7 @@ says(struct slice actual, const char *expected)
 }
 
 static struct event
-read_one(struct body *b, const char *xml)
+read_one(struct new_events *b, const char *xml)
 {
 	if (read_batch(b, slice_str(xml)) != ERR_OK)
 		fail_msg("%s: %s", xml, b->why);
@@ -63,7 +63,7 @@ read_one(struct body *b, const char *xml)
 static void
 data_is(const char *element, const char *expected, unsigned int flags)
 {
-	struct body b;
+	struct new_events b;
 	struct buf xml = {0};
 	struct event ev;
 
@@ -72,7 +72,7 @@ data_is(const char *element, const char *expected, unsigned int flags)
 	ev = read_one(&b, xml.p);
 	says(ev.data, expected);
 	assert_int_equal(ev.flags, flags);
-	body_fini(&b);
+	new_events_fini(&b);
 	buf_fini(&xml);
 }
 
@@ -92,16 +92,16 @@ is_text(const char *element, const char *expected)
 }
 
 static void
-is_refused_as(struct slice xml, const char *reason, const char *why)
+is_refused_as(struct slice xml, const char *title, const char *why)
 {
-	struct body b;
+	struct new_events b;
 
 	if (read_batch(&b, xml) != ERR_INVALID)
 		fail_msg("%.*s is taken", (int)xml.n, xml.p);
-	assert_string_equal(b.reason, reason);
+	assert_string_equal(b.title, title);
 	if (strstr(b.why, why) == NULL)
 		fail_msg("\"%s\" does not say \"%s\"", b.why, why);
-	body_fini(&b);
+	new_events_fini(&b);
 }
 
 static void
@@ -113,12 +113,12 @@ is_refused(const char *xml, const char *why)
 static void
 is_too_large(struct slice xml)
 {
-	struct body b;
+	struct new_events b;
 
 	assert_int_equal(read_batch(&b, xml), ERR_TOO_LARGE);
-	assert_non_null(b.reason);
+	assert_non_null(b.title);
 	assert_true(b.why[0] != '\0');
-	body_fini(&b);
+	new_events_fini(&b);
 }
 
 static void
@@ -131,7 +131,7 @@ repeat(struct buf *b, const char *text, size_t times)
 static void
 the_documented_request_is_read(void **state)
 {
-	struct body b;
+	struct new_events b;
 	struct guid id;
 	struct event ev = read_one(&b,
 	    "<Events><Event>"
@@ -146,13 +146,13 @@ the_documented_request_is_read(void **state)
 	says(ev.data, "{\"a\":\"1\"}");
 	says(ev.metadata, "{\"m\":\"1\"}");
 	assert_int_equal(ev.flags, EVENT_DATA_IS_JSON | EVENT_METADATA_IS_JSON);
-	body_fini(&b);
+	new_events_fini(&b);
 }
 
 static void
 every_child_of_the_root_is_an_event(void **state)
 {
-	struct body b;
+	struct new_events b;
 	const char *xml =
 	    "<?xml version=\"1.0\" encoding='utf-8'?>\n<any>\n"
 	    "  <x>" HEAD "<data>1</data></x>\n"
@@ -167,13 +167,13 @@ every_child_of_the_root_is_an_event(void **state)
 	says(event_at(&b, 1).data, "");
 	says(event_at(&b, 1).metadata, "{\"n\":null}");
 	assert_int_equal(event_at(&b, 1).flags, EVENT_METADATA_IS_JSON);
-	body_fini(&b);
+	new_events_fini(&b);
 }
 
 static void
 members_are_known_in_any_case_and_namespace(void **state)
 {
-	struct body b;
+	struct new_events b;
 	struct event ev =
 	    read_one(&b, "<es:events xmlns:es='urn:es' xmlns='urn:x'><es:event>"
 			 "<es:EVENTID xmlns=''>\n " ID "\n</es:EVENTID>"
@@ -183,7 +183,7 @@ members_are_known_in_any_case_and_namespace(void **state)
 	(void)state;
 	says(ev.type, "t");
 	says(ev.data, "d");
-	body_fini(&b);
+	new_events_fini(&b);
 }
 
 static void
@@ -299,16 +299,16 @@ another_encoding_is_refused(void **state)
 static void
 utf8_may_be_declared_and_marked(void **state)
 {
-	struct body b;
+	struct new_events b;
 
 	(void)state;
 	read_one(&b, "\xef\xbb\xbf" BATCH(""));
-	body_fini(&b);
+	new_events_fini(&b);
 	read_one(&b, "\xef\xbb\xbf<?xml version=\"1.0\" encoding=\"UTF-8\" "
 		     "standalone=\"yes\"?>" BATCH(""));
-	body_fini(&b);
+	new_events_fini(&b);
 	read_one(&b, "<?xml version='1.0'?><!-- encoding='x' -->" BATCH(""));
-	body_fini(&b);
+	new_events_fini(&b);
 }
 
 static void
@@ -344,13 +344,13 @@ static void
 depth_is_bounded(void **state)
 {
 	struct buf xml = nested(XML_MAX_DEPTH - 2, false);
-	struct body b;
+	struct new_events b;
 	struct json_value v;
 
 	(void)state;
 	assert_int_equal(read_batch(&b, buf_slice(&xml)), ERR_OK);
 	assert_true(json_parse(&v, event_at(&b, 0).data, NULL));
-	body_fini(&b);
+	new_events_fini(&b);
 	buf_fini(&xml);
 	xml = nested(XML_MAX_DEPTH - 1, false);
 	is_refused_as(
@@ -362,13 +362,13 @@ static void
 depth_of_the_json_is_bounded(void **state)
 {
 	struct buf xml = nested(JSON_DEPTH_MAX / 2 + 1, true);
-	struct body b;
+	struct new_events b;
 	struct json_value v;
 
 	(void)state;
 	assert_int_equal(read_batch(&b, buf_slice(&xml)), ERR_OK);
 	assert_true(json_parse(&v, event_at(&b, 0).data, NULL));
-	body_fini(&b);
+	new_events_fini(&b);
 	buf_fini(&xml);
 	xml = nested(JSON_DEPTH_MAX / 2 + 2, true);
 	is_refused_as(buf_slice(&xml), "Write request body invalid.",
@@ -393,11 +393,11 @@ static void
 attributes_are_bounded(void **state)
 {
 	struct buf xml = with_attributes(XML_MAX_ATTRIBUTES);
-	struct body b;
+	struct new_events b;
 
 	(void)state;
 	assert_int_equal(read_batch(&b, buf_slice(&xml)), ERR_OK);
-	body_fini(&b);
+	new_events_fini(&b);
 	buf_fini(&xml);
 	xml = with_attributes(XML_MAX_ATTRIBUTES + 1);
 	is_refused_as(buf_slice(&xml), "Write request body invalid.",
@@ -422,18 +422,18 @@ static void
 an_event_may_be_as_large_as_allowed(void **state)
 {
 	struct buf xml = with_data("<data>", "x", MAX_BYTES);
-	struct body b;
+	struct new_events b;
 
 	(void)state;
 	assert_int_equal(read_batch(&b, buf_slice(&xml)), ERR_OK);
 	assert_int_equal(event_at(&b, 0).data.n, MAX_BYTES);
-	body_fini(&b);
+	new_events_fini(&b);
 	buf_fini(&xml);
 	/* {"a":[null,null,...]} */
 	xml = with_data("<data>", "<a/>", (MAX_BYTES - 7) / 5);
 	assert_int_equal(read_batch(&b, buf_slice(&xml)), ERR_OK);
 	assert_in_range(event_at(&b, 0).data.n, MAX_BYTES - 5, MAX_BYTES);
-	body_fini(&b);
+	new_events_fini(&b);
 	buf_fini(&xml);
 }
 
@@ -462,7 +462,7 @@ characters_are_whole_wherever_the_parser_is_fed(void **state)
 	static const char *const begins[] = {
 	    "<data>", "<data>x", "<data>xx", "<data>xxx"};
 	struct buf xml, expected = {0};
-	struct body b;
+	struct new_events b;
 	size_t i;
 
 	(void)state;
@@ -474,7 +474,7 @@ characters_are_whole_wherever_the_parser_is_fed(void **state)
 		assert_int_equal(read_batch(&b, buf_slice(&xml)), ERR_OK);
 		assert_true(
 		    slice_eq(event_at(&b, 0).data, buf_slice(&expected)));
-		body_fini(&b);
+		new_events_fini(&b);
 		buf_fini(&xml);
 	}
 	buf_fini(&expected);
@@ -484,15 +484,15 @@ static void
 events_of_a_batch_are_bounded(void **state)
 {
 	struct buf xml = {0};
-	struct body b;
+	struct new_events b;
 
 	(void)state;
 	buf_add_str(&xml, "<Events>");
-	repeat(&xml, EVENT(""), BODY_MAX_EVENTS);
+	repeat(&xml, EVENT(""), NEW_EVENTS_MAX);
 	buf_add_str(&xml, "</Events>");
 	assert_int_equal(read_batch(&b, buf_slice(&xml)), ERR_OK);
-	assert_int_equal(b.n, BODY_MAX_EVENTS);
-	body_fini(&b);
+	assert_int_equal(b.n, NEW_EVENTS_MAX);
+	new_events_fini(&b);
 	xml.n -= strlen("</Events>");
 	buf_add_str(&xml, EVENT("") "</Events>");
 	is_too_large(buf_slice(&xml));
@@ -550,17 +550,17 @@ nothing_is_printed(void **state)
 static void *
 read_often(void *good)
 {
-	struct body b;
+	struct new_events b;
 	size_t i;
 
 	for (i = 0; i < 200; i++) {
 		*(size_t *)good +=
 		    read_batch(&b, slice_str(BATCH("<data><a>1</a></data>"))) ==
 		    ERR_OK;
-		body_fini(&b);
+		new_events_fini(&b);
 		*(size_t *)good +=
 		    read_batch(&b, slice_str("<a>&b;</a>")) == ERR_INVALID;
-		body_fini(&b);
+		new_events_fini(&b);
 	}
 	return NULL;
 }

@@ -18,7 +18,7 @@
 static void
 data_is(const char *element, const char *expected, unsigned int flags)
 {
-	struct body b = {.max_event_bytes = 1000};
+	struct new_events b = {.max_event_bytes = 1000};
 	struct buf xml = {0};
 	struct event ev;
 
@@ -36,7 +36,7 @@ data_is(const char *element, const char *expected, unsigned int flags)
 		fail_msg(
 		    "%.*s instead of %s", (int)ev.data.n, ev.data.p, expected);
 	assert_int_equal(ev.flags, flags);
-	body_fini(&b);
+	new_events_fini(&b);
 	buf_fini(&xml);
 }
 

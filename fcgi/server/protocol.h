@@ -1,0 +1,62 @@
+/*
+ * protocol - what the server needs from the protocol that a request speaks.
+ *
+ * fcgi/worker picks one for each request.  The server calls it only through
+ * this table.
+ */
+#ifndef FCGI_SERVER_PROTOCOL_H
+#define FCGI_SERVER_PROTOCOL_H
+
+#include <stdbool.h>
+#include <stddef.h>
+
+#include "fcgi/server/reply.h"
+
+struct request;
+
+/* What a handler waits for; its thread then gives others their turn. */
+enum handler_need {
+	HANDLER_READS,   /* nothing, as long as the store is open */
+	HANDLER_APPENDS, /* the same, where appends can be parked */
+	HANDLER_WAITS    /* the disk, or the master */
+};
+
+enum received {
+	RECEIVED_MESSAGE,
+	RECEIVED_NOTHING, /* no complete message has arrived yet */
+	RECEIVED_END,     /* the client has sent its last one, or has gone */
+	RECEIVED_FAILURE  /* the request has failed */
+};
+
+struct protocol {
+	/*
+	 * Complete the reply after the handler has returned.  A failure that is
+	 * not yet reported is reported here.
+	 */
+	void (*finish)(struct request *);
+	/*
+	 * Count the request and print its reply, to request->out.  Called once:
+	 * for a streamed reply, before the first piece.
+	 */
+	struct answer (*print)(struct request *);
+	/*
+	 * Whether the request may be parked, and so needs its credentials
+	 * again.
+	 */
+	bool (*may_wait)(const struct request *);
+
+	/*
+	 * A protocol of remote procedure calls sends its reply in chunks that
+	 * end with trailers.  Only it has the two functions below.
+	 */
+	bool is_rpc;
+	void (*print_trailers)(const struct request *, struct buf *);
+	/*
+	 * Take the next message of a duplex call, without waiting.  It is
+	 * borrowed until the next call.  One longer than max bytes is a
+	 * failure.
+	 */
+	enum received (*receive)(struct request *, size_t max, struct slice *);
+};
+
+#endif

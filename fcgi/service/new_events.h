@@ -1,0 +1,69 @@
+/*
+ * new_events - the events of an append, checked and encoded for the store.
+ *
+ * Each protocol's parser adds them one by one.  Where a function returns
+ * ERR_INVALID or ERR_TOO_LARGE, title and why say what is wrong.
+ */
+#ifndef FCGI_SERVICE_NEW_EVENTS_H
+#define FCGI_SERVICE_NEW_EVENTS_H
+
+#include <stdbool.h>
+#include <stddef.h>
+
+#include "store/base/err.h"
+#include "store/events/event.h"
+
+struct request;
+
+#define NEW_EVENTS_MAX      20000
+#define NEW_EVENTS_WHY_SIZE 300
+
+/* Starts as {.max_event_bytes = ...}. */
+struct new_events {
+	struct new_event *events;
+	size_t n;
+	size_t size;                   /* events there is room for */
+	size_t max_event_bytes;        /* in: data and metadata together */
+	bool is_metadata;              /* in: they are a stream's metadata */
+	const char *title;             /* out: as in struct failure */
+	char why[NEW_EVENTS_WHY_SIZE]; /* out: its sentence */
+};
+
+/* An event as the client sent it; all is borrowed. */
+struct sent_event {
+	struct slice id; /* a GUID as text; empty: it has none */
+	struct slice type, data, metadata;
+	unsigned int flags; /* as in event.h */
+	bool is_bytes; /* do not guess from the text whether a part is JSON */
+};
+
+/* Check an event and add a copy.  ERR_INVALID, ERR_TOO_LARGE, ERR_NO_MEMORY. */
+enum err new_events_add(struct new_events *, const struct sent_event *);
+
+/*
+ * The same for an event that is stored byte for byte.  Data that claims to be
+ * JSON and is not counts as bytes.
+ */
+enum err new_events_add_bytes(
+    struct new_events *, struct sent_event *, bool is_json);
+
+void new_events_fini(struct new_events *);
+
+/* For parsers: record what is wrong.  These return ERR_INVALID. */
+enum err new_events_refuse_as(struct new_events *, const char *title,
+    const char *fmt, ...) __attribute__((format(printf, 3, 4)));
+#define new_events_refuse(b, ...) \
+	new_events_refuse_as(b, "Write request body invalid.", __VA_ARGS__)
+enum err new_events_refuse_id(struct new_events *);
+
+/*
+ * The next event is too large; there are more than NEW_EVENTS_MAX things.  Both
+ * return ERR_TOO_LARGE.
+ */
+enum err new_events_too_large(struct new_events *);
+enum err new_events_too_many(struct new_events *, const char *things);
+
+/* Fail the request with an error and the recorded text.  Returns false. */
+bool new_events_fail(struct request *, const struct new_events *, enum err);
+
+#endif
