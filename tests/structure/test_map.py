@@ -54,3 +54,12 @@ def test_make_can_make_what_people_are_told_to():
     goals |= set(re.findall(r"\bcheck-[a-z]+", text))
     rules = "".join(map(source.text, ["Makefile.am", *source.files(".am", folders=["tests"])]))
     assert goals - set(re.findall(r"[\w-]+", rules)) == set()
+
+
+def test_the_words_of_the_glossary_are_still_in_the_code():
+    rows = source.text("HACKING.md").split("| In the code |")[1].split("\n\n")[0]
+    words = [word for row in re.findall(r"^\| (.+?) \|", rows, re.M) for word in row.split(", ")]
+    paths = source.files(".c", ".h", folders=source.PROGRAM_FOLDERS)
+    text = re.sub(r"[\W_]+", " ", " ".join(map(source.text, paths))).lower()
+    assert len(words) > 20
+    assert [word for word in words if f" {word} " not in text] == []
