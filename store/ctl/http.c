@@ -15,10 +15,10 @@
 #include "store/base/clock.h"
 #include "store/ctl/address.h"
 #include "store/ctl/http.h"
+#include "store/ctl/http_perform.h"
 #include "store/ctl/progress.h"
 #include "store/ctl/refusal.h"
 #include "store/ctl/text.h"
-#include "store/ctl/transfer.h"
 
 #define CONNECT_MS      5000L
 #define SILENCE_SECONDS 60L /* a live feed says something every 15 */

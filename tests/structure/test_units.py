@@ -60,7 +60,7 @@ APART = {
     },
     "store/ctl": {
         "quoting": "how bash splits a line, not what completes it",
-        "transfer": "how libcurl waits, not what is asked",
+        "http_perform": "how libcurl waits, not what is asked",
     },
     "store/ctl/migrate": {
         "compare": "counts and prints, and asks nobody",

@@ -1,12 +1,12 @@
 /*
- * transfer - curl_easy_perform() without its naps.
+ * http_perform - curl_easy_perform() without its naps.
  *
  * Over HTTP/2, libcurl 7.88 may have the end of a response in its own buffer
  * and wait for the socket all the same, for up to a second.  So a socket that
  * has just fallen silent is waited for only briefly, and then ever longer.
  */
-#ifndef STORE_CTL_TRANSFER_H
-#define STORE_CTL_TRANSFER_H
+#ifndef STORE_CTL_HTTP_PERFORM_H
+#define STORE_CTL_HTTP_PERFORM_H
 
 #include <curl/curl.h>
 

@@ -1,6 +1,6 @@
 #include "config.h"
 
-#include "store/ctl/transfer.h"
+#include "store/ctl/http_perform.h"
 
 #define FIRST_WAIT_MS   1
 #define LONGEST_WAIT_MS 1000
