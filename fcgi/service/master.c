@@ -13,13 +13,14 @@ bool
 master_is_elsewhere(const struct request *r, struct role_view *v)
 {
 	struct store *st = r->server->store;
-	struct role_view unused;
+	struct role_view now;
 
 	if (!store_is_open(st) || !role_has_peers(store_role(st)))
 		return false;
-	v = v != NULL ? v : &unused;
-	role_look(store_role(st), v);
-	return v->kind == ROLE_REPLICA && v->url[0] != '\0';
+	role_look(store_role(st), &now);
+	if (v != NULL)
+		*v = now;
+	return now.kind == ROLE_REPLICA && now.url[0] != '\0';
 }
 
 bool
