@@ -7,6 +7,10 @@ answers byte for byte.
 OLD and NEW are build folders.  They run in turn, with the same ports and data folder,
 and pin.c gives both the same clock and the same generated ids.  What differs all the
 same is in MASKS.  The exit status is 1 if any answers differ.
+
+It prints how often each operation had each outcome: an HTTP status, a gRPC status with
+its exception, or a TCP command with its result.  scenes.py has the states of the node,
+operations.py and live.py the requests, and values.py what is in them.
 """
 
 import argparse
@@ -211,10 +215,10 @@ def main():
             concurrent.futures.ProcessPoolExecutor(3) as processes:
         library = pathlib.Path(folder, "pin.so")
         subprocess.run(["cc", "-O1", "-shared", "-fPIC", "-o", library, HERE / "pin.c"], check=True)
-        outcomes, differences = zip(*(job.result() for job in [
-            processes.submit(compare_scene, name,
-                             round(options.requests * share / sum(shares.values())), options, library)
-            for name, share in shares.items()]))
+        per_share = options.requests / sum(shares.values())
+        jobs = [processes.submit(compare_scene, name, round(share * per_share), options, library)
+                for name, share in shares.items()]
+        outcomes, differences = zip(*(job.result() for job in jobs))
     report(sum(outcomes, collections.Counter()), sum(differences, []))
     return any(differences)
 

@@ -228,5 +228,5 @@ def too_many_logins(s):
 
 LIVE = [(0.2, "live", restart_during_batch), (0.3, "live", too_many_logins),
         (3, "live", subscriptions), (0.5, "live", filtered_subscriptions), (1.5, "live", long_poll),
-        (4, "live", consumer), (1.5, "groups", functools.partial(refused_consumer, GrpcConsumer)),
+        (4, "live", consumer), (1.5, "two-way", functools.partial(refused_consumer, GrpcConsumer)),
         (1, "live", functools.partial(refused_consumer, TcpConsumer))]  # it waits for a master

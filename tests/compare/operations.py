@@ -31,7 +31,8 @@ HTTP = {
         (8, "POST /streams/{stream} <batch " + WRITE),
         (5, "POST /streams/{stream} " + ONE),
         (1, "POST /streams/{stream}/incoming/{id} " + ONE),
-        (1, "POST /streams/{stream} !ce-specversion:1.0 !ce-id:{id} !ce-source:/a !ce-type:t <json"),
+        (1, "POST /streams/{stream} !ce-specversion:1.0 !ce-id:{id} "
+            "!ce-source:/a !ce-type:t <json"),
         (2, "POST /streams/{stream}/metadata !ES-EventId:{id} ES-EventType:{type} <json " + WRITE),
         (6, "POST /streams <appends ES-ExpectedVersion:{expected} " + LEADER),
         (2, "DELETE /streams/{stream} ES-HardDelete:{bool} " + WRITE),
@@ -81,13 +82,14 @@ HTTP = {
         "GET /ping" + FORM, "GET /info" + FORM, "GET /info/options", "GET /sys/subsystems", "GET /",
         "GET /openapi.json", "GET /gossip !?format={format}", "GET /stats", "GET /metrics",
         "GET /stats/tcp", "GET /stats/{order}", "GET /clients", "GET /admin/scavenge",
-        "POST /admin/scavenge", "GET /admin/backup", "POST /admin/backup", "POST /admin/node/resign",
-        "POST /admin/node/priority/{priority}", "GET /{stream}", "GET /streams/a/b/c/d/e/f",
+        "POST /admin/scavenge", "GET /admin/backup", "POST /admin/backup", "GET /{stream}",
+        "POST /admin/node/resign", "POST /admin/node/priority/{priority}", "GET /streams/a/b/c/d",
         "OPTIONS /streams/{stream} !Access-Control-Request-Headers:ce-id,other",
         "GET /streams/%zz", "GET /ping !?" + "q" * 17_000]],
     "projections": [
         (5, "POST /projections/{kind} !?name={projection} ?enabled={yes} ?type={script}" + SOURCE),
-        (1, "POST /projections/dry-run" + SOURCE), (2, "PUT /projection/{projection}/query" + SOURCE),
+        (1, "POST /projections/dry-run" + SOURCE),
+        (2, "PUT /projection/{projection}/query" + SOURCE),
         (1, "GET /projections/{kind}"), (1, "GET /projection/{projection}"),
         (4, "GET /projection/{projection}/{part} ?partition={partition} ?config={yes}"),
         (2, "PUT /projection/{projection}/config <config"),
@@ -104,10 +106,10 @@ HTTP = {
 
 # A method, its request, and its response if the outcome or the end depends on that.
 GRPC = {
+    "two-way": [(6, STREAMS + "BatchAppend", pb.BatchRequest, pb.BatchResponse)],
     "streams": [
         (12, STREAMS + "Read", pb.ReadRequest, pb.ReadResponse),
         (8, STREAMS + "Append", pb.AppendRequest, pb.AppendResponse),
-        (6, STREAMS + "BatchAppend", pb.BatchRequest, pb.BatchResponse),
         (2, STREAMS + "Delete", pb.DeleteRequest), (1, STREAMS + "Tombstone", pb.DeleteRequest),
         (6, record_calls.SERVICE + "AppendRecords", pb.RecordsRequest),
         (5, record_calls.SERVICE + "AppendSession", pb.SessionRequest),

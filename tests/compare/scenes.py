@@ -37,7 +37,7 @@ class PinnedNode(Node):
         wait_until(holds, START_SECONDS, f"{where} is as expected")
 
     def catch_up(self):
-        """A replica applies what its master has.  A read that requires the leader waits for that."""
+        """A read that requires the leader waits until a replica has what its master has."""
         if self.master:
             with contextlib.suppress(Exception):
                 self.master.read("fixed", count=1, headers=[("requires-leader", "true")])
@@ -58,8 +58,9 @@ class PinnedNode(Node):
 
         if projection["status"] != "Running" or projection["name"].startswith("$"):
             return True
-        return (projection["mode"], projection["progress"]) == ("Continuous", 100) and (
-            "fault" not in newest("$projected-" + newest("$projection-" + projection["name"])["run"]))
+        run = newest("$projection-" + projection["name"])["run"]
+        return ((projection["mode"], projection["progress"]) == ("Continuous", 100)
+                and "fault" not in newest("$projected-" + run))
 
     def restart_worker(self):
         worker, = self.worker_pids()
@@ -158,14 +159,17 @@ def replica(run, has_master=True):
 # share: of all requests.  is_static: nothing can be written, so steps run side by side,
 # as many of them wait for seconds.
 Scene = collections.namedtuple("Scene", "start share topics is_static")
-STORE = ["streams", "groups", "accounts", "node"]
+STORE = ["streams", "groups", "accounts", "node", "two-way"]
 SCENES = {
     "node": Scene(alone, 0.56, STORE + ["live"], False),
     "projector": Scene(with_projector, 0.05, ["projections"], False),
     "timeouts": Scene(alone, 0.04, ["projections", "timeouts"], True),
     "max-feeds": Scene(with_max_feeds, 0.03, ["streams"], False),
-    "disk-full": Scene(with_full_disk, 0.05, ["streams", "groups", "accounts"], True),
+    "disk-full": Scene(with_full_disk, 0.05,
+                       ["streams", "groups", "accounts", "two-way"], True),
     "replica": Scene(replica, 0.15, STORE + ["live"], False),
     "no-master": Scene(lambda run: replica(run, False), 0.06, STORE + ["projections"], True),
-    "no-agent": Scene(without_agent, 0.06, STORE + ["projections"], True),
+    # A two-way call is refused here in one of two ways, by when its first message arrives.
+    "no-agent": Scene(without_agent, 0.06,
+                      ["streams", "groups", "accounts", "node", "projections"], True),
 }

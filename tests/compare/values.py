@@ -91,7 +91,8 @@ VALUES = {
     "metadata": (["", "", '{"$correlationId": "1"}'], ["{", "7"]),
     "prefix": (["order", "cart-#", "p"], ["", "$", "$$", "p" * 2001, "\udcff"]),
     "regex": (["^order", "d$", "(a+)+$"], ["(", "(a*)*b\\1", "r" * 4097]),
-    "strategy": (["RoundRobin", "Pinned", "DispatchToSingle", ""], ["Nobody", "PinnedByCorrelation"]),
+    "strategy": (["RoundRobin", "Pinned", "DispatchToSingle", ""],
+                 ["Nobody", "PinnedByCorrelation"]),
     "setting": ([10, 20, 500], [0, -1, 2**31 - 1]),
     "timeout_ms": ([5000, 30_000], [0, -1]),
 
