@@ -45,13 +45,14 @@ MASKS = [
     ("Monitoring/Stats", rb"^\0.{4}|\n.(?=\n)|\x12.[\d.]+"),
     ("GET /admin/scavenge", rb'(?:Length|"milliseconds"|"bytes\w+"): \d+'),
     ("GET /clients", rb"^Content-Length.*|^[\[\] ].*"),  # who has called in the last seconds
-    # The projector writes at its own pace: positions in $all, and the count in pin.c's ids.
-    ("projector", rb'C:\d+/P:\d+|osition"?: ?\d+|(?<=-0000-4000-0000-\w{4})\w{8}'),
+    # Positions in $all, since the projector writes at its own pace.
+    ("projector", rb'C:\d+/P:\d+|osition"?: ?\d+'),
     # When each member of a cluster was last heard of, and how far it was then.
     ("(replica|no-master) GET /gossip",
      rb"Content-Length.*|(CommitPosition|Checkpoint)(\": |>)\d+"),
     ("(replica|no-master) .*ossip", rb"(?<=\x10).{8}(?=\x18)|\d{4}-\d\d-\d\dT[\d:.]+Z"),
-    # The id of a transaction, where steps run side by side.
+    # Where requests run side by side: the count in pin.c's ids, and the id of a transaction.
+    ("^(projector|timeouts|no-|disk-)", rb"(?<=-0000-4000-0000-\w{4})\w{8}"),
     ("(no-|disk-).* transaction", rb"(?<=^[\x85\x87\x89].{17}\x08)[\x80-\xff]*."),
 ]
 MOST_SILENCES = 5  # in a scene, before it is given up
