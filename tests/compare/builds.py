@@ -104,8 +104,8 @@ class Run:
         with scene.start(self) as node:
             steps = [Step(node, self.seed, number) for number in range(2, 2 + count)]
             if scene.is_static:
-                for step in steps:
-                    step.round = 0
+                for step in steps:  # those that hash a password wait for the store in turn
+                    step.round, step.seconds = 0, 300
                 with concurrent.futures.ThreadPoolExecutor(100) as threads:
                     self.steps += threads.map(self.perform, steps, itertools.repeat(act))
             else:

@@ -21,7 +21,6 @@ from events import basic
 from values import TRUSTED
 
 SILENCE = b"(no answer in time)"
-SECONDS = 30
 ENDS = (h2.events.StreamEnded, h2.events.StreamReset)
 
 
@@ -39,7 +38,7 @@ class Exchange:
         source = "127.0.0.1" if who == TRUSTED else socket.inet_ntoa(struct.pack(
             ">I", 0x7f010000 + step.number * 32 + len(step.exchanges)))
         step.exchanges.append(self)
-        self.socket = socket.create_connection(("127.0.0.1", port), SECONDS, (source, 0))
+        self.socket = socket.create_connection(("127.0.0.1", port), step.seconds, (source, 0))
         self.socket.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
         self.parts = self.receive()
 
@@ -49,7 +48,7 @@ class Exchange:
 
     def until(self, claim=lambda part: False):
         """Read up to a part of which the claim holds.  None: the answer ended first."""
-        deadline = time.monotonic() + SECONDS
+        deadline = time.monotonic() + self.socket.gettimeout()
         try:
             for part in self.parts:
                 if time.monotonic() > deadline:

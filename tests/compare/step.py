@@ -16,7 +16,7 @@ class Step:
     def __init__(self, node, seed, number):
         self.node, self.number, self.round = node, number, number // ROUND
         self.random = random.Random(f"{seed}/{number}")
-        self.exchanges = []
+        self.exchanges, self.seconds = [], 30  # to wait for an answer
         # Steps differ in kind: a request with many faults only shows the first.
         self.rarity = self.random.choice([0.02, 0.05, 0.1, 0.3])
         self.optional = self.random.choice([0.1, 0.1, 0.4])
