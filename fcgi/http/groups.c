@@ -1,6 +1,6 @@
 /*
- * groups - /subscriptions/<stream>/<name>: consumer groups, and the
- * messages that their consumers are handed and answer for.
+ * groups - /subscriptions/<stream>/<name>: consumer groups, and the messages
+ * that their consumers are handed and answer for.
  */
 #include "config.h"
 

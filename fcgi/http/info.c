@@ -1,10 +1,9 @@
 /*
- * info - /ping, /info, what the node is made of, and what these resources
- * are.
+ * info - /ping, /info, the node's options, and /openapi.json.
  *
- * /openapi.json is fcgi/openapi.json, in the program so that it is there behind
- * any front server.  The web UI is static files below /web/, which that has; /
- * and /web lead there.
+ * /openapi.json is fcgi/openapi.json, compiled in so that it is there behind
+ * any web server.  The web UI is static files below /web/, which that server
+ * has; / and /web lead there.
  */
 #include "config.h"
 

@@ -9,11 +9,8 @@
 
 #define BUSY      "Server Is Too Busy"
 #define NOT_READY "Server Is Not Ready"
-#define INTERNAL                                                              \
-	{                                                                     \
-		"Internal Server Error", "See the server's log for details.", \
-		    true                                                      \
-	}
+#define INTERNAL  "Internal Server Error"
+#define SEE_LOG   "See the server's log for details."
 
 /*
  * An error that is not listed is the client's fault, and has no default text.
@@ -22,15 +19,15 @@ static const struct {
 	const char *title, *sentence;
 	bool is_servers;
 } defaults[ERR_COUNT] = {
-    [ERR_NO_STREAM] = {.sentence = "There is no such stream."},
-    [ERR_NO_EVENT] = {.sentence = "There is no such event."},
-    [ERR_NO_GROUP] = {.sentence = "The stream has no such consumer group."},
-    [ERR_GROUP_CHANGED] = {.sentence =
-			       "The group was changed: subscribe again."},
+    [ERR_NO_STREAM] = {NULL, "There is no such stream.", false},
+    [ERR_NO_EVENT] = {NULL, "There is no such event.", false},
+    [ERR_NO_GROUP] = {NULL, "The stream has no such consumer group.", false},
+    [ERR_GROUP_CHANGED] = {NULL, "The group was changed: subscribe again.",
+	false},
     /* Python's client looks for these words. */
     [ERR_GROUP_FULL] = {.title = "Maximum subscriptions reached"},
-    [ERR_NO_PROJECTION] = {.sentence =
-			       "There is no projection with this name."},
+    [ERR_NO_PROJECTION] = {NULL, "There is no projection with this name.",
+	false},
     [ERR_DELETED] = {"Deleted", "The stream was permanently deleted.", false},
     [ERR_WRONG_VERSION] = {.title = "Wrong expected EventNumber"},
     [ERR_DENIED] = {"Unauthorized",
@@ -42,8 +39,10 @@ static const struct {
     [ERR_UNSUPPORTED] = {.title = "Unsupported Media Type"},
     [ERR_TOO_LARGE] = {.title = "Request Entity Too Large"},
     [ERR_APPEND_TOO_LARGE] = {.title = "Request Entity Too Large"},
-    [ERR_TOO_COMPLEX] = {.sentence = "The filter's regular expression takes "
-				     "too long to match: write a simpler one."},
+    [ERR_TOO_COMPLEX] = {NULL,
+	"The filter's regular expression takes too long to match: write a "
+	"simpler one.",
+	false},
     [ERR_BUSY] = {BUSY, "Try again in a moment.", true},
     [ERR_NO_MEMORY] = {BUSY,
 	"The server does not have enough memory for a request of this size.",
@@ -76,11 +75,11 @@ static const struct {
 	"ulimit -f; nothing was written.",
 	true},
     [ERR_NO_PROJECTOR] = {"Not Implemented", NULL, true},
-    [ERR_IO] = INTERNAL,
-    [ERR_CORRUPT] = INTERNAL,
-    [ERR_TAKEN] = INTERNAL,
-    [ERR_DEADLOCK] = INTERNAL,
-    [ERR_RECOVERY] = INTERNAL,
+    [ERR_IO] = {INTERNAL, SEE_LOG, true},
+    [ERR_CORRUPT] = {INTERNAL, SEE_LOG, true},
+    [ERR_TAKEN] = {INTERNAL, SEE_LOG, true},
+    [ERR_DEADLOCK] = {INTERNAL, SEE_LOG, true},
+    [ERR_RECOVERY] = {INTERNAL, SEE_LOG, true},
 };
 
 bool
@@ -132,11 +131,11 @@ failure_is_servers(enum err e)
 const char *
 failure_cause(enum err e)
 {
-	bool is_explained =
-	    defaults[e].is_servers &&
-	    strcmp(defaults[e].title, defaults[ERR_IO].title) != 0;
+	const char *sentence =
+	    defaults[e].is_servers ? defaults[e].sentence : NULL;
 
-	return is_explained ? defaults[e].sentence : err_text(e);
+	return sentence != NULL && strcmp(sentence, SEE_LOG) != 0 ? sentence
+								  : err_text(e);
 }
 
 void

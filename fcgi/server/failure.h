@@ -51,7 +51,7 @@ bool fail_titled(
 /* Whether an error is the server's fault.  Only those are logged. */
 bool failure_is_servers(enum err);
 
-/* The cause of an error, in a static text. */
+/* The cause of an error for the log, in a static text. */
 const char *failure_cause(enum err);
 
 /* Append "Title. Sentence", or whichever of the two there is. */
