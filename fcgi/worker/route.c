@@ -23,15 +23,23 @@
 static const struct resource call_resources[] = {
     CALL(HANDLER_READS), CALL(HANDLER_APPENDS), CALL(HANDLER_WAITS)};
 
+/*
+ * A path of the other kind is found too, to be refused for what is wrong with
+ * it.
+ */
 static void
 find_resource(struct request *r, struct route *to)
 {
-	if ((to->resource = routes_find(r)) != NULL)
+	bool is_rpc = r->protocol->is_rpc;
+
+	if (!is_rpc && (to->resource = routes_find(r)) != NULL)
 		return;
 	if ((to->call = grpc_find_method(r, tcp_methods)) == NULL)
 		to->call = grpc_find_service(r);
 	if (to->call != NULL)
 		to->resource = &call_resources[to->call->need];
+	else if (is_rpc)
+		to->resource = routes_find(r);
 }
 
 struct route
