@@ -155,7 +155,8 @@ add_trailer(struct buf *b, const char *name, struct slice value)
 {
 	if (value.p == NULL)
 		return;
-	buf_printf(b, "%s: ", name);
+	buf_add_str(b, name);
+	buf_add_str(b, ": ");
 	add_escaped(b, value, false);
 	buf_add_str(b, "\r\n");
 }
@@ -219,8 +220,9 @@ add_status(struct request *r, enum code code, const struct buf *message)
 	r->failure.is_reported = true;
 	buf_reset(&r->reply.body);
 	buf_reset(b);
-	buf_printf(b,
-	    "grpc-status: %d\r\ngrpc-message: ", code != 0 ? code : INTERNAL);
+	buf_add_str(b, "grpc-status: ");
+	buf_add_int(b, code != 0 ? code : INTERNAL);
+	buf_add_str(b, "\r\ngrpc-message: ");
 	add_escaped(b, buf_slice(message), true);
 	buf_add_str(b, "\r\n");
 	return b;

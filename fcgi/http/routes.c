@@ -30,12 +30,17 @@ static const struct resource *const tables[] = {http_info_routes,
 const struct resource *
 routes_find(struct request *r)
 {
+	const struct slice *first = r->uri.segments;
+	char initial =
+	    r->uri.nsegments > 0 && first->n > 0 ? first->p[0] : '\0';
 	const struct resource *res;
 	size_t i;
 
+	/* Most paths differ in their first letter, which saves the call. */
 	for (i = 0; i < sizeof(tables) / sizeof(tables[0]); i++)
 		for (res = tables[i]; res->path != NULL; res++)
-			if (uri_match(&r->uri, res->path, r->args))
+			if (res->path[1] == initial &&
+			    uri_match(&r->uri, res->path, r->args))
 				return res;
 	return NULL;
 }
