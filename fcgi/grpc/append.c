@@ -148,8 +148,9 @@ append_events(struct request *r)
 static void
 refuse_version(struct request *r, const struct append *a, int64_t expected)
 {
-	append_fail(r, a, ERR_WRONG_VERSION);
+	r->failure.stream = a->stream;
 	r->failure.expected = expected;
+	r->failure.actual = a->current;
 	fail_titled(r, ERR_WRONG_VERSION, "WrongExpectedVersion", NULL);
 	buf_printf(&r->failure.sentence,
 	    "Stream: %.*s, Expected version: %" PRId64
