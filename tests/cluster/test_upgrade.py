@@ -199,10 +199,11 @@ def test_what_a_deposed_master_wrote_alone_gives_way_to_its_successors_events(
     assert post(deposed.once, path("contested"), events).status == 503
     assert len(stored_ids(deposed, "contested")) == unacknowledged
     deposed.crash()
-    old.networks.heal()
     successor = await_master_among(others)
     witness, = (node for node in others if node is not successor)
     ids = append_each(successor, "contested", 1)
+    # Not earlier: the dead master's kernel still retransmits what it had sent.
+    old.networks.heal()
     witness.stop()
     successor.stop()
 
