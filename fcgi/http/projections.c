@@ -385,7 +385,8 @@ try_source(struct request *r)
 	}
 	if (!read_text(r))
 		return;
-	source = buf_slice(&r->body);
+	/* jansson refuses NULL, which a buf has until it is first used. */
+	source = r->body.n > 0 ? buf_slice(&r->body) : slice("", 0);
 	outcome = projections_ask(r,
 	    json_pack("{s:s%, s:b, s:o}", "try", source.p, source.n, "emits",
 		query_says_yes(r, "emit"), "as", projection_asker(r)),

@@ -183,6 +183,7 @@ VALUES = {
     "checkpoint_windows": ([1, 2], [0]),
     "PriorityRequest.priority": ([0, -1], []),
     "seconds": ([3600], [-1, HUGE]),
+    "nanos": ([999_999_999], []),  # a deadline of under a millisecond would be a race
     "period_ms": ([60_000], [HUGE]),
     "compatibility": ([0, 1], []),
     "is_last": ([True, True, False], []),

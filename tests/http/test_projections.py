@@ -362,6 +362,13 @@ def test_a_dry_run_reads_the_newest_thousand_events_in_order(projecting, selecto
     assert outcome["states"][0]["state"] == {"seen": 1000, "next": 1020}
 
 
+def test_an_empty_dry_run_is_explained_also_as_a_workers_first_body(node_factory):
+    node = node_factory(projector=True)
+    wait_until(lambda: "rill-projector: serves" in node.output, 60, "rill-projector is there")
+    answer = try_out(node, "")
+    assert (answer.status, b"reads no events" in answer.body) == (400, True)
+
+
 def test_a_dry_run_shows_some_of_many_partitions_and_writes(projecting):
     stream = new_name()
     write(projecting, stream, [event() for _ in range(150)])
