@@ -256,17 +256,19 @@ uri_add_stream(struct buf *b, struct slice base, struct slice stream)
 	uri_escape(b, stream);
 }
 
-/* What a path goes on with behind a segment; NULL: it has another there. */
+/*
+ * The rest of a pattern after a segment; NULL: it has another one there.  A
+ * segment has no NUL, but it can have a slash that was escaped.
+ */
 static const char *
 pass_segment(const char *path, struct slice segment)
 {
-	size_t i = 0;
+	const char *end;
 
-	while (i < segment.n && path[i] == segment.p[i] && path[i] != '/' &&
-	       path[i] != '\0')
-		i++;
-	return i == segment.n && (path[i] == '/' || path[i] == '\0') ? path + i
-								     : NULL;
+	if (segment.n > 0 && strncmp(path, segment.p, segment.n) != 0)
+		return NULL;
+	end = strchrnul(path, '/');
+	return end == path + segment.n ? end : NULL;
 }
 
 bool

@@ -404,6 +404,34 @@ what_was_escaped_comes_back(void **state)
 	buf_fini(&b);
 }
 
+static bool
+matches(const char *raw, const char *pattern)
+{
+	struct slice args[2];
+	struct buf room = {0};
+	const char *why;
+	struct uri u;
+	bool does;
+
+	assert_int_equal(uri_parse(&u, slice_str(raw), &room, &why), ERR_OK);
+	does = uri_match(&u, pattern, args);
+	buf_fini(&room);
+	return does;
+}
+
+static void
+a_pattern_matches_whole_segments(void **state)
+{
+	(void)state;
+	assert_true(matches("/info/options", "/info/options"));
+	assert_true(matches("/streams/a%2Fb/", "/streams/*/"));
+	assert_false(matches("/info%2Foptions", "/info/options"));
+	assert_false(matches("/inf/options", "/info/options"));
+	assert_false(matches("/infos", "/info"));
+	assert_false(matches("//info", "/info"));
+	assert_false(matches("/info/", "/info"));
+}
+
 int
 main(void)
 {
@@ -411,6 +439,7 @@ main(void)
 	    cmocka_unit_test(a_path_is_split_at_its_slashes),
 	    cmocka_unit_test(a_trailing_slash_is_told_and_opens_no_segment),
 	    cmocka_unit_test(empty_segments_are_kept),
+	    cmocka_unit_test(a_pattern_matches_whole_segments),
 	    cmocka_unit_test(escapes_are_resolved_once_and_after_splitting),
 	    cmocka_unit_test(a_deeper_path_than_any_route_is_marked),
 	    cmocka_unit_test(the_absolute_form_is_taken),
