@@ -30,25 +30,23 @@ append_read_expected(const Pb__WriteOptions *o, int64_t *expected)
 	return false;
 }
 
-/* Empty: it is not there. */
-static struct slice
-find_value(const Pb__ProposedEvent *p, const char *key)
+/* NULL: it is not there.  In a protobuf map, the last entry of a key wins. */
+static const Pb__Pair *
+find_pair(const Pb__ProposedEvent *p, const char *key)
 {
-	size_t i = 0;
+	size_t i;
 
-	while (i < p->n_system_metadata &&
-	       !slice_is(message_text(p->system_metadata[i]->key), key))
-		i++;
-	return i < p->n_system_metadata
-		   ? message_text(p->system_metadata[i]->value)
-		   : slice("", 0);
+	for (i = p->n_system_metadata; i > 0; i--)
+		if (slice_is(message_text(p->system_metadata[i - 1]->key), key))
+			return p->system_metadata[i - 1];
+	return NULL;
 }
 
 bool
 append_event_has_type(const Pb__ProposedEvent *p)
 {
-	return find_value(p, "type").n > 0 &&
-	       find_value(p, "content-type").n > 0;
+	return find_pair(p, "type") != NULL &&
+	       find_pair(p, "content-type") != NULL;
 }
 
 enum err
@@ -56,12 +54,13 @@ append_add_event(struct new_events *b, const Pb__ProposedEvent *p)
 {
 	char id[GUID_TEXT_LEN + 1];
 	struct sent_event ev = {.id = message_guid_text(p->id, id),
-	    .type = find_value(p, "type"),
+	    .type = message_text(find_pair(p, "type")->value),
 	    .data = message_text(p->data),
 	    .metadata = message_text(p->metadata)};
 
 	return new_events_add_bytes(b, &ev,
-	    slice_is(find_value(p, "content-type"), "application/json"));
+	    slice_is(message_text(find_pair(p, "content-type")->value),
+		"application/json"));
 }
 
 static Pb__Position

@@ -18,7 +18,7 @@ struct buf;
 /* The expected version, as in append.h.  False: the options have none. */
 bool append_read_expected(const Pb__WriteOptions *, int64_t *);
 
-/* Whether an event says of what type it is, and its data. */
+/* Whether an event has a type and a content type, even empty ones. */
 bool append_event_has_type(const Pb__ProposedEvent *);
 
 /* Add such an event, as new_events_add_bytes() does. */

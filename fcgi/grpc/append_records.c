@@ -25,11 +25,8 @@ add_event(struct new_events *b, const Pb__Record *m, struct slice metadata)
 	const Pb__RecordSchema *schema = m->schema;
 	struct sent_event ev = {.id = message_text(m->id),
 	    .data = message_text(m->data),
-	    .metadata = metadata,
-	    .flags = metadata.n > 0 ? EVENT_METADATA_IS_JSON : 0,
-	    .is_bytes = true};
+	    .metadata = metadata};
 	char text[GUID_TEXT_LEN + 1];
-	struct json_value v;
 	struct guid id;
 
 	if (ev.id.n == 0) {
@@ -39,11 +36,8 @@ add_event(struct new_events *b, const Pb__Record *m, struct slice metadata)
 	}
 	if (schema != NULL)
 		ev.type = message_text(schema->type);
-	if (schema != NULL &&
-	    schema->format == PB__RECORD_FORMAT__RECORD_JSON &&
-	    json_parse(&v, ev.data, NULL))
-		ev.flags |= EVENT_DATA_IS_JSON;
-	return new_events_add(b, &ev);
+	return new_events_add_bytes(b, &ev,
+	    schema != NULL && schema->format == PB__RECORD_FORMAT__RECORD_JSON);
 }
 
 /*

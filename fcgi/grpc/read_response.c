@@ -15,6 +15,7 @@ struct recorded {
 	struct message_guid id;
 	Pb__Pair pairs[3], *list[3];
 	char created[BUF_INT_SIZE];
+	struct buf type; /* see event_type_as_utf8() */
 };
 
 static void
@@ -34,10 +35,11 @@ set_recorded(struct recorded *r, bool id_as_bits, struct slice stream,
 	r->stream = (Pb__StreamName)PB__STREAM_NAME__INIT;
 	r->stream.name = message_bytes(stream);
 	message_guid_set(&r->id, &ev->id, id_as_bits);
-	set_pair(r, 0, "type", ev->type);
+	set_pair(r, 0, "type", event_type_as_utf8(ev, &r->type));
 	set_pair(r, 1, "content-type",
-	    slice_str(event_data_is_json(ev) ? "application/json"
-					     : "application/octet-stream"));
+	    slice_str(event_content_type_is_json(ev)
+			  ? "application/json"
+			  : "application/octet-stream"));
 	set_pair(r, 2, "created",
 	    slice(r->created, buf_print_int(r->created, ev->created)));
 	r->event.id = &r->id.uuid;
@@ -69,6 +71,7 @@ read_response_event(
 	Pb__ReadEvent m = PB__READ_EVENT__INIT;
 	struct recorded event, link;
 
+	event.type = link.type = (struct buf){0};
 	if (e->link != LINK_BROKEN) {
 		set_recorded(&event, c->guid_as_bits, entry_subject_stream(e),
 		    entry_subject(e));
@@ -77,6 +80,7 @@ read_response_event(
 	if (e->link == LINK_NONE && c->tells_flags) {
 		m.event->has_flags_case = PB__RECORDED_EVENT__HAS_FLAGS_FLAGS;
 		m.event->flags = e->event.flags;
+		set_pair(&event, 0, "type", e->event.type); /* an exact copy */
 	}
 	if (e->link != LINK_NONE) {
 		set_recorded(&link, c->guid_as_bits, e->stream, &e->event);
@@ -85,6 +89,8 @@ read_response_event(
 	m.at_case = PB__READ_EVENT__AT_POSITION;
 	m.position = MESSAGE_POSITION(e->event.position);
 	add_response(b, PB__READ_RESPONSE__CONTENT_EVENT, &m);
+	buf_fini_part(&event.type, b);
+	buf_fini_part(&link.type, b);
 }
 
 void
@@ -95,6 +101,7 @@ read_response_message(
 	Pb__GroupEvent told = PB__GROUP_EVENT__INIT;
 	struct recorded event, link;
 
+	event.type = link.type = (struct buf){0};
 	if (e->link != LINK_BROKEN) {
 		set_recorded(&event, id_as_bits, entry_subject_stream(e),
 		    entry_subject(e));
@@ -111,6 +118,8 @@ read_response_message(
 	m.content_case = PB__CONSUMER_RESPONSE__CONTENT_EVENT;
 	m.event = &told;
 	message_add(b, &m.base);
+	buf_fini_part(&event.type, b);
+	buf_fini_part(&link.type, b);
 }
 
 void

@@ -60,13 +60,17 @@ add_next(struct request *r, const char *path, struct slice rest)
 	buf_add_str(h, ">; rel=\"next\"\r\n");
 }
 
-/* rillctl of 0.2 would refuse lines with a member that it does not know. */
+/* An older rillctl would refuse lines with a member that it does not know. */
 static unsigned int
 known_flags(struct request *r)
 {
-	return slice_is(request_query(r, "links"), "marked")
-		   ? ~0u
-		   : ~EVENT_LINK_COUNTS;
+	unsigned int known = ~(EVENT_LINK_COUNTS | EVENT_SENT_AS);
+
+	if (slice_is(request_query(r, "links"), "marked"))
+		known |= EVENT_LINK_COUNTS;
+	if (slice_is(request_query(r, "content"), "marked"))
+		known |= EVENT_SENT_AS;
+	return known;
 }
 
 static void

@@ -65,6 +65,9 @@ check_type(struct new_events *b, struct slice type)
 		return new_events_refuse(b,
 		    "The \"eventType\" of event %zu is longer than %d bytes.",
 		    b->n, EVENT_MAX_TYPE);
+	if (!json_utf8_valid(type))
+		return new_events_refuse(
+		    b, "The \"eventType\" of event %zu is not UTF-8.", b->n);
 	return ERR_OK;
 }
 
@@ -172,13 +175,11 @@ new_events_add(struct new_events *b, const struct sent_event *v)
 enum err
 new_events_add_bytes(struct new_events *b, struct sent_event *ev, bool is_json)
 {
-	struct json_value v;
+	struct event parts = {.data = ev->data, .metadata = ev->metadata};
 
+	event_set_flags(&parts, is_json);
+	ev->flags = parts.flags;
 	ev->is_bytes = true;
-	if (is_json && json_parse(&v, ev->data, NULL))
-		ev->flags |= EVENT_DATA_IS_JSON;
-	if (json_is_container(ev->metadata))
-		ev->flags |= EVENT_METADATA_IS_JSON;
 	return new_events_add(b, ev);
 }
 

@@ -41,8 +41,8 @@ struct sent_event {
 enum err new_events_add(struct new_events *, const struct sent_event *);
 
 /*
- * The same for an event that is stored byte for byte.  Data that claims to be
- * JSON and is not counts as bytes.
+ * The same for an event that is stored byte for byte, and keeps its content
+ * type whatever its data is.
  */
 enum err new_events_add_bytes(
     struct new_events *, struct sent_event *, bool is_json);

@@ -103,6 +103,7 @@ print_message(struct buf *b, unsigned int flags, const struct entry *e)
 	    (struct relay){
 		.command = TCP_MESSAGE, .flags = RELAY_MORE, .note = BOOKMARK},
 	    &m.base);
+	tcp_event_fini(&event, b);
 }
 
 void

@@ -53,22 +53,23 @@ tcp_message_guid(const unsigned char b[16])
 	return id;
 }
 
-/* The id is room for that of the event. */
-static void
-set_record(Pb__TcpRecord *m, struct guid *id, const struct event *ev,
-    struct slice stream)
+static Pb__TcpRecord *
+set_record(struct tcp_record *r, const struct event *ev, struct slice stream)
 {
-	*id = tcp_message_guid(ev->id.b);
+	Pb__TcpRecord *m = &r->message;
+
+	r->id = tcp_message_guid(ev->id.b);
 	*m = (Pb__TcpRecord)PB__TCP_RECORD__INIT;
 	m->stream = message_bytes(stream);
 	m->number = ev->number;
-	m->id = message_bytes(slice(id->b, sizeof(id->b)));
-	m->type = message_bytes(ev->type);
-	m->is_json = m->metadata_is_json = event_data_is_json(ev);
+	m->id = message_bytes(slice(r->id.b, sizeof(r->id.b)));
+	m->type = message_bytes(event_type_as_utf8(ev, &r->type));
+	m->is_json = m->metadata_is_json = event_content_type_is_json(ev);
 	m->data = message_bytes(ev->data);
 	m->metadata = message_bytes(ev->metadata);
 	m->created = (int64_t)((uint64_t)DOTNET_1970 + (uint64_t)ev->created);
 	m->created_ms = ev->created / (CLOCK_TICKS_PER_S / 1000);
+	return m;
 }
 
 /* Of a link that was followed the event is what it leads to. */
@@ -77,16 +78,22 @@ tcp_message_set_event(
     struct tcp_event *t, unsigned int flags, const struct entry *e)
 {
 	t->message = (Pb__TcpEvent)PB__TCP_EVENT__INIT;
+	t->event.type = t->link.type = (struct buf){0};
 	if (e->link != LINK_BROKEN) {
-		set_record(&t->event, &t->event_id, entry_subject(e),
-		    entry_subject_stream(e));
-		t->event.number = tcp_message_number(flags, t->event.number);
-		t->message.event = &t->event;
+		t->message.event = set_record(
+		    &t->event, entry_subject(e), entry_subject_stream(e));
+		t->message.event->number =
+		    tcp_message_number(flags, entry_subject(e)->number);
 	}
-	if (e->link != LINK_NONE) {
-		set_record(&t->link, &t->link_id, &e->event, e->stream);
-		t->message.link = &t->link;
-	}
+	if (e->link != LINK_NONE)
+		t->message.link = set_record(&t->link, &e->event, e->stream);
+}
+
+void
+tcp_event_fini(struct tcp_event *t, struct buf *output)
+{
+	buf_fini_part(&t->event.type, output);
+	buf_fini_part(&t->link.type, output);
 }
 
 void

@@ -10,6 +10,7 @@
 
 #include "protocol/relay.h"
 #include "protocol/tcp.pb-c.h"
+#include "store/base/buf.h"
 #include "store/base/guid.h"
 
 struct entry;
@@ -30,14 +31,22 @@ int64_t tcp_message_number(unsigned int flags, int64_t number);
 /* .NET has the first three groups of a GUID in the other order, and so back. */
 struct guid tcp_message_guid(const unsigned char bytes[16]);
 
+struct tcp_record {
+	Pb__TcpRecord message;
+	struct guid id;
+	struct buf type; /* see event_type_as_utf8() */
+};
+
 /* An event as a client gets it; the parts stand in here, and in the entry. */
 struct tcp_event {
 	Pb__TcpEvent message;
-	Pb__TcpRecord event, link;
-	struct guid event_id, link_id;
+	struct tcp_record event, link;
 };
 void tcp_message_set_event(
     struct tcp_event *, unsigned int flags, const struct entry *);
+
+/* Free it once it is in the output, which fails if memory was out. */
+void tcp_event_fini(struct tcp_event *, struct buf *output);
 
 /* Let it have its position too, as those of $all and of subscriptions do. */
 void tcp_message_set_position(struct tcp_event *, const struct entry *);

@@ -350,6 +350,7 @@ void
 tcp_read_print(struct buf *b, const struct tcp_read *t)
 {
 	struct told_events e = list_events(t);
+	size_t i;
 
 	if (t->is_all)
 		answer_all(b, t, &e);
@@ -357,6 +358,8 @@ tcp_read_print(struct buf *b, const struct tcp_read *t)
 		answer_event(b, t, &e);
 	else
 		answer_stream(b, t, &e);
+	for (i = 0; i < e.n; i++)
+		tcp_event_fini(&e.all[i], b);
 	free(e.all);
 	free(e.list);
 }

@@ -73,6 +73,7 @@ print_event(struct request *r, struct relay head, const struct entry *e)
 	tcp_message_set_position(&event, e);
 	m.event = &event.message;
 	tcp_message_add(&r->reply.body, head, &m.base);
+	tcp_event_fini(&event, &r->reply.body);
 }
 
 static void

@@ -8,7 +8,8 @@
 #include "store/base/hex.h"
 #include "store/base/json.h"
 
-#define ONES 0x0101010101010101u
+#define ONES        0x0101010101010101u
+#define REPLACEMENT "\xef\xbf\xbd" /* U+FFFD */
 
 /* What a byte is within a string. */
 enum byte_class {
@@ -140,6 +141,19 @@ bool
 json_utf8_valid(struct slice s)
 {
 	return json_utf8_length(s) == s.n;
+}
+
+void
+json_utf8_repair(struct buf *b, struct slice s)
+{
+	size_t n;
+
+	while ((n = json_utf8_length(s)) < s.n) {
+		buf_add(b, s.p, n);
+		buf_add_str(b, REPLACEMENT);
+		s = slice_from(s, n + (size_t)-utf8_step(s.p + n, s.p + s.n));
+	}
+	buf_add_slice(b, s);
 }
 
 static bool
@@ -582,7 +596,7 @@ quote_special(struct buf *b, const char *p, const char *end)
 	}
 	n = utf8_step(p, end);
 	if (n < 0) {
-		buf_add_str(b, "\xef\xbf\xbd"); /* U+FFFD */
+		buf_add_str(b, REPLACEMENT);
 		return p - n;
 	}
 	quote_unit(b, separator_at(p, n));

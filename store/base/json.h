@@ -117,4 +117,7 @@ bool json_utf8_valid(struct slice);
 /* How many bytes of it are that, up to the first that are not. */
 size_t json_utf8_length(struct slice);
 
+/* Add the bytes, with U+FFFD where json_escape() would put one. */
+void json_utf8_repair(struct buf *, struct slice);
+
 #endif

@@ -153,3 +153,34 @@ event_metadata_is_json(const struct event *ev)
 {
 	return part_is_json(ev, ev->metadata, EVENT_METADATA_IS_JSON);
 }
+
+void
+event_set_flags(struct event *ev, bool is_json)
+{
+	struct json_value v;
+
+	ev->flags = 0;
+	if (is_json && json_parse(&v, ev->data, NULL))
+		ev->flags |= EVENT_DATA_IS_JSON;
+	if (json_is_container(ev->metadata))
+		ev->flags |= EVENT_METADATA_IS_JSON;
+	if (is_json != event_data_is_json(ev))
+		ev->flags |= is_json ? EVENT_SENT_AS_JSON : EVENT_SENT_AS_BYTES;
+}
+
+bool
+event_content_type_is_json(const struct event *ev)
+{
+	if ((ev->flags & EVENT_SENT_AS) != 0)
+		return (ev->flags & EVENT_SENT_AS_JSON) != 0;
+	return event_data_is_json(ev);
+}
+
+struct slice
+event_type_as_utf8(const struct event *ev, struct buf *room)
+{
+	if (json_utf8_valid(ev->type))
+		return ev->type;
+	json_utf8_repair(room, ev->type);
+	return buf_slice(room);
+}

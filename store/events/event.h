@@ -22,6 +22,8 @@
 #include "store/base/slice.h"
 #include "store/base/varint.h"
 
+struct buf;
+
 #define EVENT_MAX_TYPE    1000 /* bytes */
 #define EVENT_NUMBER_NONE (-1)
 #define EVENT_NUMBER_TOMB INT64_MAX /* the tombstone's own number */
@@ -41,6 +43,14 @@
 #define EVENT_DATA_IS_JSON     1u
 #define EVENT_METADATA_IS_JSON 2u
 #define EVENT_LINK_COUNTS      4u /* a link that stands in its category */
+
+/*
+ * The content type that a gRPC or TCP client gave, if it is not what
+ * event_data_is_json() says: see event_content_type_is_json().
+ */
+#define EVENT_SENT_AS_JSON  8u
+#define EVENT_SENT_AS_BYTES 16u
+#define EVENT_SENT_AS       (EVENT_SENT_AS_JSON | EVENT_SENT_AS_BYTES)
 
 struct event {
 	int64_t number;
@@ -109,5 +119,24 @@ enum err event_key_read(struct slice key, uint64_t *stream_id, int64_t *number);
  */
 bool event_data_is_json(const struct event *);
 bool event_metadata_is_json(const struct event *);
+
+/*
+ * Replace the flags by those of an event that has this data and metadata, and
+ * came with the content type JSON or bytes.
+ */
+void event_set_flags(struct event *, bool is_json);
+
+/*
+ * The content type, which gRPC and TCP return as it was given.  It promises
+ * nothing about the data: to print that as JSON, ask event_data_is_json().
+ */
+bool event_content_type_is_json(const struct event *);
+
+/*
+ * The type for a protocol whose strings must be UTF-8.  Older stores can have
+ * types that are not: such a one is repaired into room, which starts empty and
+ * is the caller's to free and to check for failure.
+ */
+struct slice event_type_as_utf8(const struct event *, struct buf *room);
 
 #endif

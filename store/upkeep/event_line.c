@@ -114,6 +114,9 @@ print_event(struct buf *b, const struct event *ev)
 	buf_printf(b, ",\"dataIsJson\":%s,\"metadataIsJson\":%s",
 	    (ev->flags & EVENT_DATA_IS_JSON) != 0 ? "true" : "false",
 	    (ev->flags & EVENT_METADATA_IS_JSON) != 0 ? "true" : "false");
+	if ((ev->flags & EVENT_SENT_AS) != 0)
+		buf_printf(b, ",\"sentAsJson\":%s",
+		    event_content_type_is_json(ev) ? "true" : "false");
 	if ((ev->flags & EVENT_LINK_COUNTS) != 0)
 		buf_add_str(b, ",\"inCategory\":true");
 	print_bytes(b, "metadata", ev->metadata);
@@ -168,7 +171,8 @@ enum {
 	SEEN_METADATA = 256,
 	SEEN_DATA = 512,
 	SEEN_NEXT = 1024,
-	SEEN_IN_CATEGORY = 2048
+	SEEN_IN_CATEGORY = 2048,
+	SEEN_SENT_AS = 4096
 };
 
 #define NEEDED         (SEEN_STREAM | SEEN_NUMBER | SEEN_ID | SEEN_TYPE)
@@ -227,6 +231,14 @@ read_flag(struct reading *r, void *out)
 	if (r->value.text.p[0] == 't')
 		*(unsigned int *)out |= r->member->flag;
 	return true;
+}
+
+static bool
+read_sent_as(struct reading *r, void *out)
+{
+	*(unsigned int *)out |= r->value.text.p[0] == 't' ? EVENT_SENT_AS_JSON
+							  : EVENT_SENT_AS_BYTES;
+	return r->value.kind == JSON_BOOL;
 }
 
 static bool
@@ -308,6 +320,8 @@ static const struct member members[] = {
 	EVENT_DATA_IS_JSON, "\"dataIsJson\" must be true or false"},
     {"metadataIsJson", SEEN_METADATA_FLAG, read_flag, PLACE(event.flags),
 	EVENT_METADATA_IS_JSON, "\"metadataIsJson\" must be true or false"},
+    {"sentAsJson", SEEN_SENT_AS, read_sent_as, PLACE(event.flags), 0,
+	"\"sentAsJson\" must be true or false"},
     {"inCategory", SEEN_IN_CATEGORY, read_in_category, PLACE(is_apart), 0,
 	"\"inCategory\" must be true or false"},
     {"metadata", SEEN_METADATA, read_value, PLACE(event.metadata),

@@ -12,6 +12,8 @@
  *   "position"        in $all; for information
  *   "dataIsJson"      whether the event counts as JSON: true or false
  *   "metadataIsJson"
+ *   "sentAsJson"      the content type for gRPC and TCP: true or false; only
+ *                     there if the data and the flags suggest the other
  *   "inCategory"      true, of a link that has an entry in its category; else
  *                     it is not there
  *   "metadata"        not there if it has no bytes

@@ -11,7 +11,7 @@
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t n);
 
-/* An event is kept byte for byte, and called JSON only if it is. */
+/* An event is kept byte for byte, and shown as JSON only if it is. */
 static void
 check_event(const struct new_event *made, const Pb__ProposedEvent *p)
 {

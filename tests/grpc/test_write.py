@@ -45,7 +45,7 @@ def test_an_event_comes_back_as_it_was_sent(client, data, json):
                     b"application/json" if json else b"application/octet-stream"}
 
 
-def test_what_is_called_json_and_is_not_counts_as_bytes(node, client):
+def test_what_is_called_json_and_is_not_is_bytes_over_http(node, client):
     stream = new_name()
     client.append(stream, event(b"{not json"))
     assert client.read(stream)[0].event.event.data == b"{not json"

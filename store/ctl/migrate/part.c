@@ -119,14 +119,6 @@ read_member(
 		e->has_time = clock_parse(&l->event.created, keep_text(a, v));
 }
 
-static bool
-is_json(struct slice text)
-{
-	struct json_value v;
-
-	return text.n > 0 && json_parse(&v, text, NULL);
-}
-
 bool
 ctl_part_is_damaged(struct slice text)
 {
@@ -160,13 +152,8 @@ modernize(struct ctl_part_event *event)
 void
 ctl_part_adapt(struct ctl_part_event *event, bool is_called_json)
 {
-	struct event *ev = &event->line.event;
-
 	modernize(event);
-	if (is_called_json && is_json(ev->data))
-		ev->flags |= EVENT_DATA_IS_JSON;
-	if (json_is_container(ev->metadata))
-		ev->flags |= EVENT_METADATA_IS_JSON;
+	event_set_flags(&event->line.event, is_called_json);
 }
 
 static const char *

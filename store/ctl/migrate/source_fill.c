@@ -76,6 +76,16 @@ is_exact(const struct event *ev)
 	       !ctl_part_is_damaged(ev->data);
 }
 
+/* The event keeps its content type. */
+static void
+replace_data(struct event *ev, const struct buf *data)
+{
+	bool is_json = event_content_type_is_json(ev);
+
+	ev->data = buf_slice(data);
+	event_set_flags(ev, is_json);
+}
+
 /* Both pages have the events in the same order; scavenging may take some. */
 static void
 take_text(struct reading *r, const struct ctl_part_event *found)
@@ -94,7 +104,7 @@ take_text(struct reading *r, const struct ctl_part_event *found)
 	    !is_exact(&found->line.event))
 		return;
 	buf_add_slice(&ev->memory, found->line.event.data);
-	ev->line.event.data = buf_slice(&ev->memory);
+	replace_data(&ev->line.event, &ev->memory);
 	ev->lacks_data = false;
 }
 
@@ -207,7 +217,7 @@ fetch_bytes(struct ctl_errand *h, struct ctl_part_event *ev)
 	if (e == ERR_OK && is_followed(ev, buf_slice(&ev->fetched)))
 		return ERR_OK;
 	if (e == ERR_OK)
-		ev->line.event.data = buf_slice(&ev->fetched);
+		replace_data(&ev->line.event, &ev->fetched);
 	ev->lacks_data = e != ERR_OK && !has_text;
 	if (!ev->lacks_data || e == ERR_NO_STREAM || e == ERR_DELETED)
 		return ERR_OK;
