@@ -10,17 +10,12 @@
 #include "fcgi/grpc/errors.h"
 #include "fcgi/grpc/services.h"
 #include "fcgi/server/request.h"
-#include "fcgi/server/server.h"
 #include "fcgi/service/append.h"
 #include "fcgi/service/pending.h"
 #include "store/events/message.h"
-#include "store/node/submit.h"
 
 /* The largest message of a deletion, in bytes. */
 #define MOST_OPTIONS 4096
-
-/* An expected version that no stream can have. */
-#define IMPOSSIBLE (INT64_MAX - 1)
 
 /* The stream's name is copied to the request, since the message is not kept. */
 static bool
@@ -35,6 +30,7 @@ decode_options(struct request *r, const Pb__WriteOptions *o, struct append *a)
 	memcpy(r->meta_name, name.p, name.n);
 	a->stream = slice(r->meta_name, name.n);
 	a->who = r->who;
+	a->as_kurrentdb = true;
 	return append_read_expected(o, &a->expected) ||
 	       fail_because(r, ERR_INVALID,
 		   "The request does not specify an expected revision.");
@@ -119,7 +115,7 @@ answer_append(struct request *r, enum err e)
 	if (e == ERR_OK) {
 		append_await_replica(r, a);
 		append_print_success(&r->reply.body, a);
-	} else if (e == ERR_WRONG_VERSION && a->known == 0) {
+	} else if (e == ERR_WRONG_VERSION) {
 		append_print_wrong_version(&r->reply.body, a);
 	} else {
 		append_fail(r, a, e);
@@ -136,9 +132,8 @@ append_events(struct request *r)
 		pending_forget(r);
 		return;
 	}
-	/* An append without events only checks the expected version. */
 	if (b->n == 0)
-		a.kind = APPEND_CONDITION;
+		a.kind = APPEND_EMPTY;
 	a.events = b->events;
 	a.n = b->n;
 	pending_leave_append(r, &a, answer_append);
@@ -146,39 +141,28 @@ append_events(struct request *r)
 
 /* Python's client parses this sentence, which must end with the number. */
 static void
-refuse_version(struct request *r, const struct append *a, int64_t expected)
+refuse_version(struct request *r, const struct append *a)
 {
 	r->failure.stream = a->stream;
-	r->failure.expected = expected;
+	r->failure.expected = a->expected;
 	r->failure.actual = a->current;
 	fail_titled(r, ERR_WRONG_VERSION, "WrongExpectedVersion", NULL);
 	buf_printf(&r->failure.sentence,
 	    "Stream: %.*s, Expected version: %" PRId64
 	    ", Actual version: %" PRId64,
-	    (int)a->stream.n, a->stream.p, expected, a->current);
+	    (int)a->stream.n, a->stream.p, a->expected, a->current);
 }
 
-/*
- * KurrentDB refuses to delete a stream that never existed, but deletes a
- * deleted one again if any version will do.  So a soft delete first expects the
- * stream to exist, and is repeated as the client sent it if it finds it
- * deleted.
- */
 static void
 answer_deletion(struct request *r, enum err e)
 {
-	struct append *a = &r->pending->append;
-	int64_t expected = r->pending->expected;
+	const struct append *a = &r->pending->append;
 
-	if (e == ERR_DELETED && expected != a->expected) {
-		a->expected = expected;
-		e = submit_change(r->server->store, &r->pending->change);
-	}
 	if (e == ERR_OK) {
 		append_await_replica(r, a);
 		append_print_deleted(&r->reply.body, a);
 	} else if (e == ERR_WRONG_VERSION) {
-		refuse_version(r, a, expected);
+		refuse_version(r, a);
 	} else {
 		append_fail(r, a, e);
 	}
@@ -200,11 +184,8 @@ delete_stream(struct request *r, enum append_kind kind)
 	}
 	if (!decode_options(r, m->options, &a))
 		return;
-	pending_begin(r)->expected = a.expected;
-	if (kind == APPEND_SOFT_DELETE && a.expected == EXPECT_ANY)
-		a.expected = EXPECT_STREAM;
-	else if (kind == APPEND_SOFT_DELETE && a.expected == EXPECT_NO_STREAM)
-		a.expected = IMPOSSIBLE;
+	a.must_have_existed = kind == APPEND_SOFT_DELETE;
+	pending_begin(r);
 	pending_leave_append(r, &a, answer_deletion);
 }
 

@@ -13,6 +13,8 @@ append_read_expected(const Pb__WriteOptions *o, int64_t *expected)
 	case PB__WRITE_OPTIONS__EXPECTED_NUMBER:
 		*expected =
 		    o->number > INT64_MAX ? INT64_MAX : (int64_t)o->number;
+		if (o->number == UINT64_MAX) /* -1, to older clients */
+			*expected = EXPECT_NO_STREAM;
 		return true;
 	case PB__WRITE_OPTIONS__EXPECTED_NO_STREAM:
 		*expected = EXPECT_NO_STREAM;
@@ -72,23 +74,18 @@ position_of(const struct append *a)
 	return p;
 }
 
-/*
- * A repeat is answered as it was the first time, so the number is that of its
- * own last event.
- */
 void
 append_set_success(struct append_success *d, const struct append *a)
 {
 	Pb__Appended *m = &d->message;
-	int64_t last = a->n > 0 ? a->first + (int64_t)a->n - 1 : a->current;
 
 	*m = (Pb__Appended)PB__APPENDED__INIT;
 	d->nothing = (Pb__Nothing)PB__NOTHING__INIT;
 	m->last_case = PB__APPENDED__LAST_NO_STREAM;
 	m->no_stream = &d->nothing;
-	if (last >= 0) {
+	if (a->last >= 0) {
 		m->last_case = PB__APPENDED__LAST_NUMBER;
-		m->number = (uint64_t)last;
+		m->number = (uint64_t)a->last;
 	}
 	m->at_case = PB__APPENDED__AT_NO_POSITION;
 	m->no_position = &d->nothing;

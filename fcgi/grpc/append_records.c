@@ -74,7 +74,7 @@ written(const struct append *a, bool is_of_session)
 	Pb__WrittenStream w = PB__WRITTEN_STREAM__INIT;
 
 	w.stream = message_bytes(a->stream);
-	w.last = a->first + (int64_t)a->n - 1;
+	w.last = a->last;
 	if (is_of_session && a->has_position)
 		w.position = (int64_t)MESSAGE_POSITION(a->position);
 	return w;
@@ -152,6 +152,7 @@ add_append(struct decoder *t, struct slice stream)
 	a->append.stream = slice(a->name, stream.n);
 	a->append.expected = EXPECT_ANY;
 	a->append.who = r->who;
+	a->append.as_kurrentdb = true;
 	a->check = RECORDED_UNCHECKED;
 	*t->next = &a->append;
 	t->next = &a->append.next;

@@ -74,6 +74,13 @@ is_admin_writing_index(const struct request *r, const struct append *a)
 	       index_name_parse(a->stream, &unused);
 }
 
+/* To KurrentDB, a known id is a wrong version like any other. */
+static bool
+is_duplicate(const struct append *a)
+{
+	return a->known > 0 && !a->as_kurrentdb;
+}
+
 void
 append_fail(struct request *r, const struct append *a, enum err e)
 {
@@ -86,7 +93,7 @@ append_fail(struct request *r, const struct append *a, enum err e)
 	else if (e == ERR_DENIED && is_admin_writing_index(r, a))
 		fail_because(
 		    r, e, "An index is read-only: the server maintains it.");
-	else if (e == ERR_WRONG_VERSION && a->known > 0)
+	else if (e == ERR_WRONG_VERSION && is_duplicate(a))
 		fail_titled(r, ERR_DUPLICATE_EVENT, "Known event id", NULL);
 	else if (e == ERR_INVALID || e == ERR_TOO_LARGE)
 		fail_titled(r, ERR_INVALID, INVALID_BODY, NULL);
@@ -103,7 +110,7 @@ append_fail(struct request *r, const struct append *a, enum err e)
 static enum err
 conflict_of(const struct append *a)
 {
-	if (a->known > 0)
+	if (is_duplicate(a))
 		return ERR_DUPLICATE_EVENT;
 	if (a->outcome != ERR_DELETED)
 		return ERR_WRONG_VERSION;

@@ -37,7 +37,7 @@ void append_await_replica(struct request *, const struct append *);
 /*
  * Fail a request whose append or deletion the store has refused.  The facts are
  * the stream and both versions.  ERR_WRONG_VERSION becomes ERR_DUPLICATE_EVENT
- * if an event's id was the cause.
+ * if an event's id was the cause, by Rill's own rules.
  */
 void append_fail(struct request *, const struct append *, enum err);
 

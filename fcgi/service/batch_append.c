@@ -184,6 +184,7 @@ batch_append_begin(struct batch_call *b, const struct identity *who,
 	a->who = identity_keep(who);
 	a->events.max_event_bytes = b->server->conf->max_event_bytes;
 	a->append.who = a->who;
+	a->append.as_kurrentdb = true;
 	a->change.appends = &a->append;
 	if (append_name_is_valid(name, &why))
 		a->append.stream =
@@ -219,9 +220,8 @@ batch_append_complete(struct batch_append *a)
 	b->open_total.bytes -= a->bytes;
 	b->complete_total.n++;
 	b->complete_total.bytes += a->bytes;
-	/* An append without events only checks the expected version. */
 	if (a->events.n == 0 && a->append.kind == APPEND_EVENTS)
-		a->append.kind = APPEND_CONDITION;
+		a->append.kind = APPEND_EMPTY;
 	a->append.events = a->events.events;
 	a->append.n = a->events.n;
 	list_add(&b->ready, a);
@@ -332,6 +332,7 @@ begin_retry(struct batch_append *a)
 	if (!a->was_left ||
 	    (a->result != ERR_NOT_MASTER && a->result != ERR_NOT_ACKED))
 		return false;
+	a->append.is_in_doubt = a->result == ERR_NOT_ACKED;
 	a->result = ERR_NOT_ACKED;
 	return has_time(a);
 }

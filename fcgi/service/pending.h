@@ -35,7 +35,6 @@ struct pending {
 
 	/* Room for the parts of the change. */
 	struct append append;
-	int64_t expected; /* of a deletion, as the client sent it */
 	struct task task;
 	struct guid *ids; /* the task's; owned */
 	struct append_list list;

@@ -212,16 +212,15 @@ print_refusal(struct request *r, const struct tcp_write *w)
 	buf_fini_part(&why, &r->reply.body);
 }
 
-/* A repeat is answered as it was the first time. */
 static void
 set_appended(Pb__TcpAppended *m, const struct append *a)
 {
 	bool is_done = m->result == PB__TCP_RESULT__TCP_DONE;
 
 	m->first = m->last = -1;
-	if (is_done && (a->n > 0 || a->kind == APPEND_CONDITION)) {
-		m->first = a->n > 0 ? a->first : a->current + 1;
-		m->last = m->first + (int64_t)a->n - 1;
+	if (is_done && !append_is_deletion(a)) {
+		m->first = a->first;
+		m->last = a->last;
 	}
 	m->has_commit = m->has_prepare = is_done && a->has_position;
 	m->commit = m->prepare = (int64_t)MESSAGE_POSITION(a->position);

@@ -6,7 +6,8 @@
 #include "store/bdb/tbl_cluster.h"
 #include "store/bdb/tbl_counters.h"
 
-#define KEY "next"
+#define KEY         "next"
+#define SKIPPED_KEY "skipped"
 
 #define AT_LAYOUT    0
 #define AT_POSITION  4
@@ -61,15 +62,46 @@ tbl_counters_put(struct txn *tx, const struct counters *c)
 }
 
 enum err
+tbl_counters_get_skipped(struct txn *tx, uint64_t *n)
+{
+	unsigned char raw[sizeof(*n)];
+	struct tbl_value v = {.value = raw, .size = sizeof(raw)};
+	enum err e = tbl_get(tx, TABLE_COUNTERS, slice_str(SKIPPED_KEY), &v);
+
+	*n = 0;
+	if (e != ERR_OK)
+		return e == ERR_NO_EVENT ? ERR_OK : e;
+	if (v.n != sizeof(raw))
+		return ERR_CORRUPT;
+	*n = be_get64(raw);
+	return ERR_OK;
+}
+
+enum err
+tbl_counters_put_skipped(struct txn *tx, uint64_t n)
+{
+	unsigned char raw[sizeof(n)];
+
+	be_put64(raw, n);
+	return tbl_put(tx, TABLE_COUNTERS, slice_str(SKIPPED_KEY),
+	    slice(raw, sizeof(raw)));
+}
+
+enum err
 tbl_counters_count(struct txn *tx, uint64_t *n)
 {
 	struct log_point applied;
+	uint64_t skipped;
 	enum err e;
 
 	if ((e = tbl_count(tx, TABLE_COUNTERS, slice("", 1), n)) == ERR_OK &&
 	    (e = tbl_cluster_get_applied(tx, &applied)) == ERR_OK &&
 	    applied.index != 0)
 		*n -= TBL_CLUSTER_ROWS;
+	if (e == ERR_OK &&
+	    (e = tbl_counters_get_skipped(tx, &skipped)) == ERR_OK &&
+	    skipped > 0)
+		--*n;
 	return e;
 }
 

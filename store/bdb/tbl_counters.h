@@ -6,6 +6,9 @@
  * Whoever writes takes its lock before any other, so writers of several
  * processes, and scavenging, queue here instead of deadlocking.  In a
  * cluster the table also has the rows of tbl_cluster.h.
+ *
+ * Once an empty append has taken up a position, there is also the row with the
+ * key "skipped", and the value: such positions 8.
  */
 #ifndef STORE_BDB_TBL_COUNTERS_H
 #define STORE_BDB_TBL_COUNTERS_H
@@ -36,7 +39,12 @@ tbl_counters_read(struct txn *tx, void *counters)
 }
 
 enum err tbl_counters_get_for_update(struct txn *, struct counters *);
-/* How many rows the table has, beside those of tbl_cluster.h. */
+
+/* How many positions were given out that no event ever had.  ERR_CORRUPT. */
+enum err tbl_counters_get_skipped(struct txn *, uint64_t *n);
+enum err tbl_counters_put_skipped(struct txn *, uint64_t n);
+
+/* How many rows the table has, beside that one and those of tbl_cluster.h. */
 enum err tbl_counters_count(struct txn *, uint64_t *n);
 
 /*

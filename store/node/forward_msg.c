@@ -23,9 +23,12 @@
 #define LENGTH      4
 #define LEAST_EVENT (LENGTH + EVENT_LEAST_HEAD)
 
-#define FLAG_ALLOWED 1u
-#define FLAG_LIVE    2u
-#define FLAGS        (FLAG_ALLOWED | FLAG_LIVE)
+#define FLAG_ALLOWED   1u
+#define FLAG_LIVE      2u
+#define FLAG_KURRENTDB 4u
+#define FLAG_EXISTED   8u
+#define FLAG_DOUBT     16u
+#define FLAGS          (2 * FLAG_DOUBT - 1)
 
 /* Of an answer, beside FLAG_ALLOWED. */
 #define FLAG_POSITION 2u
@@ -34,12 +37,13 @@
 #define LIST_HEAD        2
 #define LIST_ANSWER_HEAD 3
 
-#define ANSWER_SIZE 32
+#define ANSWER_SIZE 40
 #define AT_OUTCOME  2
 #define AT_KNOWN    4
 #define AT_FIRST    8
 #define AT_CURRENT  16
 #define AT_POSITION 24
+#define AT_LAST     32
 
 /* An append of a request, or a task, with what it has. */
 struct part {
@@ -60,8 +64,12 @@ encode_append(
 
 	identity_encode(&who, asks);
 	head[AT_KIND] = (unsigned char)a->kind;
-	head[AT_FLAGS] = (unsigned char)((a->was_allowed ? FLAG_ALLOWED : 0) |
-					 (a->must_live ? FLAG_LIVE : 0));
+	head[AT_FLAGS] =
+	    (unsigned char)((a->was_allowed ? FLAG_ALLOWED : 0) |
+			    (a->must_live ? FLAG_LIVE : 0) |
+			    (a->as_kurrentdb ? FLAG_KURRENTDB : 0) |
+			    (a->must_have_existed ? FLAG_EXISTED : 0) |
+			    (a->is_in_doubt ? FLAG_DOUBT : 0));
 	be_put32(head + AT_EVENTS, (uint32_t)a->n);
 	be_put64(head + AT_EXPECTED, (uint64_t)a->expected);
 	memcpy(head + AT_DELETION, a->deletion.b, sizeof(a->deletion.b));
@@ -169,13 +177,16 @@ static bool
 read_head(struct append *a, const unsigned char *head)
 {
 	if (head[0] != MSG_VERSION || head[1] != FORWARD_MSG ||
-	    head[AT_KIND] > APPEND_CONDITION || head[AT_FLAGS] > FLAGS)
+	    head[AT_KIND] > APPEND_EMPTY || head[AT_FLAGS] > FLAGS)
 		return false;
 	a->kind = (enum append_kind)head[AT_KIND];
 	a->n = be_get32(head + AT_EVENTS);
 	a->expected = (int64_t)be_get64(head + AT_EXPECTED);
 	a->was_allowed = (head[AT_FLAGS] & FLAG_ALLOWED) != 0;
 	a->must_live = (head[AT_FLAGS] & FLAG_LIVE) != 0;
+	a->as_kurrentdb = (head[AT_FLAGS] & FLAG_KURRENTDB) != 0;
+	a->must_have_existed = (head[AT_FLAGS] & FLAG_EXISTED) != 0;
+	a->is_in_doubt = (head[AT_FLAGS] & FLAG_DOUBT) != 0;
 	memcpy(a->deletion.b, head + AT_DELETION, sizeof(a->deletion.b));
 	return (a->kind == APPEND_EVENTS) == (a->n > 0);
 }
@@ -379,6 +390,7 @@ encode_append_answer(struct buf *b, const struct append *a, enum err e)
 	be_put64(raw + AT_FIRST, (uint64_t)a->first);
 	be_put64(raw + AT_CURRENT, (uint64_t)a->current);
 	be_put64(raw + AT_POSITION, a->position);
+	be_put64(raw + AT_LAST, (uint64_t)a->last);
 	buf_add(b, raw, sizeof(raw));
 }
 
@@ -444,6 +456,7 @@ take_append_answer(struct slice *rest, struct append *a)
 	a->first = (int64_t)be_get64(raw + AT_FIRST);
 	a->current = (int64_t)be_get64(raw + AT_CURRENT);
 	a->position = be_get64(raw + AT_POSITION);
+	a->last = (int64_t)be_get64(raw + AT_LAST);
 	return true;
 }
 

@@ -12,10 +12,11 @@
  *   for each event: record length 4, record (see event.h)
  *
  *   version 1 | FORWARD_MSG 1 | outcome 1 | flags 1 | known 4 | first 8 |
- *   current 8 | position 8
+ *   current 8 | position 8 | last 8
  *
  * who is what identity_encode() makes; flags: 1 was allowed before, 2 must
- * live; of an answer 1 was allowed, 2 has a position, 4 was there.
+ * live, 4 as KurrentDB, 8 must have existed, 16 in doubt; of an answer 1 was
+ * allowed, 2 has a position, 4 was there.
  *
  * Several appends, of which only the first says who, with the answers for
  * messages behind them; and what came of it, where those have, in place of

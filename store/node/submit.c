@@ -32,8 +32,7 @@ prepare(const struct change *c)
 		return false;
 	for (a = c->appends; a != NULL; a = a->next) {
 		a->was_allowed = a->was_there = false;
-		if (!a->has_deletion && (a->kind == APPEND_SOFT_DELETE ||
-					    a->kind == APPEND_HARD_DELETE))
+		if (!a->has_deletion && append_is_deletion(a))
 			guid_random(&a->deletion);
 	}
 	return true;
@@ -148,6 +147,13 @@ find_repeats(struct store *st, struct append *a, const struct beginning *began)
 				       was_before(st, a->position, began);
 }
 
+static void
+note_doubt(struct append *a)
+{
+	for (; a != NULL; a = a->next)
+		a->is_in_doubt = true;
+}
+
 /* Try until there is a master, and until it answers. */
 static enum err
 write_in_cluster(struct store *st, const struct change *c)
@@ -170,6 +176,8 @@ write_in_cluster(struct store *st, const struct change *c)
 		if (!is_nobodys(e) && (e != ERR_NOT_ACKED || !may_repeat))
 			return e;
 		in_doubt = in_doubt || e == ERR_NOT_ACKED;
+		if (in_doubt)
+			note_doubt(c->appends);
 		if (clock_mono_ms() >= deadline)
 			return in_doubt ? ERR_NOT_ACKED : ERR_NO_MASTER;
 		clock_sleep_ms(LOOK_AGAIN_MS);
@@ -309,8 +317,10 @@ write_in_order(struct store *st, struct append *const *appends, size_t n)
 		tried = try_batch(st, appends, n);
 		settled = count_settled(appends, tried);
 		for (i = settled; i < tried; i++)
-			if (!is_nobodys(appends[i]->outcome))
+			if (!is_nobodys(appends[i]->outcome)) {
 				outage = ERR_NOT_ACKED;
+				note_doubt(appends[i]);
+			}
 		appends += settled;
 		n -= settled;
 		if (settled > 0)

@@ -38,7 +38,9 @@ find_flaw(struct slice name, struct json_value list)
 
 	for (i = 0; i < RIGHTS; i++)
 		if (json_says(name, slice_str(rights[i].name)))
-			return is_role_list(list) ? NULL : no_lists[i];
+			return list.kind == JSON_NULL || is_role_list(list)
+				   ? NULL
+				   : no_lists[i];
 	if ((why = misspelt_find(name, rights, RIGHTS)) != NULL)
 		return why;
 	return "an access list can only have the members \"$r\", \"$w\", "
@@ -97,7 +99,7 @@ acl_find(struct slice acl, const char *right, struct json_value *list)
 	for (json_iter_init(&it, object); json_iter_member(&it, &name, &v);)
 		if (json_says(name, slice_str(right))) {
 			*list = v;
-			found = true;
+			found = v.kind != JSON_NULL;
 		}
 	return found;
 }

@@ -2,8 +2,8 @@
  * acl - the lists of who may do what, as documents hold them.
  *
  * An object with a list for any of the rights $r, $w, $d, $mr and $mw; a list
- * is a string or an array of strings, each a login or a group.  docs/access.md
- * says what they allow.
+ * is a string or an array of strings, each a login or a group.  A null is no
+ * list.  docs/access.md says what they allow.
  */
 #ifndef STORE_SETTINGS_ACL_H
 #define STORE_SETTINGS_ACL_H

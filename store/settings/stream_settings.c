@@ -2,6 +2,7 @@
 
 #include <assert.h>
 #include <stddef.h>
+#include <string.h>
 
 #include "store/base/clock.h"
 #include "store/base/json.h"
@@ -79,6 +80,8 @@ read_member(struct settings *s, struct slice name, const struct json_value *v,
 {
 	size_t i;
 
+	if (v->kind == JSON_NULL)
+		return true;
 	for (i = 0; i < NUMBERS; i++)
 		if (json_says(name, slice_str(number_members[i].name)))
 			return read_number(s, &number_members[i], v, fault);
@@ -134,30 +137,59 @@ settings_read(
 	return fits;
 }
 
-/* What was meant by a member without effect; NULL: nothing else. */
-static const char *
-find_meant(struct slice name, struct json_value v)
+/* Whether a document that settings_read() refuses may be meant to restrict. */
+static bool
+may_restrict(struct slice text)
 {
-	static const struct misspelt_name names[] = {
-	    MISSPELT_NAME("$acl"),
-	    MISSPELT_NAME("$maxCount"),
-	    MISSPELT_NAME("$maxAge"),
-	    MISSPELT_NAME("$cacheControl"),
-	    MISSPELT_NAME(TRUNCATE_MEMBER),
-	    MISSPELT_NAME("$tmp"),
-	};
-	const struct slice trimmed = slice_trim(name);
+	struct json_value document, v;
+	struct json_iter it;
+	struct slice name;
 
-	if (json_name_is(trimmed, "acl") && acl_is_meant(v))
-		return names[0].why;
-	return slice_starts(trimmed, "$") || slice_starts(trimmed, "\\u0024")
-		   ? misspelt_find(
-			 name, names, sizeof(names) / sizeof(names[0]))
-		   : NULL;
+	/* KurrentDB reads more than JSON, such as names in single quotes. */
+	if (!json_parse(&document, text, NULL))
+		return memchr(text.p, '$', text.n) != NULL;
+	if (document.kind != JSON_OBJECT)
+		return false;
+	for (json_iter_init(&it, document); json_iter_member(&it, &name, &v);)
+		if (json_says(name, slice_str("$acl")) && v.kind != JSON_NULL)
+			return true;
+	return false;
 }
 
 bool
-settings_are_spelt(const struct json_value *document, struct json_fault *fault)
+settings_read_leniently(
+    struct settings *s, const struct event *e, struct json_fault *fault)
+{
+	return settings_read(s, e, fault) || !may_restrict(e->data);
+}
+
+static const struct misspelt_name member_names[] = {
+    MISSPELT_NAME("$acl"), /* first: see settings_acl_is_spelt() */
+    MISSPELT_NAME("$maxCount"),
+    MISSPELT_NAME("$maxAge"),
+    MISSPELT_NAME("$cacheControl"),
+    MISSPELT_NAME(TRUNCATE_MEMBER),
+    MISSPELT_NAME("$tmp"),
+};
+
+/*
+ * Which of the first n names was meant by a member without effect; NULL: none
+ * of them.
+ */
+static const char *
+find_meant(struct slice name, struct json_value v, size_t n)
+{
+	const struct slice trimmed = slice_trim(name);
+
+	if (json_name_is(trimmed, "acl") && acl_is_meant(v))
+		return member_names[0].why;
+	return slice_starts(trimmed, "$") || slice_starts(trimmed, "\\u0024")
+		   ? misspelt_find(name, member_names, n)
+		   : NULL;
+}
+
+static bool
+are_spelt(const struct json_value *document, size_t n, struct json_fault *fault)
 {
 	struct json_value v;
 	struct json_iter it;
@@ -166,10 +198,24 @@ settings_are_spelt(const struct json_value *document, struct json_fault *fault)
 	*fault = (struct json_fault){.why = NULL};
 	json_iter_init(&it, *document);
 	while (fault->why == NULL && json_iter_member(&it, &name, &v)) {
-		fault->why = find_meant(name, v);
+		fault->why = find_meant(name, v, n);
 		fault->at = (size_t)(name.p - document->text.p) - 1;
 	}
 	return fault->why == NULL;
+}
+
+bool
+settings_are_spelt(const struct json_value *document, struct json_fault *fault)
+{
+	return are_spelt(
+	    document, sizeof(member_names) / sizeof(member_names[0]), fault);
+}
+
+bool
+settings_acl_is_spelt(
+    const struct json_value *document, struct json_fault *fault)
+{
+	return are_spelt(document, 1, fault);
 }
 
 const struct settings settings_of_metastream = {.max_count = 1};
@@ -224,6 +270,20 @@ settings_print_truncated(
 		print_others(out, v);
 	buf_add_str(out, "\"" TRUNCATE_MEMBER "\":");
 	buf_add_int(out, truncate_before);
+	buf_add_char(out, '}');
+}
+
+void
+settings_print_deleted(struct buf *out, const struct settings *s)
+{
+	buf_add_char(out, '{');
+	if (s->acl.n > 0) {
+		buf_add_str(out, "\"$acl\":");
+		buf_add_slice(out, s->acl);
+		buf_add_char(out, ',');
+	}
+	buf_add_str(out, "\"" TRUNCATE_MEMBER "\":");
+	buf_add_int(out, SETTINGS_SOFT_DELETED);
 	buf_add_char(out, '}');
 }
 

@@ -35,10 +35,17 @@ struct settings {
  * Read a metadata event; one without data says nothing.  False: it cannot be
  * used, since it is no JSON object or a member that is read here has a value
  * that it cannot have; *s is empty, and *fault says where in the data, and why.
- * A number that is too low to mean anything, such as a $maxCount of 0, counts
- * as not given.  acl points into the event.
+ * A null, or a number that is too low to mean anything, such as a $maxCount of
+ * 0, counts as not given.  acl points into the event.
  */
 bool settings_read(
+    struct settings *, const struct event *, struct json_fault *fault);
+
+/*
+ * The same, but a document with a fault sets nothing, as in KurrentDB.  False
+ * only if it has an access list, or is no JSON and seems to have settings.
+ */
+bool settings_read_leniently(
     struct settings *, const struct event *, struct json_fault *fault);
 
 /*
@@ -47,6 +54,10 @@ bool settings_read(
  * own, but for "acl" before what can only be an access list.
  */
 bool settings_are_spelt(
+    const struct json_value *document, struct json_fault *fault);
+
+/* The same for $acl alone. */
+bool settings_acl_is_spelt(
     const struct json_value *document, struct json_fault *fault);
 
 bool settings_soft_deleted(const struct settings *);
@@ -73,6 +84,9 @@ extern const struct settings settings_of_metastream;
  */
 void settings_print_truncated(
     struct buf *, struct slice document, int64_t truncate_before);
+
+/* Write the metadata of a soft deletion that keeps only the access list. */
+void settings_print_deleted(struct buf *, const struct settings *);
 
 /* Record layout: four numbers and the length of acl as varints; acl. */
 size_t settings_encode(unsigned char *out, const struct settings *);

@@ -22,7 +22,10 @@ static enum err
 put_event(struct work *w, struct new_event *ne, int64_t number)
 {
 	struct rows *rs = w->batch->rows;
-	struct rows_event re = {ne, number, w->batch->now++, false, false};
+	struct rows_event re = {.event = ne,
+	    .number = number,
+	    .created = w->batch->now++,
+	    .may_be_double = w->a->as_kurrentdb};
 
 	w->a->position = rs->next.position;
 	return rows_add(rs, &w->stream, &re);
@@ -34,9 +37,10 @@ put_event(struct work *w, struct new_event *ne, int64_t number)
  */
 struct hiding {
 	struct target *stream, *meta;
-	int64_t from;   /* the first number that is shown, or
-			   SETTINGS_SOFT_DELETED */
-	struct guid id; /* of the event */
+	int64_t from;        /* the first number that is shown, or
+				SETTINGS_SOFT_DELETED */
+	struct guid id;      /* of the event */
+	bool keeps_only_acl; /* of the metadata */
 };
 
 /*
@@ -85,7 +89,7 @@ put_metadata(
 
 /*
  * Write the metadata event by which the server hides a stream's events, and the
- * records of both streams.  The other members of its metadata stay as they are.
+ * records of both streams.
  */
 static enum err
 write_hiding(struct append_batch *b, const struct hiding *t)
@@ -96,11 +100,14 @@ write_hiding(struct append_batch *b, const struct hiding *t)
 	struct page *pg = page_new();
 	struct buf out = {0};
 	struct slice document;
-	enum err e;
+	enum err e = ERR_OK;
 
-	e = last_document(b->rows->tx, t->meta, pg, &document);
-	if (e == ERR_OK) {
+	if (t->keeps_only_acl)
+		settings_print_deleted(&out, &t->stream->record.settings);
+	else if ((e = last_document(b->rows->tx, t->meta, pg, &document)) ==
+		 ERR_OK)
 		settings_print_truncated(&out, document, t->from);
+	if (e == ERR_OK) {
 		ev.data = buf_slice(&out);
 		e = buf_failed(&out) ? ERR_NO_MEMORY : put_metadata(b, t, &ev);
 	}
@@ -109,72 +116,113 @@ write_hiding(struct append_batch *b, const struct hiding *t)
 	return e;
 }
 
+/* As write_hiding(), but the metastream is yet to be loaded. */
+static enum err
+hide_events(struct append_batch *b, struct hiding t)
+{
+	char raw[STREAM_MAX_META_NAME];
+	struct target meta;
+	enum err e =
+	    target_load(b->rows->tx, &meta, name_meta(raw, t.stream->name));
+
+	t.meta = &meta;
+	return e == ERR_OK ? write_hiding(b, &t) : e;
+}
+
 enum err
 append_hide(
     struct append_batch *b, struct target *stream, int64_t from, struct guid id)
 {
-	char raw[STREAM_MAX_META_NAME];
-	struct target meta;
-	struct hiding t = {stream, &meta, from, id};
-	enum err e =
-	    target_load(b->rows->tx, &meta, name_meta(raw, stream->name));
+	return hide_events(
+	    b, (struct hiding){.stream = stream, .from = from, .id = id});
+}
 
-	return e == ERR_OK ? write_hiding(b, &t) : e;
+/* The stream that a write makes anew if it is soft-deleted. */
+static struct target *
+described_stream(struct work *w)
+{
+	return w->base.name.n > 0 ? &w->base : &w->stream;
+}
+
+static bool
+awaits_renewal(const struct target *t)
+{
+	return settings_soft_deleted(&t->record.settings) &&
+	       !t->record.is_deleted;
 }
 
 /*
- * Let the metadata that was written take effect.  If its stream was
- * soft-deleted, this makes the stream anew.
+ * Make a soft-deleted stream anew, after a write to it or to its metastream.
+ * Its numbers go on.
  */
 static enum err
-update_base(struct work *w)
+renew_stream(struct work *w)
 {
-	struct new_event *last = &w->a->events[w->a->n - 1];
-	bool was_deleted = settings_soft_deleted(&w->base.record.settings);
-	int64_t from = w->base.record.last + 1;
-	struct hiding t = {&w->base, &w->stream, from, target_anew_id(from)};
-	struct json_fault fault;
-	struct event ev;
+	int64_t from = w->a->first;
+	struct hiding t = {.stream = &w->base, .meta = &w->stream};
 	enum err e;
 
-	e = event_decode(&ev, slice(last->record, last->record_len));
-	if (e == ERR_OK &&
-	    !settings_read(&w->base.record.settings, &ev, &fault))
-		e = ERR_CORRUPT;
-	if (e != ERR_OK)
-		return e;
-	if (!was_deleted)
-		return rows_save(w->batch->rows, &w->base);
+	if (w->base.name.n == 0)
+		return append_hide(
+		    w->batch, &w->stream, from, target_anew_id(from));
+	t.from = w->base.record.last + 1;
+	t.id = target_anew_id(t.from);
 	e = write_hiding(w->batch, &t);
 	w->a->current = w->stream.record.last;
 	return e;
 }
 
+/* Let the metadata that was written take effect. */
+static enum err
+update_base(struct work *w)
+{
+	struct new_event *last = &w->a->events[w->a->n - 1];
+	struct json_fault fault;
+	struct event ev;
+	enum err e = event_decode(&ev, slice(last->record, last->record_len));
+
+	if (e == ERR_OK &&
+	    !settings_read_leniently(&w->base.record.settings, &ev, &fault))
+		e = ERR_CORRUPT;
+	return e == ERR_OK ? rows_save(w->batch->rows, &w->base) : e;
+}
+
+static enum err
+put_events(struct work *w)
+{
+	struct target *t = &w->stream;
+	size_t i;
+	enum err e = ERR_OK;
+
+	for (i = 0; i < w->a->n && e == ERR_OK; i++)
+		e = put_event(w, &w->a->events[i], t->record.last + 1);
+	if (e == ERR_OK)
+		e = rows_save(w->batch->rows, t);
+	return e == ERR_OK && w->base.name.n > 0 ? update_base(w) : e;
+}
+
 static enum err
 write_events(struct work *w)
 {
-	struct target *t = &w->stream;
-	bool was_deleted = settings_soft_deleted(&t->record.settings);
-	int64_t from = t->record.last + 1;
-	size_t i;
+	struct append *a = w->a;
+	bool renews = awaits_renewal(described_stream(w));
 	enum err e;
 
-	for (i = 0; i < w->a->n; i++)
-		if ((e = put_event(w, &w->a->events[i], t->record.last + 1)) !=
-		    ERR_OK)
-			return e;
-	w->a->first = from;
-	w->a->current = t->record.last;
-	if ((e = rows_save(w->batch->rows, t)) != ERR_OK)
-		return e;
-	if (w->base.name.n > 0)
-		return update_base(w);
-	if (!was_deleted)
-		return ERR_OK;
-	/*
-	 * The stream was soft-deleted: it is made anew, and its numbers go on.
-	 */
-	return append_hide(w->batch, t, from, target_anew_id(from));
+	a->first = w->stream.record.last + 1;
+	e = a->n > 0 ? put_events(w)
+		     : rows_skip_position(w->batch->rows, &a->position);
+	a->last = a->current = w->stream.record.last;
+	return e == ERR_OK && renews ? renew_stream(w) : e;
+}
+
+static enum err
+write_soft_deletion(struct work *w)
+{
+	w->a->position = w->batch->rows->next.position;
+	return hide_events(w->batch, (struct hiding){.stream = &w->stream,
+					 .from = SETTINGS_SOFT_DELETED,
+					 .id = w->a->deletion,
+					 .keeps_only_acl = w->a->as_kurrentdb});
 }
 
 static enum err
@@ -198,11 +246,10 @@ write_work(struct work *w)
 	defaults_forget_if(w->tx, w->a->stream);
 	switch (w->a->kind) {
 	case APPEND_EVENTS:
+	case APPEND_EMPTY:
 		return write_events(w);
 	case APPEND_SOFT_DELETE:
-		w->a->position = w->batch->rows->next.position;
-		return append_hide(w->batch, &w->stream, SETTINGS_SOFT_DELETED,
-		    w->a->deletion);
+		return write_soft_deletion(w);
 	case APPEND_HARD_DELETE:
 		return write_tombstone(w);
 	case APPEND_CONDITION:
@@ -211,25 +258,43 @@ write_work(struct work *w)
 	return ERR_INVALID;
 }
 
+/* Whether the stream shows its event of this number.  ERR_NO_EVENT: no. */
+static enum err
+check_shown(struct work *w, int64_t number)
+{
+	const struct stream_record *r = &w->stream.record;
+	const struct settings *s = name_is_meta(w->stream.name)
+				       ? &settings_of_metastream
+				       : &r->settings;
+	struct settings_limits limits =
+	    settings_limits(s, r->last, w->batch->now);
+	int64_t created;
+	enum err e;
+
+	if (number < limits.first)
+		return ERR_NO_EVENT;
+	e = tbl_events_created(w->tx, r->id, number, &created);
+	return e == ERR_OK && created < limits.oldest ? ERR_NO_EVENT : e;
+}
+
 /*
  * Find the position for the answer to a repeated request.  The event may have
- * been removed since.
+ * been removed since; KurrentDB has none for one that is hidden either.
  */
 static enum err
 find_position(struct work *w)
 {
-	int64_t number;
-	enum err e;
+	struct append *a = w->a;
+	enum err e = ERR_OK;
 
-	if (w->a->kind != APPEND_EVENTS)
+	if (a->kind != APPEND_EVENTS)
 		return ERR_OK;
-	e = target_find_id(
-	    w->tx, &w->stream, &w->a->events[w->a->n - 1].id, &number);
-	if (e != ERR_OK)
-		return e;
-	e = tbl_events_position(
-	    w->tx, w->stream.record.id, number, &w->a->position);
-	w->a->has_position = e == ERR_OK;
+	if (a->as_kurrentdb && !w->is_retry)
+		e = check_shown(w, a->last);
+	if (e == ERR_OK)
+		e = tbl_events_position(
+		    w->tx, w->stream.record.id, a->last, &a->position);
+	a->has_position = e == ERR_OK;
 	return e == ERR_NO_EVENT ? ERR_OK : e;
 }
 
@@ -258,6 +323,8 @@ judge_work(struct work *w, enum judgement *j)
 	if ((e = load_streams(w)) != ERR_OK || (e = judge(w, j)) != ERR_OK)
 		return e;
 	w->a->current = w->stream.record.last;
+	if (w->a->kind != APPEND_EVENTS)
+		w->a->last = w->a->current;
 	w->a->has_position =
 	    *j == JUDGE_WRITE && w->a->kind != APPEND_CONDITION;
 	return *j == JUDGE_REPEAT ? find_position(w) : ERR_OK;

@@ -2,9 +2,9 @@
  * append - what one write request does to the store, inside a transaction.
  *
  * The caller fills in what it wants; the writer runs append_apply(), which
- * fills in what came of it.  A batch is written whole or not at all, an event
- * id is written once to a stream, and a request that is repeated succeeds
- * without writing anything: docs/api/appending.md.
+ * fills in what came of it.  A batch is written whole or not at all, and a
+ * request that is repeated succeeds without writing anything.
+ * docs/api/appending.md has the rules: Rill's own, and KurrentDB's.
  *
  * Of a list of appends, to streams that differ, and of conditions on others,
  * all is written or nothing: "Several streams" there.
@@ -31,7 +31,9 @@ enum append_kind {
 	APPEND_EVENTS,
 	APPEND_SOFT_DELETE,
 	APPEND_HARD_DELETE,
-	APPEND_CONDITION /* writes nothing: the stream must be as expected */
+	APPEND_CONDITION, /* writes nothing: the stream must be as expected */
+	APPEND_EMPTY /* an append without events: it takes up a position, and
+			makes a soft-deleted stream anew */
 };
 
 struct append {
@@ -40,24 +42,36 @@ struct append {
 	int64_t expected;
 	struct new_event *events; /* borrowed; only APPEND_EVENTS has some */
 	size_t n;
-	bool must_live; /* not soft-deleted, whatever version is expected */
+	bool as_kurrentdb; /* by its rules for ids, deletions and metadata */
+	bool must_live;    /* not soft-deleted, whatever version is expected */
+	bool must_have_existed;     /* with events or metadata, likewise */
 	const struct identity *who; /* asks for it; NULL: not signed in */
 	struct guid deletion; /* the id of the event that a deletion writes;
 				 known already: it was carried out before */
 	bool has_deletion;    /* who asks has chosen that id */
 	bool was_allowed;     /* who had the right when this was tried before */
+	bool is_in_doubt;     /* a master has had it, and did not answer */
 	struct append *next;  /* of the same request; NULL: none */
 
 	/* What came of it. */
 	enum err outcome;
-	bool was_there;    /* ERR_OK, but all of it had been written before */
-	size_t known;      /* if ERR_WRONG_VERSION, 1 for the first event, ...:
-			      the stream has one with its id; 0: none */
-	int64_t first;     /* number of the first event, or of the known one */
+	bool was_there; /* ERR_OK, but all of it had been written before */
+	size_t known;   /* if ERR_WRONG_VERSION, 1 for the first event, ...:
+			   the stream has one with its id; 0: none */
+	int64_t first;  /* number of the first event, or of the known one */
+	int64_t
+	    last; /* of the last event, if ERR_OK; without any, as current */
 	int64_t current;   /* the stream's last number now, -1 if none */
 	uint64_t position; /* of the last event, if ERR_OK ... */
-	bool has_position; /* ... unless that was removed: a late repeat */
+	bool has_position; /* ... unless a repeat finds it removed or, by
+KurrentDB's rules, hidden */
 };
+
+static inline bool
+append_is_deletion(const struct append *a)
+{
+	return a->kind == APPEND_SOFT_DELETE || a->kind == APPEND_HARD_DELETE;
+}
 
 /* What the appends of one transaction share. */
 struct append_batch {

@@ -151,7 +151,8 @@ read_lists(
 
 	json_iter_init(&it, document);
 	while (json_iter_member(&it, &name, &v)) {
-		if ((place = find_place(lists, name)) == NULL)
+		if ((place = find_place(lists, name)) == NULL ||
+		    v.kind == JSON_NULL)
 			continue;
 		if (!check_member(lists, place, v, fault)) {
 			fault->at += (size_t)(v.text.p - document.text.p);

@@ -9,6 +9,7 @@
 #include "store/streams/indexing.h"
 #include "store/streams/judge.h"
 #include "store/streams/namesake.h"
+#include "store/streams/repeat.h"
 #include "store/streams/rows.h"
 
 static bool
@@ -17,120 +18,17 @@ is_soft_deleted(const struct target *t)
 	return settings_soft_deleted(&t->record.settings);
 }
 
-/*
- * Find the number that the request's ith event id has in the stream.
- * ERR_NO_EVENT: the stream does not know the id.
- */
+/* Whether the stream or its metastream has ever had an event. */
 static enum err
-find_id(struct work *w, size_t i, int64_t *number)
-{
-	return target_find_id(w->tx, &w->stream, &w->a->events[i].id, number);
-}
-
-/* The version would do, but the id of the ith event is known. */
-static void
-blame(struct work *w, size_t i)
-{
-	w->a->known = i + 1;
-	w->a->outcome = ERR_WRONG_VERSION;
-}
-
-static void
-find_repeated(struct work *w)
-{
-	w->a->outcome = ERR_OK;
-	w->is_repeat = true;
-}
-
-/* Refuse the request if an id from the ith on is known. */
-static enum err
-expect_unknown(struct work *w, size_t i)
-{
-	enum err e = ERR_NO_EVENT;
-
-	w->a->outcome = ERR_OK;
-	for (; i < w->a->n && e == ERR_NO_EVENT; i++)
-		if ((e = find_id(w, i, &w->a->first)) == ERR_OK)
-			blame(w, i);
-	return e == ERR_NO_EVENT ? ERR_OK : e;
-}
-
-/*
- * Judge a request that expects any version.  Either all of its ids are known,
- * and it is a repeat, or none is.  A repeat is answered with the number that
- * its first event has.
- */
-static enum err
-judge_any(struct work *w)
-{
-	int64_t number = 0;
-	size_t i;
-	enum err e;
-
-	if ((e = find_id(w, 0, &w->a->first)) == ERR_NO_EVENT)
-		return expect_unknown(w, 1);
-	for (i = 1; i < w->a->n && e == ERR_OK; i++)
-		e = find_id(w, i, &number);
-	if (e == ERR_OK)
-		find_repeated(w);
-	else
-		blame(w, 0);
-	return e == ERR_NO_EVENT ? ERR_OK : e;
-}
-
-/*
- * Whether the first event of a repeated request may have this number: the one
- * behind the expected version.
- *
- * If no stream was expected, the request may also have made a soft-deleted
- * stream anew.  Its first event then stands where the stream begins, or once
- * began, to show events.
- */
-static enum err
-may_begin_at(struct work *w, int64_t number, bool *may)
-{
-	*may = number == w->a->expected + 1;
-	if (*may || w->a->expected != EXPECT_NO_STREAM)
-		return ERR_OK;
-	*may = number == w->stream.record.settings.truncate_before;
-	return *may ? ERR_OK : target_began_at(w->tx, &w->stream, number, may);
-}
-
-/*
- * Judge a request whose expected version is not the last.  It is a repeat if
- * its own events follow that version, in the same order.
- */
-static enum err
-judge_behind(struct work *w)
-{
-	int64_t number = 0;
-	bool may = true;
-	size_t i;
-	enum err e;
-
-	w->a->outcome = ERR_WRONG_VERSION;
-	if ((e = find_id(w, 0, &w->a->first)) == ERR_OK)
-		e = may_begin_at(w, w->a->first, &may);
-	for (i = 1; i < w->a->n && e == ERR_OK && may; i++) {
-		e = find_id(w, i, &number);
-		may = number == w->a->first + (int64_t)i;
-	}
-	if (e == ERR_OK && may)
-		find_repeated(w);
-	return e == ERR_NO_EVENT ? ERR_OK : e;
-}
-
-/* Whether the stream's metastream has been written. */
-static enum err
-has_metadata(struct work *w, bool *has)
+has_existed(struct work *w, bool *has)
 {
 	char raw[STREAM_MAX_META_NAME];
 	struct stream_record meta;
 	struct slice name;
 	enum err e;
 
-	*has = false;
-	if (name_is_meta(w->stream.name))
+	*has = w->stream.record.last != EVENT_NUMBER_NONE;
+	if (*has || name_is_meta(w->stream.name))
 		return ERR_OK;
 	name = name_meta(raw, w->stream.name);
 	e = tbl_streams_get(w->tx, name, &meta);
@@ -138,51 +36,37 @@ has_metadata(struct work *w, bool *has)
 	return e == ERR_NO_STREAM ? ERR_OK : e;
 }
 
-/*
- * Judge a request that expects that the stream exists, with whatever version.
- */
+/* Refuse the request if it needs a stream, and there is none. */
 static enum err
-judge_exists(struct work *w)
+judge_existence(struct work *w)
 {
-	bool has = true;
+	bool is_expected = w->a->expected == EXPECT_STREAM, has = true;
 	enum err e = ERR_OK;
 
-	if (is_soft_deleted(&w->stream)) {
+	if (is_expected && is_soft_deleted(&w->stream)) {
 		w->a->outcome = ERR_DELETED;
 		return ERR_OK;
 	}
-	if (w->stream.record.last == EVENT_NUMBER_NONE)
-		e = has_metadata(w, &has);
+	if (is_expected || w->a->must_have_existed)
+		e = has_existed(w, &has);
 	w->a->outcome = has ? ERR_OK : ERR_WRONG_VERSION;
 	return e;
 }
 
 /*
  * Whether the expected version is the one that the stream has.  A soft-deleted
- * stream counts as one that does not exist.
+ * stream counts as one that does not exist, but not for an empty append.
  */
 static bool
 is_as_expected(const struct work *w)
 {
 	int64_t expected = w->a->expected;
 
-	return expected == EXPECT_ANY || expected == EXPECT_STREAM ||
-	       expected == w->stream.record.last ||
-	       (expected == EXPECT_NO_STREAM && is_soft_deleted(&w->stream));
-}
-
-/*
- * Try to write the events' ids before it is known whether they are new.  Most
- * are, and then no search for them is needed.  ERR_TAKEN: the ids must be
- * searched for, and none was written.
- */
-static enum err
-claim_ids(struct work *w)
-{
-	if (w->is_part || w->stream.record.last == EVENT_NUMBER_NONE)
-		return ERR_TAKEN;
-	return rows_claim_ids(
-	    w->batch->rows, &w->stream, w->a->events, w->a->n);
+	if (expected == EXPECT_ANY || expected == EXPECT_STREAM ||
+	    expected == w->stream.record.last)
+		return true;
+	return expected == EXPECT_NO_STREAM && is_soft_deleted(&w->stream) &&
+	       w->a->kind != APPEND_EMPTY;
 }
 
 /*
@@ -219,14 +103,10 @@ judge_events(struct work *w)
 		if ((e = judge_beginning(w)) != ERR_OK ||
 		    w->a->outcome != ERR_OK)
 			return e;
-		if ((e = claim_ids(w)) != ERR_TAKEN)
-			return e;
-		return expected == EXPECT_ANY || expected == EXPECT_STREAM
-			   ? judge_any(w)
-			   : expect_unknown(w, 0);
+		return repeat_judge_expected(w);
 	}
 	if (expected >= EXPECT_NO_STREAM && expected < w->stream.record.last)
-		return judge_behind(w);
+		return repeat_judge_behind(w);
 	w->a->outcome = ERR_WRONG_VERSION;
 	return ERR_OK;
 }
@@ -245,7 +125,7 @@ was_carried_out(struct work *w, bool *was)
 	enum err e;
 
 	*was = false;
-	if (w->a->kind == APPEND_EVENTS || w->a->kind == APPEND_CONDITION)
+	if (!append_is_deletion(w->a))
 		return ERR_OK;
 	if (w->a->kind == APPEND_SOFT_DELETE)
 		name = name_meta(raw, name);
@@ -254,6 +134,20 @@ was_carried_out(struct work *w, bool *was)
 		e = tbl_event_ids_get(w->tx, s.id, &w->a->deletion, &number);
 	*was = e == ERR_OK;
 	return e == ERR_NO_STREAM || e == ERR_NO_EVENT ? ERR_OK : e;
+}
+
+/*
+ * A tombstone ends the stream's metastream too.  KurrentDB still appends to one
+ * that has events, though nobody can read it.
+ */
+static bool
+is_tombstoned(const struct work *w)
+{
+	const struct stream_record *r = &w->stream.record;
+
+	if (w->base.name.n == 0 || !w->base.record.is_deleted)
+		return r->is_deleted;
+	return r->is_deleted || !w->a->as_kurrentdb || r->last < r->first;
 }
 
 static enum err
@@ -265,15 +159,14 @@ judge_allowed(struct work *w)
 	if ((e = was_carried_out(w, &was)) != ERR_OK)
 		return e;
 	if (was) {
-		find_repeated(w);
+		w->a->outcome = ERR_OK;
+		w->is_repeat = true;
 		return ERR_OK;
 	}
 	w->a->outcome = ERR_DELETED;
-	if (w->stream.record.is_deleted ||
-	    (w->base.name.n > 0 && w->base.record.is_deleted))
+	if (is_tombstoned(w))
 		return ERR_OK;
-	if (w->a->expected == EXPECT_STREAM &&
-	    ((e = judge_exists(w)) != ERR_OK || w->a->outcome != ERR_OK))
+	if ((e = judge_existence(w)) != ERR_OK || w->a->outcome != ERR_OK)
 		return e;
 	if (w->a->kind == APPEND_EVENTS)
 		return judge_events(w);
@@ -289,7 +182,7 @@ are_fit(const struct append *a)
 	size_t i;
 
 	for (i = 0; i < a->n; i++)
-		if (!document_fits(a->stream, &a->events[i]))
+		if (!document_fits(a, i))
 			return false;
 	return true;
 }
@@ -337,6 +230,7 @@ check_right(struct work *w)
 	    [APPEND_SOFT_DELETE] = ACCESS_DELETE,
 	    [APPEND_HARD_DELETE] = ACCESS_DELETE,
 	    [APPEND_CONDITION] = ACCESS_READ,
+	    [APPEND_EMPTY] = ACCESS_WRITE,
 	};
 	struct index_name index;
 	enum err e =
@@ -368,6 +262,7 @@ judge(struct work *w, enum judgement *j)
 
 	a->known = 0;
 	w->is_repeat = false;
+	w->is_retry = was_tried || a->is_in_doubt;
 	if ((e = check_right(w)) == ERR_DENIED) {
 		e = judge_denied(w);
 	} else if (e == ERR_BEHIND) {

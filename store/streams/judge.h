@@ -22,6 +22,7 @@ struct work {
 	struct target stream;
 	struct target base; /* of a metastream; name empty: there is none */
 	bool is_repeat;     /* judged so: it was carried out before */
+	bool is_retry;      /* the server may have carried it out already */
 	bool is_part;       /* others of its request may still be refused, so
 			       judging it writes nothing */
 };

@@ -22,7 +22,7 @@ compare_ids(const void *a, const void *b)
 
 /*
  * Find an id that two events have.  It is borrowed from one of them; NULL:
- * there is none.
+ * there is none, or it does not matter.
  */
 static const struct guid *
 find_twins(const struct append *a)
@@ -30,7 +30,7 @@ find_twins(const struct append *a)
 	const struct guid **ids, *twins = NULL;
 	size_t i;
 
-	if (a->n < 2)
+	if (a->n < 2 || a->as_kurrentdb)
 		return NULL;
 	ids = xmalloc(a->n * sizeof(*ids));
 	for (i = 0; i < a->n; i++)
@@ -111,7 +111,7 @@ explain_document(struct buf *out, const struct append *a)
 	size_t i;
 
 	for (i = 0; i < a->n; i++)
-		if (!document_fits(a->stream, &a->events[i]))
+		if (!document_fits(a, i))
 			break;
 	if (i == a->n) {
 		if (name_is_account(a->stream))
@@ -122,7 +122,7 @@ explain_document(struct buf *out, const struct append *a)
 		buf_printf(out, "Event %zu, ", i);
 	else
 		buf_add_str(out, "In ");
-	document_explain(out, a->stream, &a->events[i]);
+	document_explain_unfit(out, a, i);
 	buf_add_char(out, '.');
 }
 

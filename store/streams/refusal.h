@@ -13,7 +13,7 @@
 #include "store/base/err.h"
 #include "store/streams/append.h"
 
-/* Whether two events of the request have the same id. */
+/* Whether two events have the same id, which Rill's own rules forbid. */
 bool refusal_has_twins(const struct append *);
 
 /*

@@ -58,19 +58,21 @@ rows_save(struct rows *rs, struct target *t)
 	return tbl_streams_put(rs->tx, t->name, &t->record);
 }
 
-/* Let the id lead to this number, also if it led to another event before. */
+/* Of two events with one id, only one has a row in the table of ids. */
 static enum err
-add_id(struct txn *tx, struct stream_record *r, const struct guid *id,
-    int64_t number)
+add_id(struct txn *tx, struct stream_record *r, const struct rows_event *re)
 {
-	enum err e = tbl_event_ids_insert(tx, r->id, id, number);
+	const struct guid *id = &re->event->id;
+	enum err e = tbl_event_ids_insert(tx, r->id, id, re->number);
 
 	if (e != ERR_TAKEN)
 		return e;
+	r->forgotten++;
+	if (re->may_be_double)
+		return ERR_OK;
 	if ((e = tbl_event_ids_remove(tx, r->id, id)) != ERR_OK)
 		return e;
-	r->forgotten++; /* the other event has no id in the table now */
-	return tbl_event_ids_insert(tx, r->id, id, number);
+	return tbl_event_ids_insert(tx, r->id, id, re->number);
 }
 
 /* The record of the stream that is written to is not in the table yet. */
@@ -154,10 +156,8 @@ rows_add(struct rows *rs, struct target *t, const struct rows_event *re)
 		e = tbl_events_insert(rs->tx, r->id, re->number, re->event);
 	if (e == ERR_OK)
 		e = tbl_all_insert(rs->tx, &row);
-	if (e == ERR_OK && re->is_double)
-		r->forgotten++;
-	else if (e == ERR_OK && re->number > t->claimed)
-		e = add_id(rs->tx, r, &re->event->id, re->number);
+	if (e == ERR_OK && re->number > t->claimed)
+		e = add_id(rs->tx, r, re);
 	if (e == ERR_OK && is_indexed)
 		e = indexing_add(rs->indexing,
 		    &(struct indexing_event){t->name, r->id, &ev});
@@ -170,6 +170,16 @@ rows_add(struct rows *rs, struct target *t, const struct rows_event *re)
 	else
 		r->last = re->number;
 	return ERR_OK;
+}
+
+enum err
+rows_skip_position(struct rows *rs, uint64_t *position)
+{
+	uint64_t skipped;
+	enum err e = tbl_counters_get_skipped(rs->tx, &skipped);
+
+	*position = rs->next.position++;
+	return e == ERR_OK ? tbl_counters_put_skipped(rs->tx, skipped + 1) : e;
 }
 
 static enum err

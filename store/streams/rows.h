@@ -57,17 +57,20 @@ enum err rows_save(struct rows *, struct target *);
 
 /*
  * Give an event the next position and write it, as the stream's last one or
- * its tombstone.  An id that the stream knew leads to it from now on.
- * ERR_TAKEN: the stream has that number.
+ * its tombstone.  An id that the stream knew leads to it from now on, unless
+ * may_be_double is set.  ERR_TAKEN: the stream has that number.
  */
 struct rows_event {
 	struct new_event *event;
 	int64_t number;
-	int64_t created; /* ticks */
-	bool is_double;  /* its id leads to another event, and goes on to */
-	bool is_apart;   /* a link that gets no entry in its category */
+	int64_t created;    /* ticks */
+	bool may_be_double; /* an id that is known keeps its older event */
+	bool is_apart;      /* a link that gets no entry in its category */
 };
 enum err rows_add(struct rows *, struct target *, const struct rows_event *);
+
+/* Give out the next position, which no event will have. */
+enum err rows_skip_position(struct rows *, uint64_t *position);
 
 /*
  * Write the ids of n events that will be added next.  If the stream knows one

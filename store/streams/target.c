@@ -92,15 +92,21 @@ is_deleted(struct txn *tx, const struct target *t, int64_t number, bool *is)
 }
 
 enum err
+target_find_any_id(struct txn *tx, const struct target *t,
+    const struct guid *id, int64_t *number)
+{
+	if (t->record.last == EVENT_NUMBER_NONE)
+		return ERR_NO_EVENT;
+	return tbl_event_ids_get(tx, t->record.id, id, number);
+}
+
+enum err
 target_find_id(struct txn *tx, const struct target *t, const struct guid *id,
     int64_t *number)
 {
 	bool deleted = false;
-	enum err e;
+	enum err e = target_find_any_id(tx, t, id, number);
 
-	if (t->record.last == EVENT_NUMBER_NONE)
-		return ERR_NO_EVENT;
-	e = tbl_event_ids_get(tx, t->record.id, id, number);
 	if (e == ERR_OK)
 		e = is_deleted(tx, t, *number, &deleted);
 	return e == ERR_OK && deleted ? ERR_NO_EVENT : e;

@@ -2,11 +2,12 @@
  * target - a stream that is written to: its record as it is worked on, and the
  * event ids that it knows.
  *
- * A stream knows every id that was ever written to it, but for those of events
- * that a soft deletion hid: when such an event comes again it is written again,
- * and from then on its id leads to the new one.  Which events a deletion hid is
- * seen by the ids in the stream's metastream: the metadata event that makes a
- * deleted stream anew has an id made of the number from which that goes on.
+ * A stream knows every id that was ever written to it.  Rill's own rules except
+ * those of events that a soft deletion hid: when such an event comes again it
+ * is written again, and from then on its id leads to the new one.  Which events
+ * a deletion hid is seen by the ids in the stream's metastream: the metadata
+ * event that makes a deleted stream anew has an id made of the number from
+ * which that goes on.
  */
 #ifndef STORE_STREAMS_TARGET_H
 #define STORE_STREAMS_TARGET_H
@@ -38,6 +39,10 @@ enum err target_load(struct txn *, struct target *, struct slice name);
  * know it.
  */
 enum err target_find_id(
+    struct txn *, const struct target *, const struct guid *, int64_t *number);
+
+/* The same, but a soft deletion makes no difference. */
+enum err target_find_any_id(
     struct txn *, const struct target *, const struct guid *, int64_t *number);
 
 /*

@@ -271,7 +271,7 @@ adopt_settings(struct import_batch *b, const struct item *it)
 		e = go_to(b, name_base(name));
 	if (e != ERR_OK)
 		return e;
-	if (!settings_read(&settings, &ev, &fault))
+	if (!settings_read_leniently(&settings, &ev, &fault))
 		return ERR_CORRUPT;
 	rows_give_id(&b->rows, &b->target);
 	b->target.record.settings = settings;

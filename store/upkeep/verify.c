@@ -32,6 +32,7 @@ struct check {
 	uint64_t end;     /* the next position */
 	uint64_t next_id; /* the next stream's */
 	uint64_t removed; /* events, by scavenging, when the check began */
+	uint64_t skipped; /* positions that no event ever had */
 	uint64_t sum;     /* of the streams' events */
 	uint64_t sum_removed;
 	uint64_t sum_ids;
@@ -129,7 +130,8 @@ check_sums(struct txn *tx, void *arg)
 
 	c->sum = c->sum_removed = c->sum_ids = c->streams = c->v->faults = 0;
 	c->tx = tx;
-	if ((e = tbl_counters_get(tx, &counters)) != ERR_OK)
+	if ((e = tbl_counters_get(tx, &counters)) != ERR_OK ||
+	    (e = tbl_counters_get_skipped(tx, &c->skipped)) != ERR_OK)
 		return e;
 	c->end = counters.position;
 	c->next_id = counters.stream_id;
@@ -257,14 +259,14 @@ check_stream(struct txn *tx, struct check *c, const struct all_row *row)
 }
 
 /*
- * Count positions without an event.  If scavenging has removed events, only
- * their number can be checked, not which they were.
+ * Count positions without an event.  If scavenging has removed events, or
+ * positions were skipped, only their number can be checked.
  */
 static void
 add_gap(struct check *c, uint64_t from, uint64_t end)
 {
 	c->gaps += end - from;
-	if (c->removed > 0 || from == end || !is_fault(c))
+	if (c->removed + c->skipped > 0 || from == end || !is_fault(c))
 		return;
 	if (end == c->end)
 		verify_fault(c->v,
@@ -369,8 +371,8 @@ check_ids(struct check *c)
 }
 
 /*
- * Check that as many positions are empty as events were removed.  If scavenging
- * went on meanwhile, the number is between two.
+ * Check that as many positions are empty as events were removed and positions
+ * skipped.  If scavenging went on meanwhile, the number is between two.
  */
 static enum err
 check_gaps(struct check *c)
@@ -378,13 +380,14 @@ check_gaps(struct check *c)
 	struct counters now;
 	enum err e = verify_run(c->v, tbl_counters_read, &now);
 
-	if (e != ERR_OK || now.removed == 0)
+	if (e != ERR_OK || now.removed + c->skipped == 0)
 		return e;
-	if (c->gaps < c->removed || c->gaps > now.removed)
+	if (c->gaps < c->removed + c->skipped ||
+	    c->gaps > now.removed + c->skipped)
 		verify_fault(c->v,
 		    "%" PRIu64 " positions have no event, but %" PRIu64
 		    " events were removed.",
-		    c->gaps, now.removed);
+		    c->gaps - c->skipped, now.removed);
 	return ERR_OK;
 }
 
@@ -392,11 +395,11 @@ check_gaps(struct check *c)
 static void
 check_totals(const struct check *c)
 {
-	if (c->sum != c->end)
+	if (c->sum + c->skipped != c->end)
 		verify_fault(c->v,
 		    "The streams have %" PRIu64
 		    " events, but there are %" PRIu64 " positions.",
-		    c->sum, c->end);
+		    c->sum, c->end - c->skipped);
 	if (c->streams + 1 != c->next_id)
 		verify_fault(c->v,
 		    "There are %" PRIu64 " streams, but %" PRIu64

@@ -258,11 +258,3 @@ def test_metadata_rules_what_is_shown(client):
     client.append(f"$${stream}", event(b'{"$maxCount": 2}', "$metadata"),
                   headers=signed_in())
     assert events_of(client.read(stream)) == [b"1", b"2"]
-
-
-def test_an_append_of_which_a_part_is_known_is_refused(client):
-    stream, known = new_name(), event()
-    client.append(stream, known)
-    code, _, details = refused(client.append, stream, known, event())
-    assert code == grpc.StatusCode.ALREADY_EXISTS
-    assert "Known event id" in details

@@ -97,6 +97,8 @@ def is_role_list(roles):
 
 
 def is_valid(name, value):
+    if value is None:
+        return True
     if type(value) is not KNOWN[name]:
         return False
     return name != "$acl" or all(
@@ -122,7 +124,7 @@ def can_be_used(event):
 
 def settings_of(event):
     return {k: v for k, v in json.loads(event.data or "{}").items()
-            if k in KNOWN and (k not in LEAST or v >= LEAST[k])}
+            if k in KNOWN and v is not None and (k not in LEAST or v >= LEAST[k])}
 
 
 def compact(document):

@@ -266,7 +266,7 @@ NO_DEFAULTS = [
     ('{"$userStreamAcl": "staff"}', "must be an object"),
     ('{"$userStreamAcl": {"$r": 1}}', '"$r" must be a login or group'),
     ('{"$userStreamAcl": {"$r": "staff", "$x": "staff"}}', "column 36 of"),
-    ('{"$userStreamAcl": {"$r": ""}, "$systemStreamAcl": null}',
+    ('{"$userStreamAcl": {"$r": ""}, "$systemStreamAcl": true}',
      "column 52 of"),
     ('{"$categoryAcl": ["order"]}', "must be an object"),
     ('{"$categoryAcl": {"order": {"$r": 7}}}', "column 29 of")]

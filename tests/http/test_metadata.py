@@ -216,7 +216,6 @@ def batch_of(document):
 @pytest.mark.parametrize("before, wrong, sentence", [
     ('{"$maxCount":2,"$tb":', '"five"}', '"$tb" must be the number'),
     ('{"$maxAge":', '"7d"}', '"$maxAge" must be a whole number of seconds'),
-    ('{"$maxCount":', 'null}', '"$maxCount" must be a whole number'),
     ('{"$acl":', '"x"}', "an access list must be an object"),
     ('{"$acl":{', '"$x":"y"}}', 'can only have the members "$r"'),
     ('{"$acl":{', '"$r":[7]},"$maxCount":2}', '"$r" must be a login or group'),

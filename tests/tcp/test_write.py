@@ -70,10 +70,9 @@ def test_appends_under_way_are_written_in_their_order_whoever_signs_them(connect
     (appending("s", event(), version=-3), "expected version"),
     (appending("s", event(kind="")), "eventType"),
     (appending("s", pb.TcpNewEvent(id=b"short", type=b"t").SerializeToString()), "16 bytes"),
-    (appending("s", *[event(event_id=uuid.UUID(int=7))] * 2), "00000007"),
     (appending("s", event(bytes(4 * 2**20 + 1))), "4194304 bytes"),
-    (appending("$$s", event(b'{"$maxCount": "x"}')), "$maxCount"),
-    (b"\xff\xff", "malformed")], ids=range(9))
+    (appending("$$s", event(b'{"$acl": "x"}')), "access list"),
+    (b"\xff\xff", "malformed")], ids=range(8))
 def test_a_bad_append_is_refused_alone(connection, name, message, sentence):
     before, bad, after = (connection.send(tcp.APPEND, each) for each in (
         appending(name, event()), message, appending(name, event())))

@@ -182,9 +182,9 @@ what_breaks_a_rule_is_refused(void **state)
 	    {0, MSG_VERSION + 1},    /* a version to come */
 	    {0, MSG_VERSION - 1},    /* one whose records were others */
 	    {1, FORWARD_BATCH + 1},  /* another kind of message */
-	    {2, 4},                  /* no kind of append */
+	    {2, APPEND_EMPTY + 1},   /* no kind of append */
 	    {2, APPEND_SOFT_DELETE}, /* which has no events */
-	    {3, 4},                  /* no flag */
+	    {3, 32},                 /* no flag */
 	    {4, 1},                  /* 16 million events */
 	    {35, 0},                 /* a name of no bytes */
 	    {36, 1},                 /* an identity of 16 MiB */

@@ -116,7 +116,6 @@ a_member_with_a_value_that_it_cannot_have_is_a_fault(void **state)
 		"\"$maxAge\" must be a whole number of seconds"},
 	    {"{\"$maxAge\":1.5}", "1.5}", "\"$maxAge\""},
 	    {"{\"$maxAge\":1e3}", "1e3}", "\"$maxAge\""},
-	    {"{\"$maxAge\": null}", "null}", "\"$maxAge\""},
 	    {"{\"$tb\":9223372036854775808}", "9223372036854775808}",
 		"\"$tb\""},
 	    {"{\"$tb\":10000000000000000000000000}",
