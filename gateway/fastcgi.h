@@ -47,7 +47,7 @@ enum fastcgi_event {
 	FASTCGI_MORE,    /* all was read; more must come */
 	FASTCGI_OUTPUT,  /* *content is a part of the answer */
 	FASTCGI_END,     /* the request is done */
-	FASTCGI_REFUSED, /* the worker does not carry it out */
+	FASTCGI_REFUSED, /* the worker gives it up */
 	FASTCGI_BROKEN   /* this is no FastCGI: close the connection */
 };
 

@@ -20,7 +20,7 @@ gateway_has_room(struct gateway *g, size_t held, size_t more)
 	bool is_modest = held <= g->max_unread / MODEST_SHARE;
 	size_t most = is_modest ? g->max_unread : g->max_unread / 2;
 
-	if (g->metrics.unread_bytes + more <= most)
+	if (g->metrics.request_bytes + more <= most)
 		return true;
 	gateway_note_limit(g, LIMIT_BYTES);
 	return false;

@@ -13,6 +13,7 @@
 #include "gateway/metrics.h"
 #include "gateway/options.h"
 #include "gateway/output_buffer.h"
+#include "gateway/tcp/reservation.h"
 #include "gateway/worker_pool.h"
 #include "store/base/log.h"
 
@@ -29,7 +30,8 @@ struct gateway {
 	struct output_queue outputs;
 	struct worker_pool workers;
 	struct metrics metrics;
-	uint64_t max_unread; /* bytes */
+	struct reservations reservations;
+	uint64_t max_unread; /* bytes of requests, and as many of answers */
 	uint64_t max_files;  /* that may be open */
 	TAILQ_HEAD(connection_list, connection) connections; /* oldest first */
 	struct log_burst failures;  /* that clients were told of */
@@ -43,8 +45,8 @@ struct gateway {
 void gateway_note_limit(struct gateway *, enum limit);
 
 /*
- * Whether a connection that holds so many unread bytes may have more.  If not,
- * that is counted and logged.
+ * Whether a connection that holds so many bytes of requests may have more.  If
+ * not, that is counted and logged.  Answers never take this room.
  */
 bool gateway_has_room(struct gateway *, size_t held, size_t more);
 

@@ -238,6 +238,7 @@ make_gateway(const struct options *o)
 	    .period_ms = 10000,
 	    .most = 5};
 	TAILQ_INIT(&g->connections);
+	TAILQ_INIT(&g->reservations.queue);
 	getrandom(&g->first_id, sizeof(g->first_id), 0);
 	getrandom(&g->last_ticket, sizeof(g->last_ticket), 0);
 	g->last_ticket >>= 64 - FIRST_TICKET_BITS;

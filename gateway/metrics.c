@@ -25,7 +25,7 @@ const char *
 metrics_limit_name(enum limit limit)
 {
 	static const char *const names[LIMITS] = {
-	    "connections", "bytes", "head", "silence", "request_time"};
+	    "connections", "bytes", "head", "silence", "request_time", "stall"};
 
 	return names[limit];
 }
@@ -47,7 +47,7 @@ metrics_print(struct buf *b, const struct metrics *c)
 	print_gauge(b, "calls", "Calls in progress.", c->calls);
 	print_gauge(b, "unread_bytes",
 	    "Bytes that workers and clients have not read yet.",
-	    c->unread_bytes);
+	    c->request_bytes + c->answer_bytes);
 	print_total(b, "calls_ended_total", "Finished calls, by outcome.");
 	for (i = 0; i < OUTCOMES; i++)
 		buf_printf(b,

@@ -19,10 +19,11 @@ enum outcome {
 
 enum limit {
 	LIMIT_CONNECTIONS,
-	LIMIT_BYTES,   /* unread in all */
+	LIMIT_BYTES,   /* of requests, in all */
 	LIMIT_HEAD,    /* of a request */
 	LIMIT_SILENCE, /* after connecting */
 	LIMIT_REQUEST_TIME,
+	LIMIT_STALL, /* a client read nothing while others waited */
 	LIMITS
 };
 
@@ -32,7 +33,8 @@ struct metrics {
 	uint64_t tcp_answers;     /* packages that workers have sent to these */
 	uint64_t proxies;         /* handed on to the web server */
 	uint64_t calls;           /* under way */
-	uint64_t unread_bytes;    /* of requests and answers, in the gateway */
+	uint64_t request_bytes;   /* that workers have not read */
+	uint64_t answer_bytes;    /* that clients have not read */
 	uint64_t ended[OUTCOMES];
 	uint64_t refused[LIMITS];
 };

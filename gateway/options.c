@@ -28,12 +28,14 @@ const char options_usage[] =
     "  --max-connections N        open connections; default 16384\n"
     "  --max-calls N              concurrent calls per connection;\n"
     "                             default 1000\n"
-    "  --max-unread MIB           total size of buffered requests and\n"
-    "                             responses; default 256\n"
+    "  --max-unread MIB           total size of buffered requests, and\n"
+    "                             that of responses; default 256\n"
     "  --silence-timeout SECONDS  how long a new connection can stay silent;\n"
     "                             default 60\n"
     "  --request-timeout SECONDS  how long to wait for a complete request;\n"
     "                             default 120\n"
+    "  --stall-timeout SECONDS    how long a TCP client that reads nothing\n"
+    "                             can keep others waiting; default 20\n"
     "  --help                     show this help and exit\n"
     "  --version                  show the version and exit\n";
 
@@ -48,6 +50,7 @@ enum option_code {
 	OPTION_UNREAD = 'u',
 	OPTION_SILENCE = 's',
 	OPTION_REQUEST = 'r',
+	OPTION_STALL = 'a',
 	OPTION_HELP = 'h',
 	OPTION_VERSION = 'v',
 	OPTION_OTHER_WORD = 1 /* by getopt_long(), which then keeps the order */
@@ -64,6 +67,7 @@ static const struct option known_options[] = {
     {"max-unread", required_argument, NULL, OPTION_UNREAD},
     {"silence-timeout", required_argument, NULL, OPTION_SILENCE},
     {"request-timeout", required_argument, NULL, OPTION_REQUEST},
+    {"stall-timeout", required_argument, NULL, OPTION_STALL},
     {"help", no_argument, NULL, OPTION_HELP},
     {"version", no_argument, NULL, OPTION_VERSION},
     {NULL, 0, NULL, 0},
@@ -156,6 +160,8 @@ take_option(struct options *o, int code, char *value)
 		return take_limit(&o->silence_ms, 1000, value);
 	case OPTION_REQUEST:
 		return take_limit(&o->request_ms, 1000, value);
+	case OPTION_STALL:
+		return take_limit(&o->stall_ms, 1000, value);
 	case OPTION_OTHER_WORD:
 	case OPTION_HELP:
 	case OPTION_VERSION:
@@ -197,7 +203,8 @@ options_read(struct options *o, int argc, char **argv)
 	    .max_calls = 1000,
 	    .max_unread_mib = 256,
 	    .silence_ms = 60000,
-	    .request_ms = 120000};
+	    .request_ms = 120000,
+	    .stall_ms = 20000};
 	optind = 0; /* glibc's way to begin anew */
 	while (
 	    (code = getopt_long(argc, argv, "-", known_options, NULL)) != -1) {

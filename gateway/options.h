@@ -31,6 +31,7 @@ struct options {
 	uint32_t max_unread_mib;
 	uint32_t silence_ms;
 	uint32_t request_ms;
+	uint32_t stall_ms;
 };
 
 enum options_wish {

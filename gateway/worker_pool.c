@@ -172,6 +172,8 @@ read_records(struct channel *c, struct slice rest)
 			a->events->output(a->owner, content);
 		else if (event == FASTCGI_END && a != NULL && rest.n == 0)
 			end_request(c);
+		else if (event == FASTCGI_REFUSED)
+			break_off(c, WORKER_STALLED);
 		else if (event != FASTCGI_MORE)
 			break_off(c, WORKER_LOST);
 	} while (event != FASTCGI_MORE && a != NULL && c->asker == a);

@@ -27,7 +27,9 @@ struct worker;
 enum worker_failure {
 	WORKER_ABSENT, /* none could be reached for some seconds */
 	WORKER_LOST,   /* it ended the connection, or said what is no answer */
-	WORKER_UNREAD  /* likewise, but before it read the request: ask again */
+	WORKER_UNREAD, /* likewise, but before it read the request: ask again */
+	WORKER_STALLED /* it broke off an answer that was not read for too long
+			*/
 };
 
 /* Called back for who asks; only ready also from within worker_pool_ask(). */

@@ -57,6 +57,8 @@ static const struct grpc_error {
     [ERR_URI_TOO_LONG] = {.code = INVALID_ARGUMENT},
     [ERR_TOO_LARGE] = {RESOURCE_EXHAUSTED,
 	.batch = {INVALID_ARGUMENT, "MaximumAppendSizeExceeded"}},
+    /* Not UNAVAILABLE: clients would reconnect, and end all their calls. */
+    [ERR_OVER_LIMIT] = {.code = RESOURCE_EXHAUSTED},
     [ERR_NO_ROUTE] = {.code = UNIMPLEMENTED},
     [ERR_BAD_METHOD] = {.code = UNIMPLEMENTED},
     [ERR_UNSUPPORTED] = {.code = UNIMPLEMENTED},

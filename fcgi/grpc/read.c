@@ -123,6 +123,8 @@ read_range(
 	p->is_last = p->is_missing = read.outcome == ERR_NO_STREAM;
 	if (read.outcome != ERR_OK)
 		return p->is_missing || read_fail(r, read.outcome);
+	if (!streaming_reserve_or_wait(r, page_bytes(r->page)))
+		return false;
 	adapt_page_size(c, r->page);
 	if (c->is_back || !c->has_begun)
 		c->end = c->is_back ? rd->begin : rd->source.stream.last;

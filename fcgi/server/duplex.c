@@ -13,9 +13,7 @@ duplex_begin(struct request *r, void *state, duplex_end_f *end)
 		    "This is a bidirectional streaming call, which only "
 		    "rill-gateway supports: connect to its port.");
 	if (!streaming_take_place(r, PARKING_DUPLEX))
-		return fail_because(r, ERR_BUSY,
-		    "The worker has reached its limit of consumers and batch "
-		    "appends.");
+		return false;
 	r->duplex =
 	    (struct duplex){.is_open = true, .state = state, .end = end};
 	streaming_send(r);

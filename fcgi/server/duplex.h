@@ -39,7 +39,7 @@ struct duplex {
 
 /*
  * Start the reply; the request's body must be unread.  On success the call owns
- * the state.  Fails with ERR_UNSUPPORTED or ERR_BUSY.
+ * the state.  Fails with ERR_UNSUPPORTED, or as streaming_take_place().
  */
 bool duplex_begin(struct request *, void *state, duplex_end_f *);
 

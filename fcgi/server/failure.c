@@ -44,6 +44,7 @@ static const struct {
 	"simpler one.",
 	false},
     [ERR_BUSY] = {BUSY, "Try again in a moment.", true},
+    [ERR_OVER_LIMIT] = {BUSY, "Try again in a moment.", true},
     [ERR_NO_MEMORY] = {BUSY,
 	"The server does not have enough memory for a request of this size.",
 	true},

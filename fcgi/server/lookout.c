@@ -14,6 +14,7 @@
 #include "fcgi/server/server.h"
 #include "store/base/alloc.h"
 #include "store/base/clock.h"
+#include "store/base/conf.h"
 #include "store/base/log.h"
 #include "store/base/mutex.h"
 #include "store/node/store.h"
@@ -34,8 +35,9 @@ struct place {
 	uint64_t ticket; /* a connection's number may soon be another's */
 	struct wakeup_mark marks[WAIT_MARKS];
 	unsigned int nmarks;
-	bool for_room, hears;
+	bool for_room, for_share, hears;
 	int64_t deadline, rests_until;
+	int64_t stalls_ms; /* when its share may be reclaimed; 0: it has none */
 };
 
 struct lookout {
@@ -84,6 +86,19 @@ hand_over(struct lookout *l, struct place *p, enum due why)
 
 /* A request that has a backlog waits only for room to send it. */
 static struct place
+place_for_room(struct request *r)
+{
+	int64_t now = clock_mono_ms();
+	struct place p = {
+	    .request = r, .for_room = true, .deadline = now + r->answering_ms};
+
+	if (r->streaming.share.bytes > 0)
+		p.stalls_ms =
+		    now + (int64_t)r->server->conf->stall_seconds * 1000;
+	return p;
+}
+
+static struct place
 place_of(struct request *r)
 {
 	const struct waiting *w = &r->wait;
@@ -94,11 +109,18 @@ place_of(struct request *r)
 	    .rests_until = w->rests_until};
 
 	if (streaming_has_backlog(r))
-		return (struct place){.request = r,
-		    .for_room = true,
-		    .deadline = clock_mono_ms() + r->answering_ms};
+		return place_for_room(r);
+	if (r->streaming.awaits_share)
+		return (struct place){
+		    .request = r, .for_share = true, .deadline = w->deadline};
 	memcpy(p.marks, w->marks, sizeof(p.marks));
 	return p;
+}
+
+static bool
+has_got_share(const struct place *p)
+{
+	return p->for_share && !p->request->streaming.share.is_queued;
 }
 
 static bool
@@ -123,7 +145,7 @@ lookout_add(struct lookout *l, struct request *r)
 		wakeup_watch(l->wakeup, &p.marks[i]);
 	mutex_lock(&l->mutex);
 	assert(l->n < l->max);
-	is_early = p.deadline < l->awake_ms;
+	is_early = p.deadline < l->awake_ms || has_got_share(&p);
 	p.ticket = ++l->last_ticket;
 	l->places[l->n++] = p;
 	/* If the kernel has no memory to watch it, its end is noticed later. */
@@ -149,6 +171,11 @@ look_at(struct lookout *l, const struct place *p, int64_t now, int64_t *left)
 		return DUE_STOP;
 	if (*left <= 0)
 		return p->for_room ? DUE_GONE : DUE_TIME;
+	if (has_got_share(p))
+		return DUE_ROOM;
+	if (p->stalls_ms != 0 && p->stalls_ms <= now &&
+	    output_budget_reclaims(l->server->output_budget, now))
+		return DUE_STALL;
 	if (p->rests_until > p->deadline || !has_moved(l, p))
 		return DUE_NOT;
 	if (p->rests_until <= now)

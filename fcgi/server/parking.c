@@ -164,6 +164,7 @@ parking_park(struct request *r)
 		return;
 	}
 	request_rest(r);
+	streaming_rest(r);
 	request_step(r, REQUEST_PARKED);
 	if (r->wait.gives_way && !streaming_has_backlog(r))
 		add_due(r, DUE_TURN);
@@ -237,6 +238,8 @@ take_due(struct lot *lot)
 static void
 serve_request(struct lot *lot, struct request *r)
 {
+	if (r->wait.due == DUE_STALL)
+		streaming_cut_off(r);
 	if (r->streaming.has_ended && r->wait.due != DUE_GONE)
 		request_end(r);
 	else if (r->wait.due != DUE_GONE && streaming_resume(r))

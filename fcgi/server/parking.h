@@ -47,7 +47,8 @@ enum due {
 	DUE_CALLED, /* by parking_call() */
 	DUE_TIME,   /* it is over */
 	DUE_TURN,   /* it gave way to others */
-	DUE_ROOM,   /* its backlog has been sent: see streaming.h */
+	DUE_ROOM,   /* it may send more: see streaming.h */
+	DUE_STALL,  /* it must give up its backlog, and does not run */
 	DUE_SILENT, /* the web server says nothing more, but may read */
 	DUE_STOP,   /* the worker stops */
 	DUE_GONE    /* nobody would read the answer; such a one does not run */

@@ -210,6 +210,29 @@ records_add_end(struct buf *b, const FCGX_Request *r)
 	buf_add(b, &end, sizeof(end));
 }
 
+void
+records_add_overloaded(struct buf *b, const FCGX_Request *r)
+{
+	struct end end = end_of(r);
+
+	end.request.body.protocolStatus = FCGI_OVERLOADED;
+	buf_add(b, &end, sizeof(end));
+}
+
+struct slice
+records_rest_of_current(struct slice records, size_t written)
+{
+	FCGI_Header h;
+	size_t end = 0;
+
+	while (end < written) {
+		memcpy(&h, records.p + end, sizeof(h));
+		end += sizeof(h) +
+		       ((size_t)h.contentLengthB1 << 8 | h.contentLengthB0);
+	}
+	return slice(records.p + written, end - written);
+}
+
 bool
 records_write(const FCGX_Request *r, struct slice s, size_t *n)
 {

@@ -41,6 +41,15 @@ bool records_send_ahead(const FCGX_Request *, struct slice head);
 void records_add(struct buf *, const FCGX_Request *, struct slice piece);
 void records_add_end(struct buf *, const FCGX_Request *);
 
+/* End the request so that the web server knows its answer is incomplete. */
+void records_add_overloaded(struct buf *, const FCGX_Request *);
+
+/*
+ * Of records that were added so, and written up to an offset: what is left of
+ * the one that has begun.
+ */
+struct slice records_rest_of_current(struct slice records, size_t written);
+
 /*
  * Write as much as the web server has room for; n gets how many bytes that was.
  * False: it never takes anything more.

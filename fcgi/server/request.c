@@ -322,8 +322,6 @@ end_pieces(struct request *r)
 		return false;
 	}
 	give_connection_back(r, !r->streaming.is_broken);
-	streaming_fini(r);
-	r->streaming = (struct streaming){0};
 	return true;
 }
 
@@ -339,6 +337,7 @@ request_end(struct request *r)
 		send_answer(r, r->protocol->print(r));
 	else if (!end_pieces(r))
 		return;
+	streaming_fini(r);
 	release_handler(r);
 	give_back_large(r, &r->body);
 	give_back_large(r, &r->out);

@@ -13,6 +13,7 @@ struct auth;
 struct clients;
 struct conf;
 struct connections;
+struct output_budget;
 struct parking;
 struct refusals;
 struct store;
@@ -28,7 +29,7 @@ struct server {
 	atomic_bool has_accounts;   /* users_begin() is through */
 	_Atomic uint64_t next_id;   /* of a request that has none */
 	struct parking *parking;    /* requests that wait */
-	_Atomic size_t backlog;     /* see streaming.h */
+	struct output_budget *output_budget;
 	struct response_cache *responses;
 	struct connections *connections;
 	struct refusals *refusals;

@@ -8,6 +8,8 @@
 #include "fcgi/server/request.h"
 #include "fcgi/server/server.h"
 #include "fcgi/server/streaming.h"
+#include "store/base/conf.h"
+#include "store/base/log.h"
 
 bool
 streaming_has_backlog(const struct request *r)
@@ -15,30 +17,35 @@ streaming_has_backlog(const struct request *r)
 	return r->streaming.backlog.n > 0;
 }
 
-/*
- * Add the backlog's memory to the worker's total.  False: that is over the
- * limit.
- */
-static bool
+/* Have the request's share of the budget be what its backlog takes. */
+static void
 count_backlog(struct request *r)
 {
 	struct streaming *p = &r->streaming;
-	size_t more = p->backlog.size - p->counted; /* or less, modulo 2^n */
+	size_t bytes = p->backlog.n > OUTPUT_SMALL ? p->backlog.n : 0;
 
-	p->counted = p->backlog.size;
-	return atomic_fetch_add(&r->server->backlog, more) + more <=
-	       STREAMING_MAX_BACKLOG;
+	if (bytes > 0 || p->share.bytes > 0)
+		output_budget_settle(
+		    r->server->output_budget, &p->share, bytes);
+}
+
+static void
+drop_backlog(struct request *r)
+{
+	struct streaming *p = &r->streaming;
+
+	if (p->backlog.n > OUTPUT_SMALL)
+		atomic_store(&r->server->has_freed_much, true);
+	buf_fini(&p->backlog);
+	p->sent = 0;
 }
 
 void
 streaming_fini(struct request *r)
 {
-	struct streaming *p = &r->streaming;
-
-	buf_fini(&p->backlog);
-	p->sent = 0;
-	if (p->counted > 0)
-		count_backlog(r);
+	drop_backlog(r);
+	count_backlog(r);
+	r->streaming = (struct streaming){0};
 }
 
 /* Send as much as the web server has room for, and keep the rest. */
@@ -53,10 +60,10 @@ send_backlog(struct request *r)
 	    !records_write(&r->fcgx, rest, &n))
 		p->is_broken = true;
 	p->sent += n;
-	if (n < rest.n && !count_backlog(r))
-		p->is_broken = true;
 	if (p->is_broken || n == rest.n)
-		streaming_fini(r);
+		drop_backlog(r);
+	if (!p->awaits_share)
+		count_backlog(r);
 }
 
 bool
@@ -147,15 +154,51 @@ streaming_send(struct request *r)
 }
 
 bool
+streaming_reserve(struct request *r, size_t bytes)
+{
+	struct streaming *p = &r->streaming;
+
+	p->awaits_share =
+	    bytes > OUTPUT_SMALL &&
+	    !output_budget_reserve(r->server->output_budget, &p->share, bytes);
+	return !p->awaits_share;
+}
+
+bool
+streaming_reserve_or_wait(struct request *r, size_t bytes)
+{
+	if (bytes > OUTPUT_SMALL && !streaming_take_place(r, PARKING_READ))
+		return false;
+	if (streaming_reserve(r, bytes))
+		return true;
+	streaming_send(r);
+	streaming_wait(r, INT64_MAX);
+	return false;
+}
+
+static bool
+take_place(struct request *r, enum parking_kind kind)
+{
+	static const char *const full[PARKING_KINDS] = {
+	    [PARKING_LIVE] = "The worker has reached its limit of live feeds "
+			     "and subscriptions (max_feeds in rill.json).",
+	    [PARKING_READ] = "The worker has reached its limit of long reads: "
+			     "too many clients are reading slowly.",
+	    [PARKING_DUPLEX] = "The worker has reached its limit of consumers "
+			       "and batch appends."};
+
+	if (!parking_may_wait(r))
+		return fail_because(
+		    r, ERR_UNAVAILABLE, "The node is restarting.");
+	return parking_take_place(r, kind) ||
+	       fail_because(r, ERR_OVER_LIMIT, full[kind]);
+}
+
+bool
 streaming_take_place(struct request *r, enum parking_kind kind)
 {
-	if (!r->wait.has_place &&
-	    !(parking_may_wait(r) && parking_take_place(r, kind)))
-		return fail_because(r, ERR_BUSY,
-		    kind == PARKING_LIVE
-			? "The worker has reached its limit of live feeds "
-			  "(max_feeds in rill.json)."
-			: "Too many clients are reading slowly.");
+	if (!r->wait.has_place && !take_place(r, kind))
+		return false;
 	r->answering_ms = INT_MAX; /* the gateway knows whether it lives */
 	return true;
 }
@@ -185,9 +228,47 @@ streaming_end(struct request *r)
 	return p->is_broken || !streaming_has_backlog(r);
 }
 
+void
+streaming_rest(struct request *r)
+{
+	struct streaming *p = &r->streaming;
+
+	/* A client that reads nothing must not keep others waiting. */
+	if (streaming_has_backlog(r))
+		p->awaits_share = false;
+	if (p->awaits_share)
+		r->wait.gives_way = false;
+	else
+		count_backlog(r);
+}
+
+void
+streaming_cut_off(struct request *r)
+{
+	struct streaming *p = &r->streaming;
+	struct slice all = buf_slice(&p->backlog);
+	struct buf rest = {0};
+
+	if (all.n - p->sent <= OUTPUT_SMALL && p->has_ended) {
+		buf_add_slice(&rest, slice_from(all, p->sent));
+	} else {
+		log_about(r->id);
+		log_warn("request",
+		    "ended: its client has read nothing for %u s while others "
+		    "wait for memory (stall_seconds, max_unsent_mb)",
+		    r->server->conf->stall_seconds);
+		buf_add_slice(&rest, records_rest_of_current(all, p->sent));
+		records_add_overloaded(&rest, &r->fcgx);
+	}
+	drop_backlog(r);
+	p->backlog = rest;
+	p->has_ended = true;
+}
+
 bool
 streaming_resume(struct request *r)
 {
+	r->streaming.awaits_share = false;
 	if (!streaming_has_backlog(r))
 		return true;
 	send_backlog(r);

@@ -7,6 +7,7 @@
  *
  * No thread waits for a slow client.  What the web server has no room for
  * becomes a backlog, and the handler does not run until that has been sent.
+ * Large backlogs share the memory of output_budget.h.
  */
 #ifndef FCGI_SERVER_STREAMING_H
 #define FCGI_SERVER_STREAMING_H
@@ -15,14 +16,9 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "fcgi/server/output_budget.h"
 #include "fcgi/server/parking.h"
 #include "store/base/buf.h"
-
-/*
- * The largest backlog of all of a worker's requests together, in bytes.  The
- * request that exceeds it is cut off.
- */
-#define STREAMING_MAX_BACKLOG ((size_t)64 << 20)
 
 /* All zero: the reply has not begun. */
 struct streaming {
@@ -30,14 +26,30 @@ struct streaming {
 	bool is_broken;     /* nothing more can be sent */
 	struct buf backlog; /* FastCGI records that are yet to be sent */
 	size_t sent;        /* bytes of the backlog */
-	size_t counted;     /* its share of server->backlog */
+	struct output_share share;
+	bool awaits_share; /* its handler has put off a large piece */
 };
 
 /*
  * Take a place for a reply that has no time limit, unless the request has one.
- * Fails with ERR_BUSY.
+ * Fails with ERR_OVER_LIMIT, or with ERR_UNAVAILABLE if the worker is stopping.
  */
 bool streaming_take_place(struct request *, enum parking_kind);
+
+/*
+ * Reserve memory for a piece of about this size before printing it.  The
+ * request has a place.  False: the handler must put the piece off, and wait; it
+ * may send a small one first.  It runs again when it has the memory.
+ */
+bool streaming_reserve(struct request *, size_t bytes);
+
+/*
+ * The same for a handler that has nothing else to send, and may have no place:
+ * a large piece takes one of PARKING_READ.  False: the handler must return; the
+ * request waits, has failed as streaming_take_place(), or must end as after
+ * streaming_wait().
+ */
+bool streaming_reserve_or_wait(struct request *, size_t bytes);
 
 /*
  * Send the reply's body and empty it; the first call sends the headers too.
@@ -73,9 +85,19 @@ bool streaming_end(struct request *);
  */
 bool streaming_resume(struct request *);
 
+/* For the parking: give back what a waiting request has reserved in vain. */
+void streaming_rest(struct request *);
+
+/*
+ * For the parking: take the memory of a stalled request, which must then be
+ * ended.  Its reply breaks off with FastCGI's status FCGI_OVERLOADED, from
+ * which the gateway knows the reason.
+ */
+void streaming_cut_off(struct request *);
+
 bool streaming_has_backlog(const struct request *);
 
-/* Free the backlog. */
+/* Free the backlog, and forget the reply. */
 void streaming_fini(struct request *);
 
 #endif

@@ -476,7 +476,8 @@ count_sharers(struct consumer *c)
 static bool
 take_messages(struct consumer *c, struct request *r)
 {
-	size_t free = c->most - c->n_in_flight;
+	bool is_paused = output_budget_is_overdrawn(c->server->output_budget);
+	size_t free = is_paused ? 0 : c->most - c->n_in_flight;
 	struct task t = {.kind = TASK_TAKE,
 	    .stream = c->stream,
 	    .name = c->group,
@@ -503,6 +504,8 @@ take_messages(struct consumer *c, struct request *r)
 		confirm(c, r);
 	c->has_begun = true;
 	c->next_ms = t.n > 0 ? t.next_ms : INT64_MAX;
+	if (is_paused)
+		c->next_ms = now_ms() + TRY_AGAIN_MS;
 	print_messages(c, r, &t);
 	return true;
 }

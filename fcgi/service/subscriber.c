@@ -171,6 +171,7 @@ read_forward(struct request *r, struct subscriber *s)
 	    (is_past_end(s, &rd.source) && !settle_past_end(r, s, &rd)))
 		return false;
 	s->by_position = rd.source.is_all;
+	s->page_from = rd.from;
 	s->after = rd.walk.next - 1;
 	s->is_caught_up = s->after >= rd.source.stream.last;
 	return true;
@@ -216,6 +217,19 @@ await_events(struct request *r, const struct subscriber *s)
 	streaming_wait(r, deadline);
 }
 
+/* False: there is no memory to send the page yet, so it is to be read again. */
+static bool
+reserve_page(struct request *r, struct subscriber *s)
+{
+	if (page_count(r->page) == 0 ||
+	    streaming_reserve(r, page_bytes(r->page)))
+		return true;
+	page_reset(r->page);
+	s->after = s->page_from - 1;
+	s->is_caught_up = false;
+	return false;
+}
+
 void
 subscriber_send(struct request *r, struct subscriber *s)
 {
@@ -223,8 +237,10 @@ subscriber_send(struct request *r, struct subscriber *s)
 	bool has_room;
 
 	do {
+		has_room = reserve_page(r, s);
 		s->print(r, s);
-		has_room = r->reply.body.n == 0 || streaming_send(r);
+		if (r->reply.body.n > 0 && !streaming_send(r))
+			has_room = false;
 		r->wait.gives_way = --pages == 0 && !s->is_caught_up;
 		if (!has_room || pages == 0 || s->is_caught_up) {
 			await_events(r, s);

@@ -52,6 +52,7 @@ struct subscriber {
 	bool may_be_lost;  /* a replica cannot tell yet whether the place is */
 	bool is_doubtful;  /* so the subscriber must not be confirmed yet */
 
+	int64_t page_from;       /* where the last read began */
 	int64_t next_back;       /* where the search for the newest goes on */
 	unsigned int idle_reads; /* in a row, that found nothing */
 };

@@ -10,6 +10,7 @@
 
 #include "fcgi/auth/auth.h"
 #include "fcgi/server/connections.h"
+#include "fcgi/server/output_budget.h"
 #include "fcgi/server/parking.h"
 #include "fcgi/server/queue.h"
 #include "fcgi/server/refusals.h"
@@ -326,7 +327,10 @@ worker_run(const struct conf *conf, int listen_fd)
 	w.server.auth = auth_new(conf);
 	w.server.refusals = refusals_new();
 	w.server.responses = response_cache_new();
+	w.server.output_budget = output_budget_new(
+	    (size_t)conf->max_unsent_mb << 20, store_wakeup(w.server.store));
 	e = run_threads(&w, listen_fd);
+	output_budget_free(&w.server.output_budget);
 	store_close(&w.server.store);
 	clients_close(&w.server.clients);
 	auth_free(&w.server.auth);

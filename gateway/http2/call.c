@@ -22,12 +22,6 @@
 
 #define RECORD_HEADS 64 /* bytes that FastCGI adds to a short request */
 
-/* In front of a gRPC message; the last four bytes are its length. */
-#define MESSAGE_HEAD 5
-
-#define OUT_FULL 65536 /* bytes that the client has not taken: stop reading */
-#define OUT_LOW  32768 /* go on */
-
 /* The time that the client gives to a call. */
 struct deadline {
 	uv_timer_t timer;
@@ -46,6 +40,7 @@ enum cause {
 	NO_PATH,
 	NO_ROOM,
 	SLOW_REQUEST,
+	STALLED,
 	STOPPING
 };
 
@@ -65,20 +60,23 @@ static const struct failure {
     [LARGE_HEAD] = {8, 431, OUTCOME_REFUSED,
 	"The request headers are too large."},
     [NO_PATH] = {12, 501, OUTCOME_REFUSED, "This method is not supported."},
-    [NO_ROOM] = {14, 503, OUTCOME_REFUSED,
+    [NO_ROOM] = {8, 503, OUTCOME_REFUSED,
 	"The gateway is buffering too much unread data."},
     [SLOW_REQUEST] = {4, 408, OUTCOME_REFUSED,
 	"Timed out waiting for the rest of the request."},
+    [STALLED] = {8, 503, OUTCOME_REFUSED,
+	"The client has read nothing for too long, and others needed the "
+	"memory (stall_seconds in rill.json)."},
     [STOPPING] = {14, 503, OUTCOME_REFUSED, "The gateway is stopping."},
 };
 
-/* Count bytes that somebody has yet to read. */
+/* Count bytes of the request that a worker has yet to read. */
 static void
 hold(struct call *c, size_t n)
 {
 	c->held += n;
 	c->session->held += n;
-	c->session->gateway->metrics.unread_bytes += n;
+	c->session->gateway->metrics.request_bytes += n;
 }
 
 static void
@@ -86,7 +84,7 @@ let_go(struct call *c, size_t n)
 {
 	c->held -= n;
 	c->session->held -= n;
-	c->session->gateway->metrics.unread_bytes -= n;
+	c->session->gateway->metrics.request_bytes -= n;
 }
 
 static struct worker_pool *
@@ -142,11 +140,11 @@ call_free(struct call *c)
 	request_fini(&c->request);
 	cgi_response_fini(&c->response);
 	buf_fini(&c->body);
-	buf_fini(&c->out);
+	response_discard(c);
 	free(c);
 }
 
-/* Have call_answer() called before the loop waits. */
+/* Have response_send() called before the loop waits. */
 static void
 tell_client(struct call *c)
 {
@@ -168,20 +166,10 @@ log_failure(struct call *c, const char *why)
 	log_about(NULL);
 }
 
-/* As http2_succeeded(); the metrics then count the call as failed. */
-static bool
-succeeded(struct call *c, int result, const char *action)
-{
-	if (http2_succeeded(c->session, c->id, result, action))
-		return true;
-	c->outcome = OUTCOME_FAILED;
-	return false;
-}
-
 static void
 reset_stream(struct call *c, uint32_t code)
 {
-	succeeded(c,
+	http2_call_succeeded(c,
 	    nghttp2_submit_rst_stream(
 		c->session->h2, NGHTTP2_FLAG_NONE, c->id, code),
 	    "resetting a stream");
@@ -191,7 +179,8 @@ reset_stream(struct call *c, uint32_t code)
 static void
 open_window(struct call *c, size_t n)
 {
-	succeeded(c, nghttp2_session_consume_stream(c->session->h2, c->id, n),
+	http2_call_succeeded(c,
+	    nghttp2_session_consume_stream(c->session->h2, c->id, n),
 	    "updating a stream's window");
 }
 
@@ -218,9 +207,7 @@ answer_with_failure(struct call *c, const struct failure *f)
 {
 	struct buf *head = &c->response.head;
 
-	let_go(c, c->out.n - c->out_at);
-	buf_reset(&c->out);
-	c->out_at = 0;
+	response_discard(c);
 	cgi_response_fini(&c->response);
 	c->response = (struct cgi_response){.part = CGI_BODY, .status = 200};
 	if (c->request.is_grpc) {
@@ -230,8 +217,18 @@ answer_with_failure(struct call *c, const struct failure *f)
 	}
 	c->response.status = f->http_status;
 	buf_add_str(head, "content-type: text/plain\n");
-	buf_printf(&c->out, "%s\n", f->sentence);
-	hold(c, c->out.n);
+	response_add(c, slice_str(f->sentence));
+	response_add(c, slice_str("\n"));
+}
+
+/* gRPC clients read these codes as nearly the status that they would get. */
+static uint32_t
+reset_code_of(enum cause cause)
+{
+	if (cause == TOO_LATE)
+		return NGHTTP2_CANCEL;
+	return cause == STALLED ? NGHTTP2_ENHANCE_YOUR_CALM
+				: NGHTTP2_INTERNAL_ERROR;
 }
 
 /* Answer so, if there is no answer yet, or else break it off. */
@@ -248,13 +245,16 @@ end_call(struct call *c, enum cause cause)
 	forget_request(c);
 	c->outcome = f->outcome;
 	c->is_answered = true;
-	if (c->request.is_grpc && (c->has_begun || c->out.n > 0)) {
+	if (c->request.is_grpc && response_drop_part(c) &&
+	    (c->has_begun || c->out.come > 0)) {
 		buf_reset(&c->response.trailers);
 		add_grpc_status(&c->response.trailers, f);
 	} else if (!c->has_begun) {
 		answer_with_failure(c, f);
 	} else {
-		reset_stream(c, NGHTTP2_INTERNAL_ERROR);
+		response_discard(c);
+		c->is_reset = true;
+		reset_stream(c, reset_code_of(cause));
 	}
 	tell_client(c);
 }
@@ -308,8 +308,8 @@ is_long(struct call *c)
 	const unsigned char *p = (const unsigned char *)c->body.p;
 
 	while (c->request.is_grpc && c->message <= COLLECTED &&
-	       c->message + MESSAGE_HEAD <= c->body.n)
-		c->message += MESSAGE_HEAD + be_get32(p + c->message + 1);
+	       c->message + CALL_MESSAGE_HEAD <= c->body.n)
+		c->message += CALL_MESSAGE_HEAD + be_get32(p + c->message + 1);
 	return c->message > COLLECTED || c->body.n > COLLECTED ||
 	       c->request.length > (int64_t)COLLECTED;
 }
@@ -343,10 +343,13 @@ pass_on_request(struct call *c)
 static void
 tell_metrics(struct call *c)
 {
+	struct buf text = {0};
+
 	c->response = (struct cgi_response){.part = CGI_BODY, .status = 200};
 	buf_add_str(&c->response.head, "content-type: " METRICS_TYPE "\n");
-	metrics_print(&c->out, &c->session->gateway->metrics);
-	hold(c, c->out.n);
+	metrics_print(&text, &c->session->gateway->metrics);
+	response_add(c, buf_slice(&text));
+	buf_fini(&text);
 	c->is_answered = true;
 	tell_client(c);
 }
@@ -466,38 +469,6 @@ on_written(void *owner)
 	}
 }
 
-static bool
-take_piece(void *owner, struct slice piece)
-{
-	struct call *c = owner;
-
-	if (c->out_at > c->out.n / 2) {
-		c->out.n -= c->out_at;
-		memmove(c->out.p, c->out.p + c->out_at, c->out.n);
-		c->out_at = 0;
-	}
-	buf_add_slice(&c->out, piece);
-	hold(c, piece.n);
-	return !buf_failed(&c->out);
-}
-
-/*
- * Whether to read on though the client may not.  Of an answer that says its
- * length a worker has all, and a thread that waits to be rid of it.
- */
-static bool
-may_read_on(const struct call *c)
-{
-	const struct gateway *g = c->session->gateway;
-	size_t left = c->out.n - c->out_at, all = g->metrics.unread_bytes;
-
-	if (left == 0)
-		return true;
-	return all <= g->max_unread &&
-	       (left < OUT_FULL ||
-		   (c->response.has_length && all <= g->max_unread / 2));
-}
-
 static void
 on_output(void *owner, struct slice rest)
 {
@@ -506,13 +477,13 @@ on_output(void *owner, struct slice rest)
 
 	if (!c->holds_back)
 		forget_request(c);
-	error = cgi_response_read(&c->response, rest, take_piece, c);
+	error = cgi_response_read(&c->response, rest, response_add, c);
 	if (error != NULL) {
 		log_failure(c, error);
 		end_call(c, BAD_ANSWER);
 		return;
 	}
-	if (!may_read_on(c))
+	if (!response_may_read_on(c))
 		asker_pause(&c->asker);
 	if (c->holds_back && c->response.is_chunked) {
 		c->holds_back = false;
@@ -550,6 +521,10 @@ on_failed(void *owner, enum worker_failure why)
 	case WORKER_ABSENT:
 		end_call(c, NO_WORKER);
 		break;
+	case WORKER_STALLED:
+		gateway_note_limit(c->session->gateway, LIMIT_STALL);
+		end_call(c, STALLED);
+		break;
 	case WORKER_LOST:
 		if (c->response.part == CGI_DONE)
 			on_ended(c);
@@ -564,110 +539,6 @@ static const struct asker_events asker_events = {.ready = on_ready,
     .written = on_written,
     .ended = on_ended,
     .failed = on_failed};
-
-/* Make what nghttp2 takes of lines; returns how many fields there are. */
-static size_t
-list_fields(nghttp2_nv list[CGI_FIELDS_MAX], struct slice lines)
-{
-	struct cgi_field f;
-	size_t n = 0;
-
-	while (cgi_take_field(&lines, &f))
-		list[n++] = (nghttp2_nv){(uint8_t *)(uintptr_t)f.name.p,
-		    (uint8_t *)(uintptr_t)f.value.p, f.name.n, f.value.n,
-		    NGHTTP2_NV_FLAG_NONE};
-	return n;
-}
-
-static bool
-submit_trailers(struct call *c)
-{
-	nghttp2_nv list[CGI_FIELDS_MAX];
-	size_t n = list_fields(list, buf_slice(&c->response.trailers));
-
-	return succeeded(c,
-	    nghttp2_submit_trailer(c->session->h2, c->id, list, n),
-	    "sending trailers");
-}
-
-/* nghttp2 wants more of the body. */
-static ssize_t
-read_out(nghttp2_session *h2, int32_t id, uint8_t *p, size_t n, uint32_t *flags,
-    nghttp2_data_source *source, void *data)
-{
-	struct call *c = source->ptr;
-	size_t left = c->out.n - c->out_at;
-
-	(void)h2;
-	(void)id;
-	(void)data;
-	if (left == 0 && !c->is_answered)
-		return NGHTTP2_ERR_DEFERRED;
-	if (n > left)
-		n = left;
-	if (n > 0)
-		memcpy(p, c->out.p + c->out_at, n);
-	c->out_at += n;
-	let_go(c, n);
-	if (left - n <= OUT_LOW && c->asker.channel != NULL)
-		asker_go_on(&c->asker);
-	if (n == left && c->is_answered) {
-		*flags |= NGHTTP2_DATA_FLAG_EOF;
-		if (c->response.trailers.n > 0) {
-			*flags |= NGHTTP2_DATA_FLAG_NO_END_STREAM;
-			if (!submit_trailers(c)) /* the stream is being reset */
-				return NGHTTP2_ERR_DEFERRED;
-		}
-	}
-	return (ssize_t)n;
-}
-
-static void
-begin_answer(struct call *c)
-{
-	nghttp2_data_provider body = {{.ptr = c}, read_out};
-	bool has_body =
-	    !c->is_answered || c->out.n + c->response.trailers.n > 0;
-	nghttp2_nv list[CGI_FIELDS_MAX + 1];
-	char status[BUF_INT_SIZE];
-	size_t n;
-
-	n = buf_print_int(status, c->response.status);
-	list[0] = (nghttp2_nv){(uint8_t *)(uintptr_t) ":status",
-	    (uint8_t *)status, 7, n, NGHTTP2_NV_FLAG_NONE};
-	n = list_fields(list + 1, buf_slice(&c->response.head));
-	succeeded(c,
-	    nghttp2_submit_response(
-		c->session->h2, c->id, list, n + 1, has_body ? &body : NULL),
-	    "sending headers");
-	c->has_begun = true;
-}
-
-static void
-resume_body(struct call *c)
-{
-	int result = nghttp2_session_resume_data(c->session->h2, c->id);
-
-	/* INVALID_ARGUMENT only says that read_out() had not deferred. */
-	if (result != NGHTTP2_ERR_INVALID_ARGUMENT)
-		succeeded(c, result, "resuming a response");
-}
-
-void
-call_answer(struct call *c)
-{
-	/*
-	 * gRPC has an answer without messages in one block of headers, so that
-	 * one must be seen to its end before it begins.
-	 */
-	bool may_be_one_block = c->request.is_grpc && !c->response.is_chunked &&
-				c->out.n == 0 && !c->is_answered;
-
-	if (c->has_begun)
-		resume_body(c);
-	else if (c->response.part != CGI_HEAD && !may_be_one_block)
-		begin_answer(c);
-}
 
 void
 call_sent(struct call *c)

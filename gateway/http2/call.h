@@ -18,11 +18,15 @@
 
 #include "gateway/cgi_response.h"
 #include "gateway/http2/request_headers.h"
+#include "gateway/http2/response.h"
 #include "gateway/metrics.h"
 #include "gateway/worker_pool.h"
 
 /* As much of a request as may come before somebody reads it. */
 #define CALL_WINDOW 131072
+
+/* In front of a gRPC message; the last four bytes are its length. */
+#define CALL_MESSAGE_HEAD 5
 
 struct deadline;
 struct session;
@@ -47,14 +51,14 @@ struct call {
 	struct deadline *deadline; /* NULL: none */
 
 	struct cgi_response response;
-	struct buf out; /* the body of the answer, from out_at on */
-	size_t out_at;
+	struct response_body out;
 	bool is_answered; /* nothing more will come from a worker */
 	bool has_begun;   /* the client was sent the head */
+	bool is_reset;    /* it is sent nothing more */
 	bool is_due;      /* there is news for the client */
 	TAILQ_ENTRY(call) due;
 
-	size_t held; /* bytes here that are counted as unread */
+	size_t held; /* bytes of the request that are counted as unread */
 	enum outcome outcome;
 };
 
@@ -70,9 +74,6 @@ void call_take_body(struct call *, struct slice);
 
 /* The request has ended behind its body, and is_whole. */
 void call_take_end(struct call *);
-
-/* Tell the client what has come since the last time. */
-void call_answer(struct call *);
 
 /* The answer has been sent to its end. */
 void call_sent(struct call *);

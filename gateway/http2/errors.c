@@ -20,3 +20,12 @@ http2_succeeded(
 	output_buffer_flush(&s->output);
 	return false;
 }
+
+bool
+http2_call_succeeded(struct call *c, int result, const char *action)
+{
+	if (http2_succeeded(c->session, c->id, result, action))
+		return true;
+	c->outcome = OUTCOME_FAILED;
+	return false;
+}

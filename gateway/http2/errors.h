@@ -4,6 +4,7 @@
 #ifndef GATEWAY_HTTP2_ERRORS_H
 #define GATEWAY_HTTP2_ERRORS_H
 
+#include "gateway/http2/call.h"
 #include "gateway/http2/session.h"
 
 /*
@@ -14,5 +15,8 @@
  */
 bool http2_succeeded(
     struct session *, int32_t stream, ssize_t result, const char *action);
+
+/* The same for a call's stream; the metrics then count the call as failed. */
+bool http2_call_succeeded(struct call *, int result, const char *action);
 
 #endif

@@ -271,7 +271,7 @@ fill_output(void *owner)
 	while (!s->has_failed && (c = TAILQ_FIRST(&s->due)) != NULL) {
 		TAILQ_REMOVE(&s->due, c, due);
 		c->is_due = false;
-		call_answer(c);
+		response_send(c);
 	}
 	while (!s->has_failed && o->out.n < OUTPUT_BUFFER_FULL &&
 	       (n = nghttp2_session_mem_send(s->h2, &p)) > 0)

@@ -17,7 +17,7 @@ struct session {
 	uv_tcp_t *tcp;
 	struct output_buffer output;
 	nghttp2_session *h2;
-	size_t held; /* bytes of all its calls that are counted as unread */
+	size_t held;           /* bytes of requests that all its calls hold */
 	struct buf parameters; /* that all its calls have */
 	int64_t alive_ms;      /* when it last took or said something */
 	int64_t asked_ms;      /* when it was last asked if it is there */

@@ -22,6 +22,7 @@
 
 /* Statuses of gRPC by which a worker ends a call. */
 #define STATUS_INVALID         "3"
+#define STATUS_EXHAUSTED       "8"
 #define STATUS_UNAVAILABLE     "14"
 #define STATUS_UNAUTHENTICATED "16"
 
@@ -105,7 +106,8 @@ leave_worker(struct tcp_call *c)
 {
 	worker_pool_leave(&gateway_of(c)->workers, &c->asker);
 	forget_untaken(c);
-	c->session->kept -= c->heard.n;
+	reservation_cancel(c);
+	gateway_of(c)->metrics.answer_bytes -= c->heard.n;
 	buf_fini(&c->heard);
 	cgi_response_fini(&c->response);
 	c->response = (struct cgi_response){0};
@@ -337,12 +339,14 @@ take_messages(struct tcp_call *c, struct slice *rest)
 		c->repeats = 0;
 		c->since_ms = (int64_t)uv_now(&gateway_of(c)->loop);
 		gateway_of(c)->metrics.tcp_answers += m.command != TCP_NOTHING;
+		c->session->answered += n;
+		reservation_hand_over(c);
 		answer_request(c, q, &m);
 	}
 	return true;
 }
 
-/* False: it makes no sense, or there is no room for it. */
+/* False: it makes no sense, or memory has run out. */
 static bool
 take_piece(void *owner, struct slice rest)
 {
@@ -356,9 +360,9 @@ take_piece(void *owner, struct slice rest)
 	}
 	is_sound = take_messages(c, &rest);
 	package_keep_rest(&c->heard, rest);
-	c->session->kept += c->heard.n - before; /* or less */
-	return is_sound && !buf_failed(&c->heard) &&
-	       (c->heard.n <= CONNECTION_READ_SIZE || tcp_has_room(c->session));
+	gateway_of(c)->metrics.answer_bytes +=
+	    c->heard.n - before; /* or less */
+	return is_sound && !buf_failed(&c->heard);
 }
 
 static void
@@ -435,6 +439,28 @@ ask_again(struct tcp_call *c)
 	}
 }
 
+/*
+ * Have memory for the message that has begun, or wait for it.  A question is
+ * then asked again, because it would hold a thread of its worker.
+ */
+static void
+reserve_message(struct tcp_call *c)
+{
+	size_t n = c->heard.n < RELAY_PREFIX
+		       ? 0
+		       : be_get32((const unsigned char *)c->heard.p + 1);
+	bool is_behind = subscribes(c) && c->reservation.bytes == 0 &&
+			 output_buffer_is_full(&c->session->output);
+
+	if (n <= RESERVATION_SMALL || (!is_behind && reservation_take(c, n)))
+		return;
+	if (c->kind == TCP_CALL_ASK)
+		leave_worker(c);
+	else
+		asker_pause(&c->asker);
+	reservation_await(c, n);
+}
+
 static void
 on_output(void *owner, struct slice rest)
 {
@@ -447,7 +473,9 @@ on_output(void *owner, struct slice rest)
 	}
 	if (!c->is_heard && c->response.is_chunked)
 		say_all(c);
-	if (subscribes(c) && output_buffer_is_full(&c->session->output)) {
+	reserve_message(c);
+	if (subscribes(c) && c->reservation.bytes == 0 &&
+	    output_buffer_is_full(&c->session->output)) {
 		c->is_paused = c->session->requests.has_paused = true;
 		asker_pause(&c->asker);
 	}
@@ -456,9 +484,22 @@ on_output(void *owner, struct slice rest)
 void
 tcp_call_go_on(struct tcp_call *c)
 {
-	if (c->is_paused && c->asker.channel != NULL)
+	if (c->is_paused && c->asker.channel != NULL &&
+	    !c->reservation.is_queued)
 		asker_go_on(&c->asker);
 	c->is_paused = false;
+}
+
+void
+tcp_calls_admit(struct gateway *g)
+{
+	struct tcp_call *c;
+
+	while ((c = reservations_grant(&g->reservations)) != NULL)
+		if (c->is_asking)
+			asker_go_on(&c->asker);
+		else
+			ask_worker(c);
 }
 
 /* Of the trailers, or of an answer that has only headers. */
@@ -475,6 +516,19 @@ find_field(const struct cgi_response *a, const char *name)
 }
 
 /*
+ * Whether a worker has refused the call for now.  Only a new subscription is
+ * told that the worker has no place for it.
+ */
+static bool
+is_put_off(const struct tcp_call *c, struct slice status)
+{
+	return !c->response.is_chunked &&
+	       (slice_is(status, STATUS_UNAVAILABLE) ||
+		   (slice_is(status, STATUS_EXHAUSTED) &&
+		       (c->kind == TCP_CALL_WRITE || is_confirmed(c))));
+}
+
+/*
  * A worker that ends a call has answered all that it took.  So what it finds
  * invalid is the oldest request that is left.
  */
@@ -488,7 +542,7 @@ on_ended(void *owner)
 
 	if (slice_is(status, STATUS_UNAUTHENTICATED))
 		m.command = TCP_NOT_AUTHENTICATED;
-	if (slice_is(status, STATUS_UNAVAILABLE) && !c->response.is_chunked)
+	if (is_put_off(c, status))
 		be_patient(c);
 	else if (slice_is(status, STATUS_UNAVAILABLE) || m.payload.n == 0)
 		ask_again(c);
@@ -525,7 +579,7 @@ tcp_call_check(struct tcp_call *c, int64_t now)
 		c->since_ms = now; /* it has a worker, if no news */
 		c->repeats = 0;
 	}
-	if (!c->is_asking && now >= c->again_ms)
+	if (!c->is_asking && !c->reservation.is_queued && now >= c->again_ms)
 		ask_worker(c);
 	return !is_confirmed(c) ||
 	       now - c->since_ms < gateway_of(c)->options->silence_ms;

@@ -13,8 +13,10 @@
 
 #include "gateway/cgi_response.h"
 #include "gateway/tcp/frame.h"
+#include "gateway/tcp/reservation.h"
 #include "gateway/worker_pool.h"
 
+struct gateway;
 struct tcp_session;
 
 struct tcp_request {
@@ -47,7 +49,8 @@ struct tcp_call {
 
 	struct asker asker;
 	struct cgi_response response;
-	struct buf heard;     /* a message that has not come whole */
+	struct reservation reservation; /* for the message in heard */
+	struct buf heard;               /* a message that has not come whole */
 	size_t untaken;       /* bytes of acks that the worker has not taken */
 	bool is_asking;       /* a worker has it, or will */
 	bool is_heard;        /* by the worker: more may be said */
@@ -82,6 +85,9 @@ void tcp_call_tell(struct tcp_call *, const struct package *);
 
 /* The client has room again. */
 void tcp_call_go_on(struct tcp_call *);
+
+/* Let the calls of all sessions go on whose reservations can be granted. */
+void tcp_calls_admit(struct gateway *);
 
 /*
  * To be called now and then, with uv_now(): ask again if it is time.  False: a

@@ -44,17 +44,24 @@ tcp_send_bad_request(
 void
 tcp_count_unread(struct tcp_session *s)
 {
-	size_t n = s->in.n + s->kept + s->requests.transactions.bytes +
-		   output_buffer_left(&s->output);
+	struct metrics *m = &s->gateway->metrics;
+	size_t left = output_buffer_left(&s->output);
+	size_t answers = s->answered < left ? s->answered : left;
+	/* What the gateway answers itself, such as a ping, counts as a request.
+	 */
+	size_t requests =
+	    s->in.n + s->kept + s->requests.transactions.bytes + left - answers;
 
-	s->gateway->metrics.unread_bytes += n - s->counted; /* or less */
-	s->counted = n;
+	m->request_bytes += requests - s->request_bytes; /* or less */
+	m->answer_bytes += answers - s->answer_bytes;
+	s->request_bytes = requests;
+	s->answer_bytes = answers;
 }
 
 bool
 tcp_has_room(struct tcp_session *s)
 {
 	tcp_count_unread(s);
-	return s->counted <= ALWAYS_ROOM ||
-	       gateway_has_room(s->gateway, s->counted, 0);
+	return s->request_bytes <= ALWAYS_ROOM ||
+	       gateway_has_room(s->gateway, s->request_bytes, 0);
 }

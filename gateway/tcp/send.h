@@ -20,7 +20,7 @@ void tcp_send_bad_request(
 /* Update the connection's share of the gateway's unread bytes. */
 void tcp_count_unread(struct tcp_session *);
 
-/* Likewise.  False: the share is more than the gateway allows; it is logged. */
+/* Likewise.  False: it holds too many bytes of requests; that is logged. */
 bool tcp_has_room(struct tcp_session *);
 
 #endif

@@ -54,7 +54,10 @@ close_session(void *owner)
 		return;
 	s->state = TCP_SESSION_ENDING;
 	tcp_requests_fini(&s->requests);
-	s->gateway->metrics.unread_bytes -= s->counted;
+	reservations_release(s);
+	tcp_calls_admit(s->gateway);
+	s->gateway->metrics.request_bytes -= s->request_bytes;
+	s->gateway->metrics.answer_bytes -= s->answer_bytes;
 	TAILQ_REMOVE(&s->gateway->connections, &s->connection, link);
 	s->gateway->metrics.connections--;
 	s->gateway->metrics.tcp_connections--;
@@ -294,6 +297,7 @@ go_on(void *owner)
 	struct tcp_session *s = owner;
 
 	tcp_requests_go_on(&s->requests);
+	tcp_calls_admit(s->gateway);
 	if (s->state == TCP_SESSION_LEAVING && s->requests.backlog == 0)
 		begin_ending(s);
 	read_if_there_is_room(s);
@@ -309,7 +313,8 @@ on_written(void *owner)
 {
 	struct tcp_session *s = owner;
 
-	s->untaken = 0;
+	s->untaken = s->answered = 0;
+	reservations_release(s);
 	if (!s->is_reading)
 		s->alive_ms = now_ms(s);
 }
@@ -337,6 +342,30 @@ ask_if_alive(struct tcp_session *s, int64_t now)
 	return true;
 }
 
+/* Whether others have waited too long for memory that this client holds. */
+static bool
+keeps_others_waiting(struct tcp_session *s, int64_t now)
+{
+	size_t unwritten =
+	    uv_stream_get_write_queue_size((uv_stream_t *)s->tcp);
+	struct gateway *g = s->gateway;
+	char where[ENDPOINT_TEXT_SIZE];
+
+	if (unwritten == 0 || unwritten != s->unwritten)
+		s->stalled_ms = now;
+	s->unwritten = unwritten;
+	if (s->reserved == 0 || now - s->stalled_ms < g->options->stall_ms ||
+	    !reservations_stand_still(&g->reservations, now))
+		return false;
+	g->metrics.refused[LIMIT_STALL]++;
+	endpoint_print(where, &s->client);
+	log_warn("tcp",
+	    "client=%s closed: it has read nothing for too long while others "
+	    "wait for memory (--stall-timeout, --max-unread)",
+	    where);
+	return true;
+}
+
 static void
 on_check(void *owner, int64_t now)
 {
@@ -344,6 +373,7 @@ on_check(void *owner, int64_t now)
 	const struct options *o = s->gateway->options;
 	bool has_part = s->in.n > 0 && s->is_reading;
 
+	tcp_calls_admit(s->gateway);
 	if (s->state == TCP_SESSION_ENDING) {
 		if (now - s->ending_ms >= ENDING_MS)
 			close_session(s);
@@ -352,7 +382,7 @@ on_check(void *owner, int64_t now)
 		gateway_note_limit(s->gateway, LIMIT_REQUEST_TIME);
 		end_with(s, &nobody,
 		    slice_str("Timed out waiting for the rest of a package."));
-	} else if (!ask_if_alive(s, now) ||
+	} else if (!ask_if_alive(s, now) || keeps_others_waiting(s, now) ||
 		   !tcp_requests_check(&s->requests, now)) {
 		close_session(s);
 	}

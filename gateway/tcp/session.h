@@ -37,15 +37,19 @@ struct tcp_session {
 	bool is_narrow;        /* the client has event numbers of 32 bits */
 	bool is_proxied;       /* a proxy has said who the client is */
 
-	size_t kept;    /* bytes of its requests, and of parts of answers */
-	size_t counted; /* among the gateway's unread bytes */
+	size_t kept;     /* bytes of its requests */
+	size_t answered; /* bytes from workers since the client had all */
+	size_t reserved; /* of these, for large answers: see reservation.h */
+	size_t request_bytes, answer_bytes; /* its shares of the metrics' */
 	size_t untaken; /* packages that were said since the client had all */
 	bool is_reading, has_heard_all, is_shut;
 
 	/* By uv_now(): when it last took or said something, was last sent a
 	 * package, when the part in "in" began, and when it began to end. */
 	int64_t alive_ms, sent_ms, part_ms, ending_ms;
-	bool is_asked; /* if it is there, and has said nothing since */
+	size_t unwritten;   /* bytes of the write that is under way */
+	int64_t stalled_ms; /* since when that has not changed */
+	bool is_asked;      /* if it is there, and has said nothing since */
 	uv_shutdown_t end;
 };
 

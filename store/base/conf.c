@@ -16,7 +16,7 @@
 #define FOLDER \
 	"the path of a folder, of 1 to 1023 bytes without control characters"
 #define ADDRESSES "an array of at most 100 IP addresses, as in [\"127.0.0.1\"]"
-#define MEMBERS   21
+#define MEMBERS   23
 
 /* A file while it is read. */
 struct file {
@@ -121,6 +121,8 @@ static const struct conf_member members[MEMBERS] = {
     NUMBER(max_waiting, 0, 65536),
     NUMBER(max_feeds, 0, 65536),
     NUMBER(max_queued, 0, 65536),
+    NUMBER(max_unsent_mb, 1, 65536),
+    NUMBER(stall_seconds, 1, 86400),
     NUMBER(cache_mb, 4, 65536),
     {FIELD(max_event_bytes), .read = conf_read_size, .min = 1, .max = 64 * MIB},
     {FIELD(max_body_bytes), .read = conf_read_size, .min = 1,
@@ -314,6 +316,8 @@ conf_read(struct conf **conf, const char *path, char why[CONF_WHY_SIZE])
 		.max_waiting = 1000,
 		.max_feeds = 1000,
 		.max_queued = 1000,
+		.max_unsent_mb = 256,
+		.stall_seconds = 20,
 		.cache_mb = 64,
 		.max_event_bytes = 4 * MIB,
 		.max_body_bytes = 16 * MIB,

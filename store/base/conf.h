@@ -39,6 +39,8 @@ struct conf {
 	unsigned max_waiting;            /* 0 to 65536; 1000 */
 	unsigned max_feeds;              /* 0 to 65536; 1000 */
 	unsigned max_queued;             /* 0 to 65536; 1000 */
+	unsigned max_unsent_mb;          /* 1 to 65536; 256 */
+	unsigned stall_seconds;          /* 1 to 86400; 20 */
 	unsigned cache_mb;               /* 4 to 65536; 64 */
 	size_t max_event_bytes;          /* 1 to 64 MiB; 4 MiB */
 	size_t max_body_bytes;           /* max_event_bytes to 1 GiB; 16 MiB */

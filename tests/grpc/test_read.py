@@ -250,6 +250,8 @@ def test_long_reads_take_no_places_of_subscriptions(tmp_path):
         with pytest.raises(grpc.RpcError) as caught:
             next(client.call_read(read_request("many")))
         assert "max_feeds" in caught.value.details()
+        # UNAVAILABLE would make a client reconnect, and end its other calls.
+        assert caught.value.code() == grpc.StatusCode.RESOURCE_EXHAUSTED
 
 
 def test_a_stream_deleted_amid_a_read_is_told(client):

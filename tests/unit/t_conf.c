@@ -278,14 +278,15 @@ an_unknown_key_is_refused_with_the_known_ones(void **state)
 {
 	static const char known[] =
 	    "is not a key of this file; the keys are data, url, hosts, "
-	    "threads, max_waiting, max_feeds, max_queued, cache_mb, "
+	    "threads, max_waiting, max_feeds, max_queued, max_unsent_mb, "
+	    "stall_seconds, cache_mb, "
 	    "max_event_bytes, max_body_bytes, durability, scavenge_hours, "
 	    "backup_log_mb, backup_folder, password_cost, "
 	    "trusted_auth, trusted_proxies, stats, tcp_port, secure_tcp_port, "
 	    "cluster";
 	static const char *const names[] = {
 	    "clusters", "Threads", "thread", "threads ", ""};
-	char text[64], why[400];
+	char text[64], why[800];
 	size_t i;
 
 	for (i = 0; i < COUNT(names); i++) {
@@ -468,7 +469,8 @@ what_editors_add_is_read_over(void **state)
 	/* Its line is that of the file. */
 	assert_refused(*state, "\xef\xbb\xbf{\r\n\"datum\": 1\r\n}",
 	    "2: \"datum\" is not a key of this file; the keys are data, url, "
-	    "hosts, threads, max_waiting, max_feeds, max_queued, cache_mb, "
+	    "hosts, threads, max_waiting, max_feeds, max_queued, "
+	    "max_unsent_mb, stall_seconds, cache_mb, "
 	    "max_event_bytes, max_body_bytes, durability, scavenge_hours, "
 	    "backup_log_mb, backup_folder, password_cost, trusted_auth, "
 	    "trusted_proxies, stats, tcp_port, secure_tcp_port, cluster");

@@ -142,11 +142,13 @@ open_hall(struct hall *h, struct node *n)
 	};
 
 	*h = (struct hall){.node = n,
-	    .conf = {.threads = 2, .url = url},
+	    .conf = {.threads = 2, .url = url, .stall_seconds = LONG_MS / 1000},
 	    .server = {.conf = &h->conf, .store = n->f.store},
 	    .listen_fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0),
 	    .unread_ms = LONG_MS};
 	hall = h;
+	h->server.output_budget =
+	    output_budget_new(LARGE_BYTES, store_wakeup(n->f.store));
 	/* An address of the system's choice, that nobody is told. */
 	assert_int_equal(bind(h->listen_fd, &any, sizeof(any.sa_family)), 0);
 	assert_int_equal(listen(h->listen_fd, 1), 0);
@@ -164,7 +166,8 @@ close_hall(struct hall *h)
 {
 	atomic_store(&h->server.stopping, true);
 	parking_free(&h->server.parking);
-	assert_int_equal(atomic_load(&h->server.backlog), 0);
+	assert_int_equal(output_budget_used(h->server.output_budget), 0);
+	output_budget_free(&h->server.output_budget);
 	connections_free(&h->server.connections);
 	close(h->listen_fd);
 }
@@ -277,10 +280,10 @@ await_unread(struct hall *h)
 {
 	int64_t deadline = clock_mono_ms() + FIXTURE_PATIENCE_MS;
 
-	while (
-	    atomic_load(&h->server.backlog) == 0 && clock_mono_ms() < deadline)
+	while (output_budget_used(h->server.output_budget) == 0 &&
+	       clock_mono_ms() < deadline)
 		clock_sleep_ms(1);
-	assert_true(atomic_load(&h->server.backlog) > 0);
+	assert_true(output_budget_used(h->server.output_budget) > 0);
 }
 
 /* One piece is kept for it, whatever else is written. */
@@ -326,17 +329,18 @@ who_reads_nothing_is_let_go(void **state)
 }
 
 static void
-beyond_what_may_be_kept_it_is_cut_off(void **state)
+a_piece_beyond_the_whole_budget_is_sent_too(void **state)
 {
 	struct hall h;
 	struct front f;
 
 	open_hall(&h, *state);
-	h.bytes = STREAMING_MAX_BACKLOG;
+	h.bytes = 3 * LARGE_BYTES;
 	f = connect_front(&h);
-	post(&h, "a");
-	assert_false(front_hears_end(&f));
-	assert_int_equal(atomic_load(&h.runs), 2);
+	post(&h, "z");
+	await_unread(&h);
+	assert_true(front_hears_end(&f));
+	assert_true(f.said.n > 3 * LARGE_BYTES);
 	close_hall(&h);
 	front_fini(&f);
 }
@@ -404,7 +408,7 @@ main(void)
 	    WITH_AGENT(thousands_are_open_with_the_threads_of_one),
 	    WITH_AGENT(who_reads_slowly_gets_all_and_nothing_is_made_meanwhile),
 	    WITH_AGENT(who_reads_nothing_is_let_go),
-	    WITH_AGENT(beyond_what_may_be_kept_it_is_cut_off),
+	    WITH_AGENT(a_piece_beyond_the_whole_budget_is_sent_too),
 	    WITH_AGENT(
 		a_client_that_has_gone_is_noticed_though_nothing_is_said),
 	    WITH_AGENT(who_says_nothing_more_is_told_the_end),

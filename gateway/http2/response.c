@@ -1,0 +1,210 @@
+#include "config.h"
+
+#include "gateway/http2/call.h"
+#include "gateway/http2/errors.h"
+#include "gateway/http2/response.h"
+#include "store/base/be.h"
+
+#define OUT_FULL 65536 /* bytes that the client has not taken: stop reading */
+#define OUT_LOW  32768 /* go on */
+
+/* Bytes of the longest message that is held back until it is whole. */
+#define SHORT_MESSAGE 65536
+
+/* A byte that has come, and has not been sent. */
+static const char *
+byte_at(const struct response_body *b, uint64_t offset)
+{
+	return b->kept.p + b->kept.n - (b->come - offset);
+}
+
+static void
+find_messages(struct response_body *b)
+{
+	const unsigned char *head;
+
+	while (b->last_ends <= b->come) {
+		b->whole = b->last_ends;
+		if (b->come - b->whole < CALL_MESSAGE_HEAD)
+			return;
+		head = (const unsigned char *)byte_at(b, b->whole);
+		b->last_ends +=
+		    CALL_MESSAGE_HEAD + (uint64_t)be_get32(head + 1);
+	}
+}
+
+/* How many bytes the client could be sent now. */
+static size_t
+count_ready(const struct call *c)
+{
+	const struct response_body *b = &c->out;
+	bool holds_back = c->request.is_grpc && !c->is_answered &&
+			  b->last_ends - b->whole <= SHORT_MESSAGE;
+
+	return (size_t)((holds_back ? b->whole : b->come) - b->sent);
+}
+
+bool
+response_add(void *call, struct slice piece)
+{
+	struct call *c = call;
+	struct response_body *b = &c->out;
+	size_t unsent = (size_t)(b->come - b->sent);
+
+	if (b->kept.n > 2 * unsent) {
+		memmove(b->kept.p, byte_at(b, b->sent), unsent);
+		b->kept.n = unsent;
+	}
+	buf_add_slice(&b->kept, piece);
+	if (buf_failed(&b->kept))
+		return false;
+	b->come += piece.n;
+	c->session->gateway->metrics.answer_bytes += piece.n;
+	if (c->request.is_grpc)
+		find_messages(b);
+	return true;
+}
+
+void
+response_discard(struct call *c)
+{
+	c->session->gateway->metrics.answer_bytes -= c->out.come - c->out.sent;
+	buf_fini(&c->out.kept);
+	c->out = (struct response_body){0};
+}
+
+bool
+response_drop_part(struct call *c)
+{
+	struct response_body *b = &c->out;
+	size_t part = (size_t)(b->come - b->whole);
+
+	if (b->sent > b->whole)
+		return false;
+	c->session->gateway->metrics.answer_bytes -= part;
+	b->kept.n -= part;
+	b->come = b->last_ends = b->whole;
+	return true;
+}
+
+/*
+ * Of an answer that says its length a worker has all, and a thread that waits
+ * to be rid of it.
+ */
+bool
+response_may_read_on(const struct call *c)
+{
+	const struct gateway *g = c->session->gateway;
+	uint64_t all = g->metrics.answer_bytes;
+	size_t ready = count_ready(c);
+
+	if (ready == 0)
+		return true;
+	return all <= g->max_unread &&
+	       (ready < OUT_FULL ||
+		   (c->response.has_length && all <= g->max_unread / 2));
+}
+
+/* Make what nghttp2 takes of lines; returns how many fields there are. */
+static size_t
+list_fields(nghttp2_nv list[CGI_FIELDS_MAX], struct slice lines)
+{
+	struct cgi_field f;
+	size_t n = 0;
+
+	while (cgi_take_field(&lines, &f))
+		list[n++] = (nghttp2_nv){(uint8_t *)(uintptr_t)f.name.p,
+		    (uint8_t *)(uintptr_t)f.value.p, f.name.n, f.value.n,
+		    NGHTTP2_NV_FLAG_NONE};
+	return n;
+}
+
+static bool
+submit_trailers(struct call *c)
+{
+	nghttp2_nv list[CGI_FIELDS_MAX];
+	size_t n = list_fields(list, buf_slice(&c->response.trailers));
+
+	return http2_call_succeeded(c,
+	    nghttp2_submit_trailer(c->session->h2, c->id, list, n),
+	    "sending trailers");
+}
+
+/* nghttp2 wants more of the body. */
+static ssize_t
+read_out(nghttp2_session *h2, int32_t id, uint8_t *p, size_t n, uint32_t *flags,
+    nghttp2_data_source *source, void *data)
+{
+	struct call *c = source->ptr;
+	size_t left = count_ready(c);
+
+	(void)h2;
+	(void)id;
+	(void)data;
+	if (c->is_reset || (left == 0 && !c->is_answered))
+		return NGHTTP2_ERR_DEFERRED;
+	if (n > left)
+		n = left;
+	if (n > 0)
+		memcpy(p, byte_at(&c->out, c->out.sent), n);
+	c->out.sent += n;
+	c->session->gateway->metrics.answer_bytes -= n;
+	if (left - n <= OUT_LOW && c->asker.channel != NULL)
+		asker_go_on(&c->asker);
+	if (n == left && c->is_answered) {
+		*flags |= NGHTTP2_DATA_FLAG_EOF;
+		if (c->response.trailers.n > 0) {
+			*flags |= NGHTTP2_DATA_FLAG_NO_END_STREAM;
+			if (!submit_trailers(c)) /* the stream is being reset */
+				return NGHTTP2_ERR_DEFERRED;
+		}
+	}
+	return (ssize_t)n;
+}
+
+static void
+begin_answer(struct call *c)
+{
+	nghttp2_data_provider body = {{.ptr = c}, read_out};
+	bool has_body =
+	    !c->is_answered || c->out.come + c->response.trailers.n > 0;
+	nghttp2_nv list[CGI_FIELDS_MAX + 1];
+	char status[BUF_INT_SIZE];
+	size_t n;
+
+	n = buf_print_int(status, c->response.status);
+	list[0] = (nghttp2_nv){(uint8_t *)(uintptr_t) ":status",
+	    (uint8_t *)status, 7, n, NGHTTP2_NV_FLAG_NONE};
+	n = list_fields(list + 1, buf_slice(&c->response.head));
+	http2_call_succeeded(c,
+	    nghttp2_submit_response(
+		c->session->h2, c->id, list, n + 1, has_body ? &body : NULL),
+	    "sending headers");
+	c->has_begun = true;
+}
+
+static void
+resume_body(struct call *c)
+{
+	int result = nghttp2_session_resume_data(c->session->h2, c->id);
+
+	/* INVALID_ARGUMENT only says that read_out() had not deferred. */
+	if (result != NGHTTP2_ERR_INVALID_ARGUMENT)
+		http2_call_succeeded(c, result, "resuming a response");
+}
+
+void
+response_send(struct call *c)
+{
+	/*
+	 * gRPC has an answer without messages in one block of headers, so that
+	 * one must be seen to its end before it begins.
+	 */
+	bool may_be_one_block = c->request.is_grpc && !c->response.is_chunked &&
+				c->out.come == 0 && !c->is_answered;
+
+	if (c->has_begun)
+		resume_body(c);
+	else if (c->response.part != CGI_HEAD && !may_be_one_block)
+		begin_answer(c);
+}

@@ -1,0 +1,45 @@
+/*
+ * response - a worker's answer to a call, on its way to the client.
+ *
+ * The body is kept only until the client has room for it; the worker is not
+ * read meanwhile.  Of a gRPC call, short messages go out whole or not at all,
+ * so that the call can nearly always be ended with a status.
+ */
+#ifndef GATEWAY_HTTP2_RESPONSE_H
+#define GATEWAY_HTTP2_RESPONSE_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "store/base/buf.h"
+
+struct call;
+
+/* All zero: nothing has come.  The offsets count from the body's start. */
+struct response_body {
+	struct buf kept;    /* the last bytes that have come */
+	uint64_t come;      /* how many have */
+	uint64_t sent;      /* how many nghttp2 has taken */
+	uint64_t whole;     /* where the last whole message ends */
+	uint64_t last_ends; /* where the last one ends whose length is known */
+};
+
+/* A cgi_body_f: add to the call's body.  False: memory has run out. */
+bool response_add(void *call, struct slice);
+
+/* Forget the body, or all of it that has not been sent. */
+void response_discard(struct call *);
+
+/*
+ * Forget a gRPC message that has not come whole.  False: the client has a part
+ * of it, so no trailers can follow.
+ */
+bool response_drop_part(struct call *);
+
+/* Whether to read more from the worker now. */
+bool response_may_read_on(const struct call *);
+
+/* Tell the client what has come since the last time. */
+void response_send(struct call *);
+
+#endif
