@@ -197,6 +197,10 @@ class Front(Node):
         self.log = self.folder / "log"
         self.line = None
 
+    def worker_pids(self):
+        """The pids of those that serve it."""
+        return [self.backend.worker()]
+
     def serves_or_died(self):
         """The worker is the backend's."""
         return self.process.poll() is not None or self.answers()
@@ -380,6 +384,10 @@ class Fcgid(Apache):
     def extra(self):
         return f"""FcgidIPCDir {self.folder}
 FcgidProcessTableFile {self.folder}/table"""
+
+    def worker_pids(self):
+        return [pid for parent in children(self.process.pid)
+                for pid in children(parent)]
 
 
 class KeptApache(Apache):

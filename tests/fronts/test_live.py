@@ -7,14 +7,13 @@ import threading
 import pytest
 
 from events import await_accounts, event, fill, new_name, path, post, write
-from front import Apache, Lighttpd, Nginx, name_of
+from front import Apache, Fcgid, Lighttpd, Nginx, name_of
 from node import START_SECONDS, wait_until
 from sse import Feed, follow, live_path
 
 
-@pytest.fixture(name="node", params=[Lighttpd, Nginx, Apache], ids=name_of)
+@pytest.fixture(name="node", params=[Lighttpd, Nginx, Apache, Fcgid], ids=name_of)
 def live_node(request, fronts):
-    """All but mod_fcgid, which gives a feed a process."""
     server = fronts(request.param)
     await_accounts(server)
     return server
@@ -54,7 +53,7 @@ def write_surely(node, stream):
 
 
 def test_each_event_comes_once_whoever_ends(node):
-    """A worker is killed, and the web server restarted."""
+    """The workers are killed, and the web server restarted."""
     stream, count = new_name("ends"), 90
     found = []
     reader = threading.Thread(target=lambda: found.extend(follow(
@@ -63,7 +62,8 @@ def test_each_event_comes_once_whoever_ends(node):
     for n in range(count):
         write_surely(node, stream)
         if n == 30:
-            os.kill(node.backend.worker(), signal.SIGKILL)
+            for worker in node.worker_pids():
+                os.kill(worker, signal.SIGKILL)
         if n == 60:
             node.stop()
             node.start()

@@ -18,7 +18,7 @@ from events import (ATOM, BYTES, event, fill, new_id, new_name, numbers,
                     path, stored_ids, write)
 from front import (ApacheForMany, Fcgid, KeptApache, Lighttpd, Nginx,
                    name_of)
-from node import START_SECONDS, children, wait_until
+from node import START_SECONDS, wait_until
 
 LONG = {"ES-LongPoll": "300", "Accept": ATOM}  # longer than any test
 MIB = 1024 * 1024
@@ -191,14 +191,6 @@ def test_a_poll_ends_when_its_client_goes(node):
                    "their places are free")
 
 
-def workers(node):
-    """The pids of those that serve a front."""
-    if not isinstance(node, Fcgid):
-        return [node.backend.worker()]
-    return [pid for parent in children(node.process.pid)
-            for pid in children(parent)]
-
-
 class Writer(threading.Thread):
     """Appends one event after the other, each until it is acknowledged."""
 
@@ -237,7 +229,7 @@ def test_a_worker_that_dies_is_replaced(node):
     where = path(other, 0, "forward", 20)
     with Crowd(node, [where] * 5, LONG) as crowd:
         wait_until(lambda: polls_in_hand(node) == 5, 30, "polls are in hand")
-        for pid in workers(node):
+        for pid in node.worker_pids():
             os.kill(pid, signal.SIGKILL)
         wait_until(lambda: node.request("GET", "/ping").status == 200,
                    START_SECONDS, "another worker answers")
