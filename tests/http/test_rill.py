@@ -1,5 +1,6 @@
 """rill: the program that runs an installed node, here with what was built."""
 
+import json
 import os
 import pathlib
 import pwd
@@ -87,6 +88,23 @@ def test_it_serves_and_stops_and_says_all_that_its_programs_say(run):
     assert node.stop() == 0
     for name in "rill-agent[", "rill.fcgi[", "server started (lighttpd":
         assert name in node.output
+
+
+@pytest.mark.parametrize("value", ['"https://rill.example"', "https://rill.example"])
+def test_the_public_address_can_be_set(run, value):
+    node = run("--set", f"url={value}")
+    member, = wait_until(lambda: node.request("GET", "/gossip").json().get("members"),
+                         START_SECONDS, "the node lists itself")
+    assert (member["externalHttpIp"], member["externalHttpPort"]) == ("rill.example", 443)
+
+
+def test_it_says_which_value_of_a_repeated_option_counts(run):
+    node = run("--workers", "3", "--workers", "1", "--set", "threads=9", "--set", "threads=7")
+    assert len(node.worker_pids()) == 1
+    assert json.loads((node.data / "run/rill.json").read_text())["threads"] == 7
+    assert node.stop() == 0
+    assert "--workers is repeated; using 1, not 3" in node.output
+    assert "--set threads is repeated; using 7, not 9" in node.output
 
 
 def test_it_and_make_run_find_each_others_stores(run, node_factory, tmp_path):
