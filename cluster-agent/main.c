@@ -10,6 +10,7 @@
 #include "store/base/alloc.h"
 #include "store/base/conf.h"
 #include "store/base/log.h"
+#include "store/base/option.h"
 
 static const char usage[] =
     "usage: rill-agent [--config FILE]\n"
@@ -56,7 +57,7 @@ main(int argc, char **argv)
 	while ((c = getopt_long(argc, argv, "", options, NULL)) != -1)
 		switch (c) {
 		case 'c':
-			path = optarg;
+			option_set(&path, "config", optarg);
 			break;
 		case 'h':
 			fputs(usage, stdout);

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 
 #include "gateway/options.h"
+#include "store/base/option.h"
 #include "store/base/alloc.h"
 
 #define NUMBER_DIGITS 9
@@ -118,7 +119,7 @@ take_http(struct options *o, const char *where)
 	bool is_url = slice_starts(slice_str(where), "http://") ||
 		      slice_starts(slice_str(where), "https://");
 
-	*(is_url ? &o->http_url : &o->http_socket) = where;
+	option_set(is_url ? &o->http_url : &o->http_socket, "http", where);
 	return true;
 }
 
@@ -194,10 +195,20 @@ check_options(struct options *o)
 	return true;
 }
 
+static bool
+is_limit(int code)
+{
+	return code == OPTION_CONNECTIONS || code == OPTION_CALLS ||
+	       code == OPTION_UNREAD || code == OPTION_SILENCE ||
+	       code == OPTION_REQUEST;
+}
+
 enum options_wish
 options_read(struct options *o, int argc, char **argv)
 {
-	int code, last = 0;
+	const char *given[sizeof(known_options) / sizeof(known_options[0])] = {
+	    0};
+	int code, row, last = 0;
 
 	*o = (struct options){.max_connections = 16384,
 	    .max_calls = 1000,
@@ -207,7 +218,7 @@ options_read(struct options *o, int argc, char **argv)
 	    .stall_ms = 20000};
 	optind = 0; /* glibc's way to begin anew */
 	while (
-	    (code = getopt_long(argc, argv, "-", known_options, NULL)) != -1) {
+	    (code = getopt_long(argc, argv, "-", known_options, &row)) != -1) {
 		if (code == OPTION_HELP)
 			return OPTIONS_HELP;
 		if (code == OPTION_VERSION)
@@ -215,6 +226,9 @@ options_read(struct options *o, int argc, char **argv)
 		/* --workers takes all words up to the next option. */
 		if (code == OPTION_OTHER_WORD && last == OPTION_WORKERS)
 			code = OPTION_WORKERS;
+		if (is_limit(code))
+			option_set(
+			    &given[row], known_options[row].name, optarg);
 		if (!take_option(o, code, optarg))
 			return OPTIONS_WRONG;
 		last = code;

@@ -32,9 +32,20 @@ function fail(why) {
   process.exit(1);
 }
 
+/** @param {string} option @param {string[]} values */
+function lastOf(option, values = []) {
+  if (new Set(values).size > 1) say(`--${option} is repeated; using ${values.at(-1)}`);
+  return values.at(-1);
+}
+
 function readOptions() {
   try {
-    return parseArgs({ options: { config: { type: "string" }, url: { type: "string" }, help: { type: "boolean", short: "h" } } }).values;
+    const { values } = parseArgs({ options: {
+      config: { type: "string", multiple: true },
+      url: { type: "string", multiple: true },
+      help: { type: "boolean", short: "h" },
+    } });
+    return { config: lastOf("config", values.config), url: lastOf("url", values.url), help: values.help };
   } catch (error) {
     return fail(`${/** @type {Error} */ (error).message}; see --help`);
   }

@@ -20,6 +20,7 @@
 #include "store/base/alloc.h"
 #include "store/base/conf.h"
 #include "store/base/log.h"
+#include "store/base/option.h"
 
 #define BACKLOG 4096
 
@@ -175,10 +176,10 @@ main(int argc, char **argv)
 	while ((c = getopt_long(argc, argv, "", options, NULL)) != -1)
 		switch (c) {
 		case 'c':
-			config = optarg;
+			option_set(&config, "config", optarg);
 			break;
 		case 'l':
-			path = optarg;
+			option_set(&path, "listen", optarg);
 			break;
 		case 'h':
 			fputs(usage, stdout);

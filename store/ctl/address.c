@@ -231,10 +231,21 @@ refuse_scheme(struct ctl_address *a)
 	return false;
 }
 
-bool
-ctl_address_read(struct ctl_address *a, char *word)
+/* A pasted address may come with blanks, or with the line end of Windows. */
+static char *
+trim_word(char *word)
 {
-	char *end = strstr(word, "://");
+	struct slice text = slice_trim(slice_str(word));
+
+	word += text.p - word;
+	word[text.n] = '\0';
+	return word;
+}
+
+bool
+ctl_address_read(struct ctl_address *a, char *typed)
+{
+	char *word = trim_word(typed), *end = strstr(word, "://");
 	struct slice scheme =
 	    slice(word, end == NULL ? 0 : (size_t)(end - word));
 	size_t plus = slice_find(scheme, '+');

@@ -66,8 +66,8 @@ const struct ctl_option ctl_args_options[] = {
 	"add the new account to GROUP; may be repeated"},
     {"full", NULL, FLAG(full), TAKES_FULL,
 	"make a full backup instead of an incremental one"},
-    {"stream", "NAME", TEXT(stream), TAKES_STREAM,
-	"only this stream and its metadata"},
+    {"stream", "NAME", CTL_STREAM, 0, TAKES_STREAM,
+	"only this stream and its metadata; migrate takes several"},
     {"since", "TIME", TEXT(since), TAKES_CHOICE,
 	"only events from this time on (UTC), such as 2026-01-31"},
     {"verify", NULL, FLAG(verify), TAKES_CHOICE,
@@ -119,6 +119,31 @@ add_group(struct ctl_args *args, const char *group)
 }
 
 static bool
+add_stream(struct ctl_args *args, const char *stream)
+{
+	if (args->nstreams == CTL_ARGS_STREAMS)
+		return ctl_text_fail(false,
+		    "--stream can be given at most %d times", CTL_ARGS_STREAMS);
+	args->streams[args->nstreams++] = stream;
+	return true;
+}
+
+/* An alias may name a node and an account, which its user then overrides. */
+static bool
+accept_repeat(const struct ctl_option *r, const char *before, const char *value)
+{
+	if (r->kind == CTL_GROUP || r->kind == CTL_STREAM ||
+	    strcmp(before, value) == 0)
+		return true;
+	if ((r->takes & (TAKES_URL | TAKES_CONFIG)) != 0)
+		return ctl_text_fail(
+		    true, "--%s is repeated; using the last one", r->name);
+	return ctl_text_fail(false,
+	    "--%s takes one value, but got \"%s\" and \"%s\"", r->name, before,
+	    value);
+}
+
+static bool
 take_option(struct ctl_args *args, size_t row, const char *value)
 {
 	const struct ctl_option *r = &ctl_args_options[row];
@@ -136,6 +161,8 @@ take_option(struct ctl_args *args, size_t row, const char *value)
 		return read_number(place, r, value);
 	case CTL_GROUP:
 		return add_group(args, value);
+	case CTL_STREAM:
+		return add_stream(args, value);
 	}
 	return false;
 }
@@ -204,6 +231,7 @@ bool
 ctl_args_read(struct ctl_args *args, int argc, char **argv)
 {
 	struct option options[ROWS + ABBREVIATIONS + 1] = {{.name = NULL}};
+	const char *values[ROWS] = {NULL};
 	size_t i;
 	int found;
 
@@ -219,7 +247,12 @@ ctl_args_read(struct ctl_args *args, int argc, char **argv)
 	    (found = getopt_long(argc, argv, LETTERS, options, NULL)) != -1) {
 		if (found == '?' || found == ':')
 			return refuse_option(found, argv[optind - 1]);
-		if (!take_option(args, row_of(found), optarg))
+		i = row_of(found);
+		if (values[i] != NULL &&
+		    !accept_repeat(&ctl_args_options[i], values[i], optarg))
+			return false;
+		values[i] = optarg;
+		if (!take_option(args, i, optarg))
 			return false;
 	}
 	args->words = argv + optind;

@@ -35,12 +35,14 @@
 #define TAKES_EMITTED   (1u << 20)
 #define TAKES_VOTE      (1u << 21)
 
+#define CTL_ARGS_STREAMS 256 /* how often --stream can be given */
+
 struct conf;
 
 struct ctl_option {
 	const char *name;  /* NULL: the end of the table */
 	const char *value; /* NULL: it takes none */
-	enum { CTL_FLAG, CTL_TEXT, CTL_NUMBER, CTL_GROUP } kind;
+	enum { CTL_FLAG, CTL_TEXT, CTL_NUMBER, CTL_GROUP, CTL_STREAM } kind;
 	size_t place;
 	unsigned int takes; /* 0: goes with every command */
 	const char *about;
@@ -56,8 +58,10 @@ struct ctl_args {
 	const char *subject; /* see ctl_syntax_subject() */
 	struct slice groups[USERS_MAX_GROUPS];
 	size_t ngroups; /* of --group */
+	const char *streams[CTL_ARGS_STREAMS];
+	size_t nstreams; /* of --stream */
 	/* NULL: not given. */
-	const char *config, *full_name, *stream, *to, *partition;
+	const char *config, *full_name, *to, *partition;
 	const char *url, *user, *passfile, *cacert, *type, *id, *since, *reader;
 	int64_t expect;      /* -2: any version */
 	int64_t from, count; /* -1: not given */
@@ -69,7 +73,9 @@ struct ctl_args {
 
 /*
  * Read it; it is reordered, and all points into it.  False: something in it is
- * wrong, and standard error says what.
+ * wrong, and standard error says what.  A second, different value for an option
+ * is wrong, but for --group and --stream, which add up, and for those that name
+ * the node and the account: there the last one counts, with a notice.
  */
 bool ctl_args_read(struct ctl_args *, int argc, char **argv);
 

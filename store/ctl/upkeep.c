@@ -441,8 +441,11 @@ ctl_export(const struct ctl_args *args)
 	const char *why;
 	int status = EX_UNAVAILABLE;
 
-	if (args->stream != NULL) {
-		o.x.stream = slice_str(args->stream);
+	if (args->nstreams > 1)
+		return ctl_text_fail(EX_USAGE,
+		    "export takes one --stream; run it once for each");
+	if (args->nstreams == 1) {
+		o.x.stream = slice_str(args->streams[0]);
 		if (!name_check(o.x.stream, &why))
 			return ctl_text_fail(EX_DATAERR, "%s", why);
 	}

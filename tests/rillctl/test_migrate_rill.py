@@ -151,6 +151,32 @@ def test_who_may_read_all_but_no_accounts_gets_no_export(node, former):
         assert refused.value.code() == grpc.StatusCode.PERMISSION_DENIED
 
 
+@pytest.mark.parametrize("options", [
+    ["--stream", "a-1", "--stream", "b-*"],
+    ["--stream", "a-1, b-*"],
+    ["--stream", " a-1 ,b-1\r"],
+])
+def test_all_streams_that_are_named_are_copied(node, former, options):
+    for stream in "a-1", "b-1", "c-1":
+        former.client.append(stream, event())
+    migrate(node, former, *options)
+    assert [node.request("GET", f"/streams/{stream}/0").status
+            for stream in ("a-1", "b-1", "c-1")] == [200, 200, 404]
+
+
+def test_a_name_with_a_comma_and_a_blank_is_copied(node, former):
+    former.client.append("Doe, Jane", event())
+    migrate(node, former, "--stream", "Doe, Jane", "--stream", "other")
+    assert node.request("GET", "/streams/Doe%2C%20Jane/0").status == 200
+
+
+def test_an_address_may_have_blanks_and_a_line_end_around_it(node, former):
+    former.client.append("order-1", event())
+    former.url = f" {former.url} \r"
+    migrate(node, former)
+    assert node.request("GET", "/streams/order-1/0").status == 200
+
+
 def test_a_script_gets_the_counts_as_json(node, former):
     former.client.append("order-1", event(), event())
     arguments = command(node, former, "--json", "--verify", "--stream", "order-1")

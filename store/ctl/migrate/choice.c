@@ -3,8 +3,10 @@
 #include <strings.h>
 
 #include "store/base/alloc.h"
+#include "store/base/buf.h"
 #include "store/base/json.h"
 #include "store/base/json_string.h"
+#include "store/ctl/args.h"
 #include "store/ctl/migrate/choice.h"
 #include "store/ctl/migrate/part.h"
 #include "store/ctl/text.h"
@@ -26,13 +28,61 @@ base_of(struct slice stream)
 	return name_is_meta(stream) ? name_base(stream) : stream;
 }
 
-bool
-ctl_choice_read(struct ctl_choice *c, const char *streams, const char *since)
+static void
+add_name(struct buf *names, struct slice name)
 {
-	if (streams != NULL &&
-	    !filter_list_set(&c->filter.streams, slice_str(streams)))
-		return ctl_text_fail(false, "--stream takes a comma-separated "
-					    "list of names, such as order-*");
+	if (names->n > 0)
+		buf_add_char(names, FILTER_COMMA);
+	buf_add(names, name.p, name.n);
+}
+
+/*
+ * "a, b" is one name to a filter, and a name may end in a blank.  The user may
+ * have meant either, so both are copied: the name, and its trimmed parts.
+ */
+static void
+add_readings(struct buf *names, struct slice name)
+{
+	struct slice rest = name, part;
+
+	add_name(names, name);
+	while (rest.p != NULL) {
+		part = slice_trim(slice_take(&rest, ','));
+		if (part.n > 0 && part.n < name.n)
+			add_name(names, part);
+	}
+}
+
+static bool
+read_streams(struct filter_list *list, const struct ctl_args *args)
+{
+	struct buf names = {0};
+	struct slice rest;
+	bool is_read = true;
+	size_t i;
+
+	for (i = 0; i < args->nstreams && is_read; i++) {
+		is_read = filter_list_set(list, slice_str(args->streams[i]));
+		rest = slice(list->text, list->n);
+		while (rest.n > 0)
+			add_readings(&names, slice_take(&rest, FILTER_COMMA));
+	}
+	is_read = is_read && !buf_failed(&names) &&
+		  filter_list_set(list, buf_slice(&names));
+	buf_fini(&names);
+	return is_read;
+}
+
+bool
+ctl_choice_read(struct ctl_choice *c, const struct ctl_args *args)
+{
+	const char *since = args->since;
+
+	if (!read_streams(&c->filter.streams, args))
+		return ctl_text_fail(false,
+		    "--stream takes a comma-separated list of names, such as "
+		    "order-*, of up to %d bytes in all",
+		    FILTER_MOST);
 	if (since != NULL &&
 	    !filter_since_parse(&c->filter.since, slice_str(since)))
 		return ctl_text_fail(false,

@@ -15,6 +15,7 @@
 #include "store/events/event.h"
 #include "store/events/filter.h"
 
+struct ctl_args;
 struct ctl_part;
 struct event_line;
 
@@ -27,11 +28,10 @@ struct ctl_choice {
 };
 
 /*
- * Read --stream and --since, either of which may be NULL.  False: one cannot be
- * used, and standard error says why.
+ * Read --stream and --since.  False: one cannot be used, and standard error
+ * says why.
  */
-bool ctl_choice_read(
-    struct ctl_choice *, const char *streams, const char *since);
+bool ctl_choice_read(struct ctl_choice *, const struct ctl_args *);
 
 /*
  * Take the events out of a page that are not to come over; returns how many.

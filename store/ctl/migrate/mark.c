@@ -39,16 +39,37 @@ read_place(struct ctl_mark *m, struct store *st)
 	return e == ERR_NO_STREAM ? ERR_OK : e;
 }
 
+/*
+ * The values of --stream, as part of a mark's name.  Version 0.3 missed the
+ * names that had a blank beside them, so its marks for such lists do not count.
+ */
+static char *
+describe_streams(const struct ctl_args *args)
+{
+	char *text = xstrdup(""), *longer;
+	const char *value;
+	size_t i;
+
+	for (i = 0; i < args->nstreams; i++) {
+		value = args->streams[i];
+		longer = xasprintf("%s %s%s", text,
+		    strpbrk(value, " \t\r\n") == NULL ? "" : "list ", value);
+		free(text);
+		text = longer;
+	}
+	return text;
+}
+
 static char *
 name_stream(const char *url, const struct ctl_args *args)
 {
-	const char *streams = args->stream, *since = args->since, *why;
-	char id[GUID_TEXT_LEN + 1];
+	const char *since = args->since, *why;
+	char id[GUID_TEXT_LEN + 1], *streams = describe_streams(args);
 	struct guid guid;
-	char *name = xasprintf(CTL_CHOICE_MARKS "%s%s%s%s%s", url,
-	    streams == NULL ? "" : " ", streams == NULL ? "" : streams,
+	char *name = xasprintf(CTL_CHOICE_MARKS "%s%s%s%s", url, streams,
 	    since == NULL ? "" : " since ", since == NULL ? "" : since);
 
+	free(streams);
 	if (name_check(slice_str(name), &why))
 		return name;
 	guid_from_name(&guid, slice_str(name));

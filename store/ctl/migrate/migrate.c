@@ -248,7 +248,7 @@ take_page(struct migration *m, struct ctl_part *page)
 	enum err e = ERR_OK;
 
 	/* A Rill's are ordinary events. */
-	if (m->store != NULL && m->args->stream == NULL && !page->is_rills)
+	if (m->store != NULL && m->args->nstreams == 0 && !page->is_rills)
 		e = ctl_moved_projections_take(m->store, page);
 	m->left += ctl_choice_take_out(&m->choice, page);
 	if (e == ERR_OK && (e = ctl_source_fill(m->source)) == ERR_OK)
@@ -462,7 +462,7 @@ move_rest(struct migration *m)
 {
 	struct ctl_readers groups = {.http = m->http, .store = m->store};
 
-	if (m->args->stream == NULL)
+	if (m->args->nstreams == 0)
 		ctl_moved_projections_end(m->store, m->http);
 	if (!m->args->with_groups) {
 		ctl_moved_groups_count(m->http);
@@ -539,7 +539,7 @@ read_arguments(struct migration *m)
 		return EX_DATAERR;
 	if (args->dry_run && args->reader != NULL)
 		return EX_USAGE;
-	if (!ctl_choice_read(&m->choice, args->stream, args->since))
+	if (!ctl_choice_read(&m->choice, args))
 		return EX_DATAERR;
 	if (!args->dry_run && !ctl_store_has_agent(args->conf))
 		return EX_UNAVAILABLE;
