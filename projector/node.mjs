@@ -9,6 +9,7 @@ const PAUSE_MS = 250;
 const PATIENCE_MS = 30000;
 const STARTING_MS = 10000; // in which a node that was started may not answer yet
 const ANYBODY = "$anybody";
+const ITSELF = "$projector";
 
 /** @typedef {{ status: number, headers: http.IncomingHttpHeaders, body: Buffer }} Answer */
 
@@ -26,7 +27,7 @@ export const linesOf = ({ status, body }) =>
 
 export class Node {
   #url;
-  #authorization;
+  #key;
   #isSecret; // what is sent
   #agent;
   /** @type {number | null} null: it has answered the last time */
@@ -39,7 +40,7 @@ export class Node {
     this.#isSecret = this.#url.protocol === "https:";
     const how = { keepAlive: true, maxSockets: 16 };
     this.#agent = this.#isSecret ? new https.Agent(how) : new http.Agent(how);
-    this.#authorization = `Basic ${Buffer.from(`$projector:${key}`).toString("base64")}`;
+    this.#key = key;
   }
 
   /**
@@ -52,9 +53,10 @@ export class Node {
    * @returns {Promise<http.IncomingMessage>}
    */
   open(method, path, { headers = {}, body, as, agent, signal } = {}) {
+    // The owner is in the key's header, so that no proxy passes on the key alone.
+    const owner = as === undefined ? ITSELF : as ?? ANYBODY;
     /** @type {Record<string, string>} */
-    const all = { Host: this.#url.host, ...headers, Authorization: this.#authorization };
-    if (as !== undefined) all["ES-TrustedAuth"] = as ?? ANYBODY;
+    const all = { Host: this.#url.host, ...headers, Authorization: `Rill-Projector ${this.#key} ${owner}` };
     if (Array.isArray(body)) all["Content-Length"] = String(body.reduce((sum, piece) => sum + piece.length, 0));
     const { hostname, port, pathname } = this.#url;
     const whole = { host: hostname.replace(/[[\]]/g, ""), port: port || undefined, method, headers: all, signal,

@@ -406,13 +406,20 @@ is_ascii(struct slice s)
 	return s.n == 0;
 }
 
+/*
+ * An older rill-projector has its key as a password, and names the owner in a
+ * header that proxies remove.  It gets no rights.  ERR_UNAVAILABLE has it wait
+ * for its replacement, where a refusal would fault the projection.
+ */
 static enum err
 check_credentials(struct sign_in *l)
 {
 	if (!take_credentials(l))
 		return ERR_DENIED;
-	return program_is(&l->basic) ? program_sign_in(l->request, &l->basic)
-				     : check_login(l);
+	if (!slice_is(l->basic.login, PROGRAM_LOGIN))
+		return check_login(l);
+	return request_has(l->request, HEADER_ES_TRUSTED_AUTH) ? ERR_UNAVAILABLE
+							       : ERR_DENIED;
 }
 
 static bool
@@ -436,6 +443,15 @@ check_basic(struct request *r)
 	return false;
 }
 
+/* Conclude with what a function of program.h has returned. */
+static bool
+admit_program(struct request *r, enum err e)
+{
+	if (e != ERR_OK)
+		refuse_login(r, e);
+	return e == ERR_OK;
+}
+
 /*
  * For a request that has waited: if its account has changed since, or nobody
  * knows after a recovery, its login and password are checked again.
@@ -450,7 +466,8 @@ check_again(struct request *r)
 	e = account_is_current(
 	    r->server->store, identity_login(r->who), &r->account);
 	if (e == ERR_WRONG_VERSION)
-		return check_basic(r);
+		return program_is(r) ? admit_program(r, program_find_owner(r))
+				     : check_basic(r);
 	return e == ERR_OK || fail_with(r, e);
 }
 
@@ -491,23 +508,43 @@ compare_rights(struct request *r)
 	return e == ERR_NO_STREAM ? ERR_DENIED : e;
 }
 
-bool
-auth_holds(struct request *r)
+/* Returns as compare_rights(). */
+static enum err
+confirm_rights(struct request *r)
 {
 	enum err e = ERR_OK;
 
 	if (r->account.number != EVENT_NUMBER_NONE)
 		e = account_is_current(
 		    r->server->store, identity_login(r->who), &r->account);
-	if (e == ERR_WRONG_VERSION)
-		e = compare_rights(r);
+	return e == ERR_WRONG_VERSION ? compare_rights(r) : e;
+}
+
+bool
+auth_is_revoked(struct request *r)
+{
+	enum err e = confirm_rights(r);
+
+	return e == ERR_WRONG_VERSION || e == ERR_DENIED;
+}
+
+bool
+auth_holds(struct request *r)
+{
+	enum err e = confirm_rights(r);
+
 	if (e == ERR_WRONG_VERSION)
 		fail_because(r, ERR_UNAVAILABLE,
-		    "Your account changed during this read; retry the "
-		    "request.");
+		    "Your account changed during this request; retry it.");
 	else if (e != ERR_OK)
 		refuse_login(r, e);
 	return e == ERR_OK;
+}
+
+bool
+auth_renew(struct request *r)
+{
+	return r->poll.waited > 0 ? check_again(r) : auth_holds(r);
 }
 
 static bool
@@ -614,7 +651,8 @@ auth_check(struct request *r)
 		    "A page on another site sent this request with "
 		    "credentials. If that is intended, have it send "
 		    "Content-Type: application/json.");
-	return check_basic(r);
+	return program_is(r) ? admit_program(r, program_sign_in(r))
+			     : check_basic(r);
 }
 
 bool

@@ -27,11 +27,21 @@ void auth_free(struct auth **);
 bool auth_check(struct request *);
 
 /*
- * Call this after a read, which may show what was written since auth_check().
+ * Call this after a read, which may show what was written since auth_check(),
+ * and before a write whose body may have been slow to arrive.
  * Fails with ERR_UNAUTHENTICATED if the account has been disabled since, and
  * with ERR_UNAVAILABLE if its rights have changed.
  */
 bool auth_holds(struct request *);
+
+/* Whether either has happened.  The request does not fail by this. */
+bool auth_is_revoked(struct request *);
+
+/*
+ * For a long call, before it acts on another message: bring request->who up to
+ * date.  Fails as auth_check(), or as auth_holds() if it has not waited yet.
+ */
+bool auth_renew(struct request *);
 
 /*
  * For a handler that checks or hashes a password itself: take one of the few

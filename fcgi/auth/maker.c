@@ -30,7 +30,7 @@ maker_print(struct buf *b, const struct request *r)
 	struct slice role;
 	size_t i;
 
-	if (r->who == NULL) {
+	if (!identity_is_signed_in(r->who)) {
 		buf_add_str(b, ANYBODY);
 	} else if (r->account.number != EVENT_NUMBER_NONE) {
 		buf_add_str(b, ACCOUNT ";");

@@ -1,8 +1,8 @@
 /*
  * maker - who made a projection: it reads and writes with their rights.
  *
- * Definitions keep it as a text, and rill-projector sends that as
- * ES-TrustedAuth beside its key.  It is ASCII whatever letters logins and
+ * Definitions keep it as a text, and rill-projector sends that behind its key
+ * (program.h).  It is ASCII whatever letters logins and
  * groups have: its parts are escaped as in a URI, with semicolons between them.
  *
  *   $account;7;ann            the account whose newest event was its number 7
@@ -13,9 +13,6 @@
  *   $anybody                  nobody in particular
  *
  * Clients of a gateway that is --insecure are trusted as well.
- *
- * ES-TrustedAuth from elsewhere never begins with $, so without the key this
- * means nothing.
  */
 #ifndef FCGI_AUTH_MAKER_H
 #define FCGI_AUTH_MAKER_H

@@ -4,19 +4,23 @@
 #include <nettle/memops.h>
 #include <unistd.h>
 
-#include "fcgi/auth/credentials.h"
 #include "fcgi/auth/maker.h"
 #include "fcgi/auth/program.h"
-#include "fcgi/server/header.h"
+#include "fcgi/server/intake.h"
 #include "fcgi/server/request.h"
 #include "fcgi/server/server.h"
 #include "store/base/conf.h"
 #include "store/base/identity.h"
 
+/* Where the parts of the header begin. */
+#define KEY_AT   (sizeof(PROGRAM_SCHEME) - 1)
+#define OWNER_AT (KEY_AT + PROGRAM_KEY_LEN + 1)
+
 bool
-program_is(const struct basic *b)
+program_is(const struct request *r)
 {
-	return slice_is(b->login, PROGRAM_LOGIN);
+	return slice_starts(
+	    request_header(r, HEADER_AUTHORIZATION), PROGRAM_SCHEME);
 }
 
 /* False: there is no whole key. */
@@ -38,26 +42,23 @@ read_key(const char *folder, char key[PROGRAM_KEY_LEN])
 }
 
 static bool
-knows_key(const struct basic *b, const char *folder)
+is_key(const char *given, const char *folder)
 {
 	char key[PROGRAM_KEY_LEN];
-	bool does = read_key(folder, key) && b->password.n == PROGRAM_KEY_LEN &&
-		    memeql_sec(key, b->password.p, PROGRAM_KEY_LEN) != 0;
+	bool is = read_key(folder, key) &&
+		  memeql_sec(key, given, PROGRAM_KEY_LEN) != 0;
 
 	explicit_bzero(key, sizeof(key));
-	return does;
+	return is;
 }
 
 static enum err
-sign_in_for(struct request *r, struct slice text)
+sign_in_for(struct request *r, struct slice owner)
 {
 	struct maker m;
 	enum err e;
 
-	/* Letters and blanks may have changed on the way. */
-	if (!slice_starts(text, "$"))
-		return ERR_UNAVAILABLE;
-	if ((e = maker_find(&m, r->server, text)) != ERR_OK)
+	if ((e = maker_find(&m, r->server, owner)) != ERR_OK)
 		return e;
 	identity_free(&r->who);
 	r->who = identity_of_projection(m.who);
@@ -67,19 +68,33 @@ sign_in_for(struct request *r, struct slice text)
 }
 
 enum err
-program_sign_in(struct request *r, const struct basic *b)
+program_find_owner(struct request *r)
 {
-	const struct slice admins = slice_str(IDENTITY_ADMINS);
+	const struct slice admins = slice_str(IDENTITY_ADMINS),
+			   owner = slice_from(
+			       request_header(r, HEADER_AUTHORIZATION),
+			       OWNER_AT);
 	const struct identity_parts parts = {
-	    .login = b->login, .groups = &admins, .ngroups = 1};
-	struct slice text =
-	    header_trim(request_header(r, HEADER_ES_TRUSTED_AUTH));
+	    .login = owner, .groups = &admins, .ngroups = 1};
 
-	r->account.number = EVENT_NUMBER_NONE;
-	if (!knows_key(b, r->server->conf->data))
-		return ERR_DENIED;
-	if (text.n > 0)
-		return sign_in_for(r, text);
+	if (!slice_is(owner, PROGRAM_LOGIN))
+		return sign_in_for(r, owner);
 	identity_free(&r->who);
 	return identity_new(&r->who, &parts);
+}
+
+enum err
+program_sign_in(struct request *r)
+{
+	struct slice header = request_header(r, HEADER_AUTHORIZATION);
+
+	if (header.n <= OWNER_AT || header.p[OWNER_AT - 1] != ' ' ||
+	    !is_key(header.p + KEY_AT, r->server->conf->data)) {
+		request_wipe_header(r, HEADER_AUTHORIZATION);
+		return ERR_DENIED;
+	}
+	/* libfcgi's own copy, which is ours to write to. */
+	memset((char *)(uintptr_t)header.p + KEY_AT, '-', PROGRAM_KEY_LEN);
+	intake_wipe(r);
+	return program_find_owner(r);
 }

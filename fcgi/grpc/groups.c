@@ -12,7 +12,6 @@
 #include "fcgi/server/server.h"
 #include "fcgi/service/groups.h"
 #include "protocol/groups.pb-c.h"
-#include "store/base/conf.h"
 #include "store/base/identity.h"
 #include "store/events/message.h"
 #include "store/node/clients_list.h"
@@ -174,7 +173,7 @@ print_groups(struct request *r, const struct task *of)
 	enum err e;
 
 	/* If the list cannot be read, the groups show no consumers. */
-	if (clients_list_read(&t.clients, r->server->conf->data) != ERR_OK)
+	if (groups_list_consumers(r, &t.clients) != ERR_OK)
 		t.clients.ncalls = 0;
 	e = submit_query(r->server->store, &q);
 	clients_list_fini(&t.clients);
@@ -235,7 +234,7 @@ restart_subsystem(struct request *r)
 
 	if (m == NULL)
 		return;
-	if (identity_is_operator(r->who) || identity_is_admin(r->who))
+	if (identity_is_operator(r->who))
 		message_add_nothing(&r->reply.body);
 	else
 		fail_with(r, ERR_DENIED);

@@ -7,6 +7,7 @@
 #include <sys/eventfd.h>
 #include <unistd.h>
 
+#include "fcgi/auth/auth.h"
 #include "fcgi/server/callers.h"
 #include "fcgi/server/refusals.h"
 #include "fcgi/server/request.h"
@@ -386,6 +387,24 @@ decode_message(struct batch_call *b, struct request *r, struct slice message)
 }
 
 /*
+ * An append is written with the rights that the client has when it is complete,
+ * not when it began.  False: the call has failed, and they get none.
+ */
+static bool
+renew_rights(struct batch_call *b, struct request *r)
+{
+	bool is_renewed = b->ready.first == NULL || auth_renew(r);
+	struct batch_append *a;
+
+	for (a = b->ready.first; a != NULL; a = a->next) {
+		identity_free(&a->who);
+		a->who = identity_keep(is_renewed ? r->who : identity_barred());
+		a->append.who = a->who;
+	}
+	return is_renewed;
+}
+
+/*
  * Take the messages that have arrived, while there is room.  False: there will
  * be no more.
  */
@@ -401,6 +420,8 @@ receive_appends(struct batch_call *b, struct request *r)
 		if (got == RECEIVED_MESSAGE && !decode_message(b, r, message))
 			got = RECEIVED_FAILURE;
 	}
+	if (!renew_rights(b, r))
+		got = RECEIVED_FAILURE;
 	submit_ready(b);
 	return got == RECEIVED_MESSAGE || got == RECEIVED_NOTHING;
 }

@@ -6,6 +6,9 @@
 #include "fcgi/server/server.h"
 #include "fcgi/service/groups.h"
 #include "fcgi/service/read.h"
+#include "store/base/conf.h"
+#include "store/base/identity.h"
+#include "store/node/clients_list.h"
 #include "store/node/role.h"
 #include "store/node/store.h"
 #include "store/node/submit.h"
@@ -46,10 +49,43 @@ groups_fail(
 		    "total.");
 	if (e == ERR_DENIED)
 		return fail_titled(r, e, NULL,
-		    "Managing groups requires permission to write to "
-		    "$settings; viewing them requires permission to read the "
-		    "stream.");
+		    "Members of $ops can manage groups, but setting an acl "
+		    "requires permission to write to $settings. Using a group "
+		    "requires being in its acl, or, if it has none, "
+		    "permission to read the stream.");
 	return read_fail(r, e == ERR_NO_EVENT ? ERR_NO_GROUP : e);
+}
+
+enum err
+groups_list_consumers(const struct request *r, struct clients_list *list)
+{
+	enum err e = clients_list_read(list, r->server->conf->data);
+	size_t i;
+
+	if (identity_is_signed_in(r->who))
+		return e;
+	for (i = 0; i < list->ncalls; i++)
+		if (list->calls[i].who.login[0] != '\0')
+			list->calls[i].who = (struct clients_who){.port = 0};
+	return e;
+}
+
+size_t
+groups_count_rivals(
+    const struct request *r, struct slice stream, struct slice group)
+{
+	const char *dir = r->server->conf->data;
+	struct clients_list list;
+	size_t i, n = 0;
+
+	if (!identity_is_signed_in(r->who) ||
+	    clients_list_read(&list, dir) != ERR_OK)
+		return clients_count_consumers(dir, stream, group);
+	for (i = 0; i < list.ncalls; i++)
+		n += clients_consumes(&list.calls[i], stream, group) &&
+		     list.calls[i].who.login[0] != '\0';
+	clients_list_fini(&list);
+	return n;
 }
 
 /*

@@ -10,6 +10,7 @@
 #include "store/base/err.h"
 #include "store/base/slice.h"
 
+struct clients_list;
 struct request;
 struct task;
 
@@ -25,6 +26,19 @@ enum err groups_run(struct request *, struct task *);
  */
 bool groups_fail(
     struct request *, struct slice stream, struct slice group, enum err);
+
+/*
+ * As clients_list_read().  An anonymous client does not get the login, name or
+ * address of a consumer that is signed in.
+ */
+enum err groups_list_consumers(const struct request *, struct clients_list *);
+
+/*
+ * How many consumers count against a group's limit when this client joins.
+ * Anonymous ones do not if it is signed in: they have to make room.
+ */
+size_t groups_count_rivals(
+    const struct request *, struct slice stream, struct slice group);
 
 /*
  * Complete and check the settings of a task, for protocols that send them as

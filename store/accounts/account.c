@@ -16,6 +16,7 @@
 #include "store/base/json_string.h"
 #include "store/bdb/txn.h"
 #include "store/node/run.h"
+#include "store/streams/exact_names.h"
 #include "store/streams/stream.h"
 
 #define KIND "$y$" /* of hash: yescrypt */
@@ -190,18 +191,22 @@ account_lookup(struct txn *tx, struct slice login, struct account **out)
 	char name[NAME_MAX_ACCOUNT];
 	struct stream s;
 	struct page *pg;
+	bool are_exact;
 	enum err e;
 
 	if (login.n == 0 || login.n > NAME_MAX_LOGIN)
 		return ERR_NO_STREAM;
-	e = stream_lookup(tx, account_stream(name, login), &s);
+	if ((e = exact_names_get(tx, &are_exact)) == ERR_OK)
+		e = stream_lookup(tx, account_stream(name, login), &s);
 	if (e != ERR_OK)
 		return e == ERR_DELETED ? ERR_NO_STREAM : e;
 	pg = page_new();
 	if ((e = stream_event(tx, &s, s.last, pg)) == ERR_OK)
 		e = account_parse(out, login, &page_entry(pg, 0)->event);
-	if (e == ERR_OK)
+	if (e == ERR_OK) {
 		(*out)->mark.stream_id = s.id;
+		(*out)->has_exact_names = are_exact;
+	}
 	page_free(&pg);
 	return e == ERR_NO_EVENT ? ERR_NO_STREAM : e;
 }
@@ -347,7 +352,8 @@ account_write(struct store *st, const struct account *a, bool is_new)
 enum err
 account_identity(const struct account *a, struct identity **out)
 {
-	struct identity_parts parts = {a->login, a->groups, a->ngroups};
+	struct identity_parts parts = {
+	    a->login, a->groups, a->ngroups, a->has_exact_names};
 
 	return identity_new(out, &parts);
 }

@@ -49,6 +49,7 @@ struct account {
 	const struct slice *groups; /* NULL: none were given */
 	size_t ngroups;
 	bool is_disabled;
+	bool has_exact_names; /* its store has: see exact_names.h */
 	struct account_mark mark;
 };
 

@@ -84,7 +84,8 @@ users_password_fits(struct slice password, char why[USERS_WHY_SIZE])
 bool
 users_details_fit(const struct user_wish *w, char why[USERS_WHY_SIZE])
 {
-	struct identity_parts parts = {w->login, w->groups, w->ngroups};
+	struct identity_parts parts = {
+	    .login = w->login, .groups = w->groups, .ngroups = w->ngroups};
 	struct identity *who = NULL;
 	enum err e;
 	size_t i;

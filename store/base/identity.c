@@ -10,6 +10,7 @@
 #define KIND_ANYBODY 0
 #define KIND_USER    1
 #define KIND_SERVER  2
+#define KIND_BARRED  3
 
 #define LENGTH_SIZE 2
 
@@ -20,8 +21,15 @@ struct identity {
 	unsigned char roles[]; /* as they are encoded */
 };
 
-/* The server itself.  It has no roles and is known by its address. */
+/* These two have no roles, are never freed, and are known by their address. */
 static const struct identity server = {.n = 0};
+static const struct identity barred = {.n = 0};
+
+static bool
+is_allocated(const struct identity *id)
+{
+	return id != NULL && id != &server && id != &barred;
+}
 
 static struct identity *
 allocate(size_t n)
@@ -43,6 +51,27 @@ put_role(unsigned char *p, struct slice role)
 	return p + LENGTH_SIZE + role.n;
 }
 
+static bool
+is_in_any_case(struct slice a, struct slice b)
+{
+	return a.n == b.n && strncasecmp(a.p, b.p, a.n) == 0;
+}
+
+static bool
+imitates(struct slice group, const char *built_in)
+{
+	return is_in_any_case(group, slice_str(built_in)) &&
+	       !slice_is(group, built_in);
+}
+
+static bool
+is_left_out(const struct identity_parts *parts, struct slice group)
+{
+	return group.n == 0 ||
+	       (parts->is_exact && (imitates(group, IDENTITY_ADMINS) ||
+				       imitates(group, IDENTITY_OPS)));
+}
+
 enum err
 identity_new(struct identity **out, const struct identity_parts *parts)
 {
@@ -59,7 +88,7 @@ identity_new(struct identity **out, const struct identity_parts *parts)
 	id = allocate(n - 1);
 	p = put_role(id->roles, parts->login);
 	for (i = 0; i < parts->ngroups; i++)
-		if (parts->groups[i].n > 0)
+		if (!is_left_out(parts, parts->groups[i]))
 			p = put_role(p, parts->groups[i]);
 	id->n = (size_t)(p - id->roles);
 	*out = id;
@@ -79,7 +108,7 @@ counted(const struct identity *id)
 struct identity *
 identity_keep(const struct identity *id)
 {
-	if (id != NULL && !identity_is_server(id))
+	if (is_allocated(id))
 		atomic_fetch_add(&counted(id)->references, 1);
 	return counted(id);
 }
@@ -90,7 +119,7 @@ identity_free(struct identity **idp)
 	struct identity *id = *idp;
 
 	*idp = NULL;
-	if (id == NULL || identity_is_server(id))
+	if (!is_allocated(id))
 		return;
 	if (atomic_fetch_sub(&id->references, 1) == 1)
 		free(id);
@@ -106,6 +135,24 @@ bool
 identity_is_server(const struct identity *id)
 {
 	return id == &server;
+}
+
+const struct identity *
+identity_barred(void)
+{
+	return &barred;
+}
+
+bool
+identity_is_barred(const struct identity *id)
+{
+	return id == &barred;
+}
+
+bool
+identity_is_signed_in(const struct identity *id)
+{
+	return id != NULL && id->n > 0;
 }
 
 /* Take the first role off what is encoded; false: there is none. */
@@ -156,7 +203,7 @@ identity_has_role(const struct identity *id, struct slice role)
 	struct slice rest = roles_of(id), own;
 
 	while (take_role(&rest, &own))
-		if (own.n == role.n && strncasecmp(own.p, role.p, own.n) == 0)
+		if (is_in_any_case(own, role))
 			return true;
 	return false;
 }
@@ -199,6 +246,8 @@ identity_encode(struct buf *b, const struct identity *id)
 
 	if (identity_is_server(id))
 		kind = KIND_SERVER;
+	else if (identity_is_barred(id))
+		kind = KIND_BARRED;
 	else if (roles_of(id).n == 0)
 		kind = KIND_ANYBODY;
 	buf_add_char(b, kind);
@@ -234,8 +283,10 @@ identity_decode(struct identity **out, struct slice s)
 		*out = id;
 		return ERR_OK;
 	}
-	if (roles.n > 0 || (s.p[0] != KIND_ANYBODY && s.p[0] != KIND_SERVER))
+	if (roles.n > 0 || (unsigned char)s.p[0] > KIND_BARRED)
 		return ERR_CORRUPT;
-	*out = s.p[0] == KIND_ANYBODY ? NULL : counted(&server);
+	*out = s.p[0] == KIND_ANYBODY
+		   ? NULL
+		   : counted(s.p[0] == KIND_SERVER ? &server : &barred);
 	return ERR_OK;
 }

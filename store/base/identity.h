@@ -33,11 +33,13 @@ struct identity_parts {
 	struct slice login;
 	const struct slice *groups;
 	size_t ngroups;
+	bool is_exact; /* "$Admins" and the like are not the built-in groups */
 };
 
 /*
  * ERR_INVALID: the login is empty.  ERR_TOO_LARGE: beyond IDENTITY_MAX_SIZE.
- * Groups that are empty are left out.
+ * Groups that are empty are left out.  If is_exact, so are those that differ
+ * from $admins or $ops in nothing but case.
  */
 enum err identity_new(struct identity **, const struct identity_parts *);
 
@@ -50,6 +52,16 @@ void identity_free(struct identity **);
 /* The server itself, for what it writes of its own.  Borrowed, for ever. */
 const struct identity *identity_server(void);
 bool identity_is_server(const struct identity *);
+
+/*
+ * A caller without any rights, not even those that an ACL gives to everybody.
+ * Borrowed, for ever.
+ */
+const struct identity *identity_barred(void);
+bool identity_is_barred(const struct identity *);
+
+/* Whether it has a login.  A projection without an owner has none. */
+bool identity_is_signed_in(const struct identity *);
 
 /* The login; empty for the server and for NULL. */
 struct slice identity_login(const struct identity *);

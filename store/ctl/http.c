@@ -187,6 +187,8 @@ ctl_http_copy_as_anybody(const struct ctl_http *h)
 	copy->has_login = false;
 	curl_easy_setopt(copy->easy, CURLOPT_USERNAME, NULL);
 	curl_easy_setopt(copy->easy, CURLOPT_PASSWORD, NULL);
+	curl_easy_setopt(copy->easy, CURLOPT_SSLCERT, NULL);
+	curl_easy_setopt(copy->easy, CURLOPT_SSLKEY, NULL);
 	return copy;
 }
 

@@ -11,11 +11,15 @@
 #include "store/settings/acl.h"
 #include "store/streams/access.h"
 #include "store/streams/defaults.h"
+#include "store/streams/exact_names.h"
 #include "store/streams/stream.h"
 
 #define EVERYBODY  "$all"      /* as a role */
 #define SIGNED_IN  "$accounts" /* likewise */
 #define EVERYTHING "$all"      /* as a stream */
+
+/* Set once, before the process has threads that ask. */
+static bool follows_kurrentdb;
 
 /* The list of roles that decides about a right. */
 struct rule {
@@ -24,6 +28,12 @@ struct rule {
 				   the right */
 	enum access_source source;
 };
+
+void
+access_follow_kurrentdb(bool follows)
+{
+	follows_kurrentdb = follows;
+}
 
 static enum access_source
 source_of(enum defaults_of of)
@@ -80,8 +90,15 @@ find_rule_of_index(struct rule *rule, struct txn *tx,
 /*
  * The defaults in $settings open neither $all nor what the server trusts: who
  * may read or write all system streams could read what other streams close to
- * him, or act as anybody.
+ * him, or act as anybody.  KurrentDB does let them open $all.
  */
+static bool
+has_no_defaults(struct slice base)
+{
+	return name_is_trusted(base) || slice_is(base, EXACT_NAMES_STREAM) ||
+	       (slice_is(base, EVERYTHING) && !follows_kurrentdb);
+}
+
 static enum err
 find_default(
     struct rule *rule, struct txn *tx, struct slice base, const char *name)
@@ -89,7 +106,7 @@ find_default(
 	const struct defaults *defaults;
 	enum err e;
 
-	if (name_is_trusted(base) || slice_is(base, EVERYTHING))
+	if (has_no_defaults(base))
 		return ERR_OK;
 	if ((e = defaults_get(tx, &defaults)) == ERR_OK)
 		rule->source =
@@ -165,16 +182,23 @@ is_everybody(const void *arg, struct slice raw)
 	return json_says(raw, slice_str(EVERYBODY));
 }
 
+/* How a role of a list is compared with those of a caller. */
+struct comparison {
+	const struct identity *who;
+	bool (*says)(struct slice raw, struct slice role);
+};
+
 static bool
-is_of(const void *who, struct slice raw)
+is_of(const void *arg, struct slice raw)
 {
+	const struct comparison *c = arg;
 	struct slice role;
 	size_t i;
 
-	if (who != NULL && json_says_in_any_case(raw, slice_str(SIGNED_IN)))
+	if (identity_is_signed_in(c->who) && c->says(raw, slice_str(SIGNED_IN)))
 		return true;
-	for (i = 0; identity_role(who, i, &role); i++)
-		if (json_says_in_any_case(raw, role))
+	for (i = 0; identity_role(c->who, i, &role); i++)
+		if (c->says(raw, role))
 			return true;
 	return false;
 }
@@ -185,14 +209,24 @@ rule_is_public(const struct rule *rule)
 	return any_role(rule, is_everybody, NULL);
 }
 
-static bool
-rule_lets(const struct rule *rule, const struct identity *who)
+/* The store's setting is read only if a name differs in nothing but case. */
+static enum err
+rule_check(const struct rule *rule, struct txn *tx, const struct identity *who)
 {
-	if (rule->source == ACCESS_NOBODY)
-		return false;
-	return rule_is_public(rule) || identity_is_server(who) ||
-	       identity_has_role(who, slice_str(IDENTITY_ADMINS)) ||
-	       any_role(rule, is_of, who);
+	bool are_exact;
+	enum err e;
+
+	if (rule->source == ACCESS_NOBODY || identity_is_barred(who))
+		return ERR_DENIED;
+	if (rule_is_public(rule) || identity_is_server(who) ||
+	    identity_is_admin(who) ||
+	    any_role(rule, is_of, &(struct comparison){who, json_says}))
+		return ERR_OK;
+	if (!any_role(
+		rule, is_of, &(struct comparison){who, json_says_in_any_case}))
+		return ERR_DENIED;
+	e = exact_names_get(tx, &are_exact);
+	return e == ERR_OK && are_exact ? ERR_DENIED : e;
 }
 
 enum err
@@ -200,11 +234,9 @@ access_check(struct txn *tx, const struct access_subject *s,
     const struct identity *who, enum access_right right)
 {
 	struct rule rule;
-	enum err e;
+	enum err e = rule_init(&rule, tx, s, right);
 
-	if ((e = rule_init(&rule, tx, s, right)) != ERR_OK)
-		return e;
-	return rule_lets(&rule, who) ? ERR_OK : ERR_DENIED;
+	return e == ERR_OK ? rule_check(&rule, tx, who) : e;
 }
 
 static enum err
@@ -216,8 +248,10 @@ explain(struct txn *tx, const struct access_subject *s,
 
 	if ((e = rule_init(&rule, tx, s, reason->right)) != ERR_OK)
 		return e;
+	if ((e = rule_check(&rule, tx, who)) != ERR_OK && e != ERR_DENIED)
+		return e;
 	reason->source = rule.source;
-	reason->is_granted = rule_lets(&rule, who);
+	reason->is_granted = e == ERR_OK;
 	reason->roles = rule.list.text;
 	if (rule.source == ACCESS_NOBODY)
 		reason->roles = slice("", 0);
@@ -239,21 +273,24 @@ access_read(struct txn *tx, const struct identity *who, struct stream *s)
 	if ((e = rule_init(&rule, tx, &subject, ACCESS_READ)) != ERR_OK)
 		return e;
 	s->is_public = rule_is_public(&rule);
-	return rule_lets(&rule, who) ? ERR_OK : ERR_DENIED;
+	return rule_check(&rule, tx, who);
 }
 
 enum err
-access_read_chosen(const struct identity *who, struct stream *s)
+access_read_chosen(struct txn *tx, const struct identity *who, struct stream *s)
 {
 	struct rule rule = {.otherwise = EVERYBODY};
 
+	if (follows_kurrentdb)
+		return access_read(tx, who, s);
 	acl_find(s->settings.acl, "$r", &rule.list);
 	s->is_public = rule_is_public(&rule);
-	return rule_lets(&rule, who) ? ERR_OK : ERR_DENIED;
+	return rule_check(&rule, tx, who);
 }
 
 enum err
-access_check_alone(const struct access_subject *s, const struct identity *who)
+access_check_alone(
+    struct txn *tx, const struct access_subject *s, const struct identity *who)
 {
 	struct rule rule = {.otherwise = EVERYBODY};
 
@@ -261,7 +298,43 @@ access_check_alone(const struct access_subject *s, const struct identity *who)
 		rule.otherwise = IDENTITY_ADMINS;
 	else
 		acl_find(s->acl, "$r", &rule.list);
-	return rule_lets(&rule, who) ? ERR_OK : ERR_DENIED;
+	return rule_check(&rule, tx, who);
+}
+
+static enum err
+check_categories(
+    struct txn *tx, const struct identity *who, const struct defaults *defaults)
+{
+	struct rule rule = {.otherwise = EVERYBODY};
+	struct json_value acl;
+	struct json_iter it;
+	struct slice name;
+	enum err e = ERR_OK;
+
+	json_iter_init(&it, defaults_categories(defaults));
+	while (e == ERR_OK && json_iter_member(&it, &name, &acl))
+		if (acl_find(acl.text, "$r", &rule.list))
+			e = rule_check(&rule, tx, who);
+	return e;
+}
+
+enum err
+access_check_defaults(
+    struct txn *tx, const struct identity *who, struct slice category)
+{
+	struct rule rule = {.otherwise = EVERYBODY};
+	const struct defaults *defaults;
+	enum err e = defaults_get(tx, &defaults);
+
+	if (e != ERR_OK)
+		return e;
+	if (!defaults_find_of_category(defaults,
+		slice(category.p, slice_find(category, '-')), "$r", &rule.list))
+		defaults_find_of_ordinary(defaults, "$r", &rule.list);
+	e = rule_check(&rule, tx, who);
+	return e == ERR_OK && category.n == 0
+		   ? check_categories(tx, who, defaults)
+		   : e;
 }
 
 enum err
@@ -274,6 +347,19 @@ access_lookup(struct txn *tx, const struct identity *who, struct slice name,
 		return e;
 	access = access_read(tx, who, s);
 	return access != ERR_OK ? access : e;
+}
+
+enum err
+access_check_settings(struct txn *tx, const struct identity *who)
+{
+	struct access_subject subject = {.name = slice_str(DEFAULTS_STREAM)};
+	struct stream s;
+	enum err e = stream_lookup(tx, subject.name, &s);
+
+	if (e != ERR_OK && e != ERR_NO_STREAM && e != ERR_DELETED)
+		return e;
+	subject.acl = s.settings.acl;
+	return access_check(tx, &subject, who, ACCESS_WRITE);
 }
 
 const char *const rights_names[RIGHTS] = {"$r", "$w", "$d", "$mr", "$mw"};

@@ -29,6 +29,12 @@ struct access_subject {
 };
 
 /*
+ * Have this process guard $all as KurrentDB does: a filter needs the right to
+ * read it, and $systemStreamAcl can grant that right.
+ */
+void access_follow_kurrentdb(bool);
+
+/*
  * Check that somebody has the right; who is NULL for a user who has not signed
  * in.  ERR_DENIED: he has not.  Else the error that reading the defaults ended
  * with.
@@ -52,17 +58,28 @@ enum err access_read(struct txn *, const struct identity *who, struct stream *);
 
 /*
  * The same of $all through a filter, which everybody may read unless its own
- * $acl says otherwise.
+ * $acl says otherwise; but see access_follow_kurrentdb().
  */
-enum err access_read_chosen(const struct identity *who, struct stream *);
+enum err access_read_chosen(
+    struct txn *, const struct identity *who, struct stream *);
 
 /*
  * Whether a list by itself, such as a consumer group's, lets somebody read:
- * ERR_OK or ERR_DENIED.  No such list opens what the server trusts; see
+ * returns as access_check().  No such list opens what the server trusts; see
  * name_is_trusted().
  */
 enum err access_check_alone(
-    const struct access_subject *, const struct identity *who);
+    struct txn *, const struct access_subject *, const struct identity *who);
+
+/*
+ * Whether the defaults let somebody read the streams of a category, or, if that
+ * is empty, all ordinary streams.  Returns as access_check().
+ */
+enum err access_check_defaults(
+    struct txn *, const struct identity *who, struct slice category);
+
+/* Whether somebody may write to $settings.  Returns as access_check(). */
+enum err access_check_settings(struct txn *, const struct identity *who);
 
 /*
  * Why somebody has a right to a stream or not, told to who looks after it: the

@@ -409,6 +409,22 @@ defaults_find_of_category(const struct defaults *d, struct slice category,
 	    right, list);
 }
 
+bool
+defaults_find_of_ordinary(
+    const struct defaults *d, const char *right, struct json_value *list)
+{
+	return d != NULL && acl_find(d->lists.user, right, list);
+}
+
+struct json_value
+defaults_categories(const struct defaults *d)
+{
+	bool has_some = d != NULL && d->lists.categories.n > 0;
+
+	return (struct json_value){
+	    JSON_OBJECT, has_some ? d->lists.categories : slice_str("{}")};
+}
+
 enum defaults_of
 defaults_find(const struct defaults *d, struct slice stream, const char *right,
     struct json_value *list)

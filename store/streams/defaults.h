@@ -69,4 +69,11 @@ enum defaults_of defaults_find(const struct defaults *, struct slice stream,
 bool defaults_find_of_category(const struct defaults *, struct slice category,
     const char *right, struct json_value *list);
 
+/* The same for ordinary streams whose category has no such list. */
+bool defaults_find_of_ordinary(
+    const struct defaults *, const char *right, struct json_value *list);
+
+/* $categoryAcl, a JSON object that may be empty.  Accepts NULL. */
+struct json_value defaults_categories(const struct defaults *);
+
 #endif

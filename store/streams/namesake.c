@@ -6,6 +6,7 @@
 #include "store/base/log.h"
 #include "store/bdb/tbl_streams.h"
 #include "store/events/name.h"
+#include "store/streams/exact_names.h"
 #include "store/streams/namesake.h"
 
 #define PREFIX (sizeof(NAME_OF_ACCOUNTS) - 1)
@@ -116,10 +117,13 @@ namesake_check(struct txn *tx, struct slice stream, char why[NAMESAKE_WHY_SIZE])
 {
 	struct search s = {.own = stream};
 	char login[LOG_QUOTE_SIZE];
+	bool are_exact;
 	enum err e;
 
 	if (stream.n > NAME_MAX_ACCOUNT)
 		return ERR_OK; /* too long for an account */
+	if ((e = exact_names_get(tx, &are_exact)) != ERR_OK || are_exact)
+		return e;
 	while (find_from(&s, 0)) {
 		if ((e = check_name(tx, &s)) == ERR_OK)
 			e = look_on(tx, &s);

@@ -3,7 +3,8 @@
  *
  * Access lists do not tell such logins apart, so each of these accounts has the
  * rights of all of them.  Therefore no account is made beside a namesake.
- * Accounts that a store has from before this rule go on as they were.
+ * Accounts that a store has from before this rule go on as they were.  A store
+ * with exact names (exact_names.h) has no such rule.
  */
 #ifndef STORE_STREAMS_NAMESAKE_H
 #define STORE_STREAMS_NAMESAKE_H

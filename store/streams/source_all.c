@@ -55,7 +55,7 @@ open_all(struct txn *tx, struct source *s, enum err found)
 	st->first = (int64_t)begin;
 	st->last = (int64_t)s->end - 1;
 	if (filter_chooses(s->filter))
-		return access_read_chosen(s->who, st);
+		return access_read_chosen(tx, s->who, st);
 	return access_read(tx, s->who, st);
 }
 

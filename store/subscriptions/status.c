@@ -1,6 +1,7 @@
 #include "config.h"
 
 #include "store/base/clock.h"
+#include "store/base/identity.h"
 #include "store/bdb/tbl_subscriptions.h"
 #include "store/events/filter.h"
 #include "store/events/filter_json.h"
@@ -16,7 +17,8 @@
 struct walk {
 	struct txn *tx;
 	const struct status_query *query;
-	struct origin origin; /* of the last group, and next ones */
+	const struct identity *who; /* the server, if $ops asks */
+	struct origin origin;       /* of the last group, and next ones */
 	char stream[STREAM_MAX_NAME];
 	enum err opened; /* what came of opening it */
 	size_t found;
@@ -36,8 +38,8 @@ open_source(struct walk *w, const struct subscription_key *k,
 	    slice_eq(w->origin.name, stream))
 		return w->opened;
 	memcpy(w->stream, stream.p, stream.n);
-	w->origin = (struct origin){
-	    .name = slice(w->stream, stream.n), .who = w->query->who};
+	w->origin =
+	    (struct origin){.name = slice(w->stream, stream.n), .who = w->who};
 	filter_fini(&w->filter);
 	if (filter.n > 0 && !filter_json_read(&w->filter, filter, why))
 		return ERR_CORRUPT;
@@ -46,15 +48,34 @@ open_source(struct walk *w, const struct subscription_key *k,
 	return w->opened = origin_open(&w->origin, w->tx, false);
 }
 
-/* Whether the group's own acl names who asks. */
-static bool
-is_consumer(const struct walk *w, const struct subscription *s)
+/* Those whom a group's acl names see the group, and so do its managers. */
+static enum err
+check_acl(const struct walk *w, const struct subscription_key *k,
+    const struct subscription *s)
 {
-	struct access_subject subject = {.name = w->origin.name,
+	struct access_subject subject = {.name = subscription_key_stream(k),
 	    .acl = slice(s->settings.acl, s->settings.acl_len)};
+	enum err e = access_check_alone(w->tx, &subject, w->who);
 
-	return s->settings.acl_len > 0 &&
-	       access_check_alone(&subject, w->query->who) == ERR_OK;
+	return e == ERR_DENIED ? access_check_settings(w->tx, w->who) : e;
+}
+
+/* As open_source(), but a group's acl applies instead of its stream's. */
+static enum err
+open_group(struct walk *w, const struct subscription_key *k,
+    const struct subscription *s)
+{
+	bool has_acl = s->settings.acl_len > 0;
+	enum err e = has_acl ? check_acl(w, k, s) : ERR_OK;
+
+	if (e != ERR_OK)
+		return e;
+	e = open_source(w, k, s);
+	if (e == ERR_DENIED && has_acl) {
+		e = origin_open(&w->origin, w->tx, true);
+		w->origin.name.n = 0; /* the next group is another matter */
+	}
+	return e;
 }
 
 /* The last place below which every message is answered for. */
@@ -156,13 +177,9 @@ look_at(struct walk *w, const struct subscription_key *k,
 		!slice_eq(q->stream, subscription_key_stream(k))) ||
 	    (q->name.n > 0 && !slice_eq(q->name, subscription_key_name(k))))
 		return ERR_OK;
-	e = open_source(w, k, s);
-	if (e == ERR_DENIED && is_consumer(w, s)) {
-		e = origin_open(&w->origin, w->tx, true);
-		w->origin.name.n = 0; /* the next group is another matter */
-	}
+	e = open_group(w, k, s);
 	if (e == ERR_DENIED)
-		return ERR_OK;
+		return q->stream.n > 0 && q->name.n > 0 ? e : ERR_OK;
 	if (e != ERR_OK && e != ERR_BEHIND)
 		return e;
 	return tell_of_group(w, k, s);
@@ -174,8 +191,7 @@ tell_none(struct walk *w)
 {
 	enum err e;
 
-	w->origin =
-	    (struct origin){.name = w->query->stream, .who = w->query->who};
+	w->origin = (struct origin){.name = w->query->stream, .who = w->who};
 	e = origin_open(&w->origin, w->tx, false);
 	return e == ERR_DENIED ? e : ERR_NO_EVENT;
 }
@@ -184,7 +200,9 @@ enum err
 status_read(struct txn *tx, void *query)
 {
 	const struct status_query *q = query;
-	struct walk w = {.tx = tx, .query = q};
+	struct walk w = {.tx = tx,
+	    .query = q,
+	    .who = identity_is_operator(q->who) ? identity_server() : q->who};
 	struct subscription_key k = {.n = 0}, first = {.n = 0};
 	struct slice prefix = slice("", 0);
 	struct subscription s;

@@ -51,8 +51,9 @@ status_word(const struct status *s)
  * Call a function for each group of a stream that has this name, in the order
  * of names; without a name for all, without a stream for those of all streams.
  * What is in the status is borrowed until it returns; an error ends the walk.
- * Groups of streams that who may not read are left out.  ERR_DENIED: that is so
- * of the stream that was asked for.  ERR_NO_EVENT: it has no such group.
+ * Groups that who may not consume are left out, unless who is in $ops.
+ * ERR_DENIED: that is so of the stream or group that was asked for.
+ * ERR_NO_EVENT: the stream has no such group.
  */
 typedef enum err status_each_f(void *arg, const struct status *);
 struct status_query {

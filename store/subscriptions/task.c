@@ -23,17 +23,25 @@ is_management(enum task_kind kind)
 }
 
 static enum err
-check_manager(struct handling *h)
+check_manager(const struct handling *h)
 {
-	struct slice name = slice_str("$settings");
-	struct access_subject subject = {.name = name};
-	struct stream s;
-	enum err e = stream_lookup(h->tx, name, &s);
+	return identity_is_operator(h->task->who)
+		   ? ERR_OK
+		   : access_check_settings(h->tx, h->task->who);
+}
 
-	if (e != ERR_OK && e != ERR_NO_STREAM && e != ERR_DELETED)
-		return e;
-	subject.acl = s.settings.acl;
-	return access_check(h->tx, &subject, h->task->who, ACCESS_WRITE);
+/*
+ * An acl opens the stream's events to those it names, so being in $ops is not
+ * enough to set one.  before: the acl that the group has, or empty.
+ */
+static enum err
+check_new_acl(const struct handling *h, struct slice before)
+{
+	const struct subscription_settings *s = &h->task->settings;
+
+	return s->acl_len == 0 || slice_eq(slice(s->acl, s->acl_len), before)
+		   ? ERR_OK
+		   : access_check_settings(h->tx, h->task->who);
 }
 
 /* Whether the subscription's own acl lets who asks have messages. */
@@ -44,7 +52,7 @@ check_consumer(const struct handling *h)
 	struct access_subject subject = {
 	    .name = h->task->stream, .acl = slice(s->acl, s->acl_len)};
 
-	return access_check_alone(&subject, h->task->who);
+	return access_check_alone(h->tx, &subject, h->task->who);
 }
 
 /* For messages, who may read the stream if there is no other rule. */
@@ -53,9 +61,10 @@ open_origin(struct handling *h)
 {
 	bool is_manager = is_management(h->task->kind),
 	     has_acl = h->sub.settings.acl_len > 0;
+	enum err e;
 
-	if (!is_manager && has_acl && check_consumer(h) != ERR_OK)
-		return ERR_DENIED;
+	if (!is_manager && has_acl && (e = check_consumer(h)) != ERR_OK)
+		return e;
 	return handling_open(
 	    h, h->task->stream, h->task->who, is_manager || has_acl);
 }
@@ -91,7 +100,8 @@ make_group(struct handling *h)
 		!slice_is(h->task->stream, "$all")))
 		return ERR_INVALID;
 	h->sub = (struct subscription){.settings = h->task->settings};
-	e = open_origin(h);
+	if ((e = check_new_acl(h, slice("", 0))) == ERR_OK)
+		e = open_origin(h);
 	return e == ERR_OK ? write_group(h) : e;
 }
 
@@ -163,8 +173,10 @@ change_group(struct handling *h)
 {
 	const struct subscription_settings before = h->sub.settings;
 	int64_t links = before.numbers[SUBSCRIPTION_RESOLVES_LINKS];
-	enum err e;
+	enum err e = check_new_acl(h, slice(before.acl, before.acl_len));
 
+	if (e != ERR_OK)
+		return e;
 	h->sub.settings = h->task->settings;
 	if (!keep_filter(h, &before))
 		return ERR_INVALID;

@@ -1,6 +1,5 @@
 """Projections go on with the next master, and each event counts once."""
 
-import base64
 import json
 import pathlib
 import shutil
@@ -10,6 +9,7 @@ import uuid
 import pytest
 
 from node import SOURCE, START_SECONDS, wait_until
+from projections import as_projector
 
 NODEJS = shutil.which("nodejs") or shutil.which("node")
 ADMIN = {"Authorization": "Basic YWRtaW46Y2hhbmdlaXQ="}
@@ -83,8 +83,7 @@ def test_a_replica_sends_nothing_on_with_more_rights_than_a_projections_maker(la
         append = [{"stream": stream, "events": [
             {"eventId": str(uuid.uuid4()), "eventType": "t", "data": 1}]} for stream in streams]
         return asked.request("POST", "/streams", json.dumps({"append": append}), {
-            "Content-Type": "application/json", "ES-TrustedAuth": maker,
-            "Authorization": "Basic " + base64.b64encode(f"$projector:{key}".encode()).decode()})
+            "Content-Type": "application/json", **as_projector(key, maker)})
 
     assert post("$trusted;ann", "$projected-x").status == 201
     assert post("$trusted;ann", "open").status == 201

@@ -5,7 +5,7 @@ import json
 import pytest
 
 from events import ADMIN, basic, event, new_name, post
-from projections import COUNT, await_state, command, make, quote, status
+from projections import COUNT, as_projector, await_state, command, make, quote, status
 
 JSON = {"Content-Type": "application/json"}
 
@@ -121,18 +121,22 @@ def test_where_the_program_has_ended_it_is_said_how_to_look(node):
 
 @pytest.mark.parametrize("given,expected", [
     ("$trusted;ann", 200), ("$anybody", 200), ("$account;0;nobody", 403), ("$trusted;$admins", 401),
-    ("$account;x;admin", 401), ("$trusted;a%4", 401), ("$other", 401), ("ann; $admins", 503)])
+    ("$account;x;admin", 401), ("$trusted;a%4", 401), ("$other", 401), ("ann; $admins", 401), ("", 401)])
 def test_who_the_program_acts_for_is_named_exactly(projecting, given, expected):
-    """An older one sends a login as it is, which may have changed on its way."""
     projecting.append("open", {})
     key = (projecting.data / "store/projector.key").read_text()
-    headers = {**basic("$projector", key), "ES-TrustedAuth": given}
+    headers = as_projector(key, given)
     once = projecting.once
     assert once.request("GET", "/streams/open", headers=headers).status == expected
     if expected == 200:
         assert once.request("GET", "/streams/$users", headers=headers).status == 401
-    del headers["Authorization"]
-    assert once.request("GET", "/streams/$users", headers=headers).status == 401
+
+
+def test_an_older_program_gets_no_rights(projecting):
+    """It names the owner in a header of its own, which a proxy may have removed."""
+    older = basic("$projector", (projecting.data / "store/projector.key").read_text())
+    for owner, expected in (({}, 401), ({"ES-TrustedAuth": "$trusted;ann;$admins"}, 503)):
+        assert projecting.once.request("GET", "/streams/$users", headers={**older, **owner}).status == expected
 
 
 def test_the_program_writes_by_itself_to_streams_of_projections_alone(projecting):
@@ -141,5 +145,5 @@ def test_the_program_writes_by_itself_to_streams_of_projections_alone(projecting
     for stream, expected in (("$projected-x", 201), (new_name(), 503), ("$settings", 503)):
         answer = projecting.once.request(
             "POST", "/streams", json.dumps({"append": [{"stream": stream, "events": [event()]}]}),
-            {**JSON, **basic("$projector", key)})
+            {**JSON, **as_projector(key)})
         assert answer.status == expected, stream

@@ -7,10 +7,10 @@ import uuid
 
 import pytest
 
-from events import ADMIN, basic, event, new_name, write
+from events import ADMIN, event, new_name, write
 from node import wait_until
 from projections import (
-    COUNT, SECONDS, await_fault, await_state, command, data_of, make, quote,
+    COUNT, as_projector, SECONDS, await_fault, await_state, command, data_of, make, quote,
     state, status, try_out)
 from users import make_user
 
@@ -239,11 +239,11 @@ def test_without_the_program_it_is_said_what_is_missing(node):
     assert node.request("GET", "/projections/any").status == 200
 
 
-def test_the_key_alone_lets_the_program_in(projecting):
+def test_only_the_key_lets_the_program_in(projecting):
     key = (projecting.data / "store/projector.key").read_text()
     for password, expected in ((key, 200), ("0" * 64, 401), ("", 401)):
         answer = projecting.request(
-            "GET", "/streams/%24all", headers=basic("$projector", password))
+            "GET", "/streams/%24all", headers=as_projector(password))
         assert answer.status == expected
 
 

@@ -11,6 +11,11 @@ COUNT = """.when({$init: function () { return {n: 0} },
 SECONDS = 60
 
 
+def as_projector(key, owner="$projector"):
+    """The credentials of rill-projector, for itself or for a projection's owner."""
+    return {"Authorization": f"Rill-Projector {key} {owner}"}
+
+
 def quote(name):
     return urllib.parse.quote(name, safe="")
 

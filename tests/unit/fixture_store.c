@@ -466,8 +466,9 @@ struct identity *
 fixture_identity(const char *login, const char *group)
 {
 	struct slice groups[] = {slice_str(group == NULL ? "" : group)};
-	struct identity_parts parts = {
-	    slice_str(login), groups, group == NULL ? 0 : 1};
+	struct identity_parts parts = {.login = slice_str(login),
+	    .groups = groups,
+	    .ngroups = group != NULL};
 	struct identity *id;
 
 	assert_int_equal(identity_new(&id, &parts), ERR_OK);

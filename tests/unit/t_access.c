@@ -255,24 +255,34 @@ no_default_opens_all_events_or_what_the_server_trusts(void **state)
 		assert_string_equal(answer(*state, &q), "nnnyy");
 }
 
+static enum err
+ask_list_alone(struct txn *tx, void *arg)
+{
+	struct question *q = arg;
+	struct access_subject s = {slice_str(q->stream), slice_str(q->acl)};
+	size_t i;
+
+	for (i = 0; i < WHO; i++)
+		q->answer[i] =
+		    access_check_alone(tx, &s, who[i]) == ERR_OK ? 'y' : 'n';
+	return ERR_OK;
+}
+
 static void
 a_list_by_itself_opens_only_what_the_server_does_not_trust(void **state)
 {
 	static const struct {
-		const char *stream;
-		enum err staff;
-	} cases[] = {{"s", ERR_OK}, {"$s", ERR_OK}, {"$user-ann", ERR_DENIED},
-	    {"$projection-a", ERR_DENIED}};
-	struct access_subject s = {.acl = slice_str("{\"$r\":\"staff\"}")};
+		const char *stream, *answer;
+	} cases[] = {{"s", "nnyyy"}, {"$s", "nnyyy"}, {"$user-ann", "nnnyy"},
+	    {"$projection-a", "nnnyy"}};
+	struct question q = {.acl = "{\"$r\":\"staff\"}"};
 	size_t i;
 
-	(void)state;
 	for (i = 0; i < COUNT(cases); i++) {
-		s.name = slice_str(cases[i].stream);
-		assert_int_equal(access_check_alone(&s, who[ANN]), ERR_DENIED);
+		q.stream = cases[i].stream;
 		assert_int_equal(
-		    access_check_alone(&s, who[STAFF]), cases[i].staff);
-		assert_int_equal(access_check_alone(&s, who[ADMIN]), ERR_OK);
+		    fixture_run(*state, TXN_READ, ask_list_alone, &q), ERR_OK);
+		assert_string_equal(q.answer, cases[i].answer);
 	}
 }
 

@@ -18,7 +18,7 @@ static struct identity *ann;
 static int
 setup(void **state)
 {
-	struct identity_parts parts = {{"ann", 3}, NULL, 0};
+	struct identity_parts parts = {.login = {"ann", 3}};
 
 	(void)state;
 	remembered = credentials_new();

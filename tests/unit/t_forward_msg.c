@@ -40,7 +40,8 @@ static int
 sample_make(void **state)
 {
 	struct slice group = slice_str("editors");
-	struct identity_parts parts = {slice_str("ann"), &group, 1};
+	struct identity_parts parts = {
+	    .login = slice_str("ann"), .groups = &group, .ngroups = 1};
 	struct sample *s = calloc(1, sizeof(*s));
 
 	if (s == NULL)

@@ -17,7 +17,8 @@ static struct identity *
 make(const char *login, const char *group, const char *other)
 {
 	struct slice groups[] = {slice_str(group), slice_str(other)};
-	struct identity_parts parts = {slice_str(login), groups, 2};
+	struct identity_parts parts = {
+	    .login = slice_str(login), .groups = groups, .ngroups = 2};
 	struct identity *id = NULL;
 
 	assert_int_equal(identity_new(&id, &parts), ERR_OK);
@@ -108,6 +109,7 @@ expect_same(const struct identity *id)
 	assert_int_equal(identity_decode(&got, buf_slice(&b)), ERR_OK);
 	assert_true((got == NULL) == (id == NULL));
 	assert_true(identity_is_server(got) == identity_is_server(id));
+	assert_true(identity_is_barred(got) == identity_is_barred(id));
 	for (i = 0; identity_role(id, i, &role); i++) {
 		assert_true(identity_role(got, i, &other));
 		assert_true(slice_eq(role, other));
@@ -126,6 +128,7 @@ it_comes_back_from_a_message(void **state)
 	expect_same(id);
 	expect_same(NULL);
 	expect_same(identity_server());
+	expect_same(identity_barred());
 	identity_free(&id);
 }
 
@@ -133,7 +136,7 @@ static void
 what_no_identity_made_is_refused(void **state)
 {
 	static const struct slice cases[] = {
-	    {"", 0}, {"\x03", 1}, {"\x01", 1}, /* a user without a login */
+	    {"", 0}, {"\x04", 1}, {"\x01", 1}, /* a user without a login */
 	    {"\x01\x00", 2},                   /* half a length */
 	    {"\x01\x00\x02x", 4},              /* half a role */
 	    {"\x01\x00\x00", 3},               /* an empty role */
@@ -156,7 +159,8 @@ what_is_too_large_for_a_message_is_no_identity(void **state)
 {
 	char *text = calloc(1, IDENTITY_MAX_SIZE);
 	struct slice group = {text, IDENTITY_MAX_SIZE - 1 - 2 - 3 - 2};
-	struct identity_parts parts = {{"ann", 3}, &group, 1};
+	struct identity_parts parts = {
+	    .login = {"ann", 3}, .groups = &group, .ngroups = 1};
 	struct identity *id = NULL;
 
 	(void)state;

@@ -56,7 +56,7 @@ ctl_asking_is_shut(const struct ctl_http *h)
 	}
 	ctl_part_fini(&part);
 	ctl_http_close(&anybody);
-	return e == ERR_DENIED;
+	return e != ERR_OK && e != ERR_NO_STREAM && e != ERR_DELETED;
 }
 
 json_t *

@@ -21,7 +21,10 @@
 /* A stream that nobody writes, to see who may read one without a list. */
 #define CTL_ASKING_PROBE "rillctl-looks-who-may-read"
 
-/* Whether it wants an account before it says anything. */
+/*
+ * Whether it serves nobody who has neither an account nor a certificate.  One
+ * that does not answer such a client counts as shut.
+ */
 bool ctl_asking_is_shut(const struct ctl_http *);
 
 /* The data of a stream's newest event; NULL: there is none to be had. */

@@ -1,0 +1,33 @@
+/*
+ * access_many - whether somebody may read every stream behind a name, such as
+ * all streams of a category.  It guards what was computed from all of them.
+ */
+#ifndef STORE_STREAMS_ACCESS_MANY_H
+#define STORE_STREAMS_ACCESS_MANY_H
+
+#include "store/base/err.h"
+#include "store/base/slice.h"
+
+/* How many streams with metadata are examined for one question. */
+#define ACCESS_MANY_MAX 50000
+
+struct identity;
+struct txn;
+
+/*
+ * All three return ERR_OK, ERR_DENIED, or the error that reading the tables
+ * ended with.  Whoever may read $all passes the first two.  For others they
+ * return ERR_TOO_LARGE beyond ACCESS_MANY_MAX.
+ */
+
+/* Every stream whose name does not begin with $. */
+enum err access_many_ordinary(struct txn *, const struct identity *who);
+
+enum err access_many_category(
+    struct txn *, const struct identity *who, struct slice category);
+
+/* A stream; or an index, and every stream that it can have events of. */
+enum err access_many_feed(
+    struct txn *, const struct identity *who, struct slice name);
+
+#endif
