@@ -24,6 +24,9 @@
 /* Pages per turn; a new request gets one. */
 #define TURN_PAGES 8
 
+/* How many numbers of a stream KurrentDB reads at a time. */
+#define KURRENTDB_PAGE 32
+
 /* A page of a range that has been read. */
 struct range_page {
 	struct reading reading;
@@ -51,18 +54,29 @@ print_checkpoint(struct request *r, int64_t place, uint64_t least)
 {
 	struct read_call *c = r->context;
 
-	if (c->window == 0 || place <= c->checkpoint ||
+	if (c->window == 0 || place < 0 || place < c->checkpoint ||
 	    (uint64_t)(place - c->checkpoint) < least)
 		return;
 	read_response_checkpoint(&r->reply.body, place);
 	c->checkpoint = place;
+	c->has_checkpoint = true;
+}
+
+/* With a filter, a client has a checkpoint by the time it has caught up. */
+static void
+print_caught_up(struct request *r, const struct subscriber *s)
+{
+	struct read_call *c = r->context;
+
+	print_checkpoint(r, s->after, c->has_checkpoint ? 1 : 0);
+	read_response_caught_up(
+	    &r->reply.body, c, c->is_all ? s->after : c->sent);
 }
 
 static void
 print_subscription(struct request *r, struct subscriber *s)
 {
 	struct read_call *c = r->context;
-	bool has_just_caught_up = s->is_caught_up && !c->has_caught_up;
 	const struct entry *e;
 	size_t i;
 
@@ -70,29 +84,39 @@ print_subscription(struct request *r, struct subscriber *s)
 		return;
 	if (!s->is_confirmed)
 		read_response_confirmation(&r->reply.body, r->id);
+	if (!s->is_confirmed && c->at_end)
+		c->sent = s->after;
 	s->is_confirmed = true;
 	for (i = 0; i < page_count(r->page); i++) {
 		e = page_entry(r->page, i);
 		read_response_event(&r->reply.body, c, e);
 		print_checkpoint(r, (int64_t)e->event.position, c->window);
+		c->sent = e->event.number;
 	}
 	callers_move(r, page_count(r->page), 0);
-	print_checkpoint(r, s->after, has_just_caught_up ? 1 : c->window);
-	if (has_just_caught_up)
-		read_response_caught_up(&r->reply.body, c, s->after);
+	print_checkpoint(r, s->after, c->window);
+	if (s->is_caught_up && !c->has_caught_up)
+		print_caught_up(r, s);
 	c->has_caught_up = s->is_caught_up;
 	adapt_page_size(c, r->page);
 	s->max_events = c->page_size;
 }
 
+/* A live subscriber gets the stream's tombstone before its error. */
 static void
 serve_subscription(struct request *r, struct read_call *c)
 {
-	if (!subscriber_read(r, &c->subscriber) ||
-	    !streaming_take_place(r, PARKING_LIVE))
+	struct subscriber *s = &c->subscriber;
+
+	if (subscriber_read(r, s) && streaming_take_place(r, PARKING_LIVE)) {
+		callers_begin(r, &(struct clients_about){.stream = c->stream});
+		subscriber_send(r, s);
+	}
+	if (r->state != REQUEST_RUNNING || r->failure.err != ERR_DELETED ||
+	    !s->is_live || subscriber_read_tombstone(r, s) != ERR_OK)
 		return;
-	callers_begin(r, &(struct clients_about){.stream = c->stream});
-	subscriber_send(r, &c->subscriber);
+	read_response_event(&r->reply.body, c, page_entry(r->page, 0));
+	streaming_send(r);
 }
 
 /*
@@ -111,7 +135,8 @@ read_range(
 	*rd = (struct reading){.source = {.name = c->stream,
 				   .who = r->who,
 				   .filter = &c->filter,
-				   .follows_links = c->resolve_links},
+				   .follows_links = c->resolve_links,
+				   .follows_any_link = true},
 	    .from = c->from,
 	    .at_end = c->at_end,
 	    .is_back = c->is_back,
@@ -136,29 +161,53 @@ read_range(
 }
 
 /*
- * After the last event comes which numbers the stream has, if the client asks.
+ * Tell where a stream's events begin.  KurrentDB does so each time that a page
+ * of its own is empty before the first event: it goes on at the number that the
+ * metadata allows, and from there at the first event, or behind the last.
  */
+static void
+print_first(struct request *r, const struct reading *rd)
+{
+	const struct stream *st = &rd->source.stream;
+	const struct read_call *c = r->context;
+	int64_t span =
+	    c->count < KURRENTDB_PAGE ? (int64_t)c->count : KURRENTDB_PAGE;
+	int64_t from = rd->from,
+		next = page_count(r->page) > 0
+			   ? page_entry(r->page, 0)->event.number
+			   : rd->walk.next;
+
+	if (from < st->first && st->first - from >= span) {
+		from = st->first;
+		read_response_first(&r->reply.body, from);
+	}
+	if (next > st->last && from != st->last + 1)
+		read_response_first(&r->reply.body, st->last + 1);
+	else if (next <= st->last && next > from && next - from >= span)
+		read_response_first(&r->reply.body, next);
+}
+
+/* A client that asks for them also gets a stream's first and last numbers. */
 static void
 print_range(struct request *r, const struct range_page *p)
 {
-	const struct stream *st = &p->reading.source.stream;
 	struct read_call *c = r->context;
 	struct buf *b = &r->reply.body;
 	size_t i, n = page_count(r->page);
+	bool tells_numbers = c->tells_last && !c->is_all && !p->is_missing;
 
+	if (tells_numbers && !c->has_begun && !c->is_back && !p->reading.at_end)
+		print_first(r, &p->reading);
 	if (n > c->count)
 		n = (size_t)c->count;
 	for (i = 0; i < n; i++)
 		read_response_event(
 		    b, c, page_entry(r->page, c->is_back ? n - 1 - i : i));
 	c->count -= n;
-	if (p->is_missing) {
+	if (p->is_missing)
 		read_response_not_found(b, c);
-	} else if (p->is_last && c->tells_last && !c->is_all) {
-		if (b->n == 0 && !c->has_begun && st->first > 0)
-			read_response_first(b, st->first);
-		read_response_last(b, st->last);
-	}
+	else if (p->is_last && tells_numbers)
+		read_response_last(b, p->reading.source.stream.last);
 	c->has_begun = true;
 }
 
@@ -238,6 +287,7 @@ begin_call(struct request *r)
 	    .options = {.resolve_links = c->resolve_links, .min_position = -1},
 	    .max_events = c->page_size,
 	    .max_bytes = PAGE_BYTES,
+	    .as_kurrentdb = true,
 	    .after = c->at_end ? SUBSCRIBER_END : c->from - 1,
 	    .print = print_subscription};
 	/* With flags, $all includes the accounts, which it otherwise hides. */

@@ -12,6 +12,8 @@
 /* Events between two checkpoints, for who asks for the usual number. */
 #define USUAL_WINDOW 32
 
+#define MATCHES_NOTHING "^(?!)"
+
 /* Always false, as a check that is not passed. */
 static bool
 reject(char why[READ_CALL_WHY], const char *sentence)
@@ -24,6 +26,13 @@ static int64_t
 place_of(uint64_t n)
 {
 	return n > INT64_MAX ? INT64_MAX : (int64_t)n;
+}
+
+/* Clients may write the end as the greatest number. */
+static bool
+is_end(const struct read_call *c, uint64_t n)
+{
+	return c->is_back ? n >= INT64_MAX : c->subscribes && n == UINT64_MAX;
 }
 
 /*
@@ -42,7 +51,7 @@ read_stream(
 	switch (f->from_case) {
 	case PB__STREAM_FROM__FROM_NUMBER:
 		number = place_of(f->number);
-		c->at_end = c->is_back && number == INT64_MAX;
+		c->at_end = is_end(c, f->number);
 		c->from = number + (c->subscribes && number < INT64_MAX);
 		return true;
 	case PB__STREAM_FROM__FROM_START:
@@ -75,7 +84,7 @@ read_all(struct read_call *c, const Pb__AllFrom *f, char why[READ_CALL_WHY])
 	switch (f->from_case) {
 	case PB__ALL_FROM__FROM_POSITION:
 		position = place_of(p->commit);
-		c->at_end = c->is_back && position == INT64_MAX;
+		c->at_end = is_end(c, p->commit);
 		c->from = message_place(p->commit, p->prepare) - c->is_back;
 		if (c->subscribes && p->prepare + 1 != p->commit)
 			c->from = position;
@@ -131,9 +140,7 @@ read_filter(struct read_call *c, const Pb__FilterOptions *f, struct page *pg,
 	if (x.prefixes == NULL)
 		return reject(why, "");
 	if (x.regex.n == 0 && x.nprefixes == 0)
-		return reject(why,
-		    "The filter has neither a regular expression nor "
-		    "prefixes.");
+		x.regex = slice_str(MATCHES_NOTHING);
 	c->window =
 	    f->window_case == PB__FILTER_OPTIONS__WINDOW_MAX && f->max > 0
 		? f->max
@@ -164,11 +171,10 @@ read_options(struct read_call *c, const Pb__ReadOptions *o, struct page *pg,
 {
 	if (o == NULL)
 		return reject(why, "The request has no options.");
-	if (o->uuid_form == NULL ||
-	    o->uuid_form->form_case == PB__UUID_FORM__FORM__NOT_SET)
+	if (o->uuid_form == NULL)
 		return reject(
 		    why, "The request does not specify a UUID format.");
-	c->guid_as_bits = o->uuid_form->form_case == PB__UUID_FORM__FORM_BITS;
+	c->guid_as_bits = o->uuid_form->form_case != PB__UUID_FORM__FORM_TEXT;
 	c->resolve_links = o->resolve_links;
 	c->tells_last = o->control != NULL && o->control->compatibility > 0;
 	c->tells_flags = o->with_flags;
@@ -194,7 +200,7 @@ read_call_new(struct slice message, struct page *pg, char why[READ_CALL_WHY])
 
 	is = m != NULL ? read_options(c, m->options, pg, why)
 		       : reject(why, "The request is malformed.");
-	c->checkpoint = c->at_end ? -1 : c->from - 1;
+	c->checkpoint = c->sent = c->at_end ? -1 : c->from - 1;
 	if (is) {
 		buf_add_slice(&c->name, c->stream);
 		c->stream = buf_slice(&c->name);

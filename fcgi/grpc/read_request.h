@@ -38,10 +38,12 @@ struct read_call {
 
 	/* How far the response is. */
 	struct subscriber subscriber; /* if it subscribes */
-	bool has_begun, has_caught_up;
+	bool has_begun, has_caught_up, has_checkpoint;
 	int64_t end;        /* the last place that there was at the beginning */
 	int64_t checkpoint; /* the last place that it was told */
-	size_t page_size;   /* events to read next */
+	int64_t
+	    sent; /* a stream's last number that it has had, or began after */
+	size_t page_size; /* events to read next */
 };
 
 /*

@@ -252,7 +252,8 @@ fill_in(struct feed_page *p, struct feed *f)
 		add_forward_links(f, p);
 	else
 		add_backward_links(f, p);
-	feed_add_link(f, "metadata", "/metadata");
+	if (!p->query.by_expression)
+		feed_add_link(f, "metadata", "/metadata");
 	page_reverse(f->page);
 	if (page_count(f->page) > 0)
 		f->updated = feed_time_of(page_entry(f->page, 0));
@@ -274,8 +275,11 @@ serve_page(struct all_page *a)
 {
 	struct feed_page *p = &a->page;
 	struct feed_query *q = &p->query;
+	const struct uri *uri = &p->request->uri;
 
 	q->stream = slice_str(NAME);
+	q->by_expression =
+	    uri->nsegments > 2 && slice_is(uri->segments[2], "filtered");
 	q->from =
 	    place_of(q->forward ? first_from(&a->asked) : end_from(&a->asked)) -
 	    !q->forward;
@@ -285,17 +289,23 @@ serve_page(struct all_page *a)
 }
 
 static void
-head(struct request *r)
+head_page(struct request *r)
 {
 	struct all_page a = {
 	    .page = {.request = r, .query = {.at_head = true}}};
 
+	serve_page(&a);
+}
+
+static void
+head(struct request *r)
+{
 	if (r->http->wanted.type == MEDIA_EVENT_STREAM)
 		live_feed_serve(r, slice_str(NAME));
 	else if (r->http->wanted.type == MEDIA_CLOUD_BATCH)
 		cloud_feed_serve(r, slice_str(NAME));
 	else
-		serve_page(&a);
+		head_page(r);
 }
 
 static void
@@ -335,6 +345,13 @@ const struct resource http_all_routes[] = {
 	{APPEND(&media_atom, redirect_without_slash),
 	    DELETE(NULL, redirect_without_slash),
 	    GET(NULL, redirect_without_slash)}},
+    {"/streams/$all/filtered", "GET, OPTIONS", {GET(&media_feed, head_page)}},
+    {"/streams/$all/filtered/*/backward/*", "GET, OPTIONS",
+	{GET(&media_feed, backward_page)}},
+    {"/streams/$all/filtered/*/forward/*", "GET, OPTIONS",
+	{GET(&media_feed, forward_page)}},
+    {"/streams/$all/filtered/*/*", "GET, OPTIONS",
+	{GET(&media_feed, backward_page)}},
     {"/streams/$all/*/backward/*", "GET, OPTIONS",
 	{GET(&media_feed, backward_page)}},
     {"/streams/$all/*/forward/*", "GET, OPTIONS",

@@ -284,6 +284,14 @@ print_feed(struct request *r, const struct feed *f)
 }
 
 static void
+add_path(struct buf *b, const struct feed_page *p)
+{
+	uri_add_stream(b, buf_slice(&p->request->base), p->query.stream);
+	if (p->query.by_expression)
+		buf_add_str(b, "/filtered");
+}
+
+static void
 print_page(struct feed_page *p, const struct feed_places *places)
 {
 	struct request *r = p->request;
@@ -291,9 +299,12 @@ print_page(struct feed_page *p, const struct feed_places *places)
 	struct feed f = {
 	    .updated = FEED_NO_TIME, .count = p->query.count, .page = r->page};
 
-	uri_add_stream(&url, buf_slice(&r->base), p->query.stream);
+	add_path(&url, p);
 	f.url = buf_slice(&url);
-	filtering_print(&url, &p->filter, '?');
+	if (p->query.by_expression)
+		filtering_print_expression(&url, r);
+	else
+		filtering_print(&url, &p->filter, '?');
 	buf_add_str(&title, "Event stream '");
 	buf_add_slice(&title, p->query.stream);
 	buf_add_str(&title, "'");
@@ -338,8 +349,9 @@ reply_page(struct feed_page *p, const struct feed_places *places, bool is_kept)
 
 /* To the same page, but from the first event on. */
 static void
-redirect_to_start(struct request *r, struct slice stream)
+redirect_to_start(const struct feed_page *p)
 {
+	struct request *r = p->request;
 	struct buf *h = &r->reply.headers;
 
 	http_refuse(r, 307, "Temporary Redirect",
@@ -347,7 +359,7 @@ redirect_to_start(struct request *r, struct slice stream)
 	    "backup is restored. Follow Location to start over from the first "
 	    "event.");
 	buf_add_str(h, "Location: ");
-	uri_add_stream(h, buf_slice(&r->base), stream);
+	add_path(h, p);
 	buf_add_str(h, "/0/forward/");
 	uri_escape(h, r->uri.segments[r->uri.nsegments - 1]);
 	if (r->uri.query.n > 0) {
@@ -397,8 +409,10 @@ restore_deadline(struct request *r)
  * events before that place.
  */
 static bool
-refuses_place(struct request *r, const struct subscriber *f)
+refuses_place(const struct feed_page *p, const struct subscriber *f)
 {
+	struct request *r = p->request;
+
 	if (!may_be_lost(r))
 		return false;
 	poll_look(r, source_wakes(f->stream));
@@ -407,12 +421,12 @@ refuses_place(struct request *r, const struct subscriber *f)
 		return false;
 	}
 	if (is_given_up(r, f->options.poll_s))
-		redirect_to_start(r, f->stream);
+		redirect_to_start(p);
 	return r->state == REQUEST_WAITING || r->http->status != 200;
 }
 
-void
-feed_serve_page(struct feed_page *p, const struct feed_places *places)
+static void
+serve_filtered(struct feed_page *p, const struct feed_places *places)
 {
 	struct request *r = p->request;
 	struct feed_query *q = &p->query;
@@ -425,8 +439,7 @@ feed_serve_page(struct feed_page *p, const struct feed_places *places)
 	bool is_kept = false, is_early;
 
 	/* From the greatest place on there is only what is yet to come. */
-	if (!filtering_read(r, &p->filter) ||
-	    (q->forward && q->from < INT64_MAX && refuses_place(r, &reader)))
+	if (q->forward && q->from < INT64_MAX && refuses_place(p, &reader))
 		return;
 	if (q->count == 0)
 		q->count = FEED_DEFAULT_COUNT;
@@ -459,6 +472,16 @@ feed_serve_page(struct feed_page *p, const struct feed_places *places)
 		    "fewer.");
 	else
 		read_fail(r, read.outcome);
+}
+
+void
+feed_serve_page(struct feed_page *p, const struct feed_places *places)
+{
+	if (!(p->query.by_expression ? filtering_read_expression
+				     : filtering_read)(p->request, &p->filter))
+		return;
+	serve_filtered(p, places);
+	filter_fini(&p->filter);
 }
 
 void

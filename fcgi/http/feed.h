@@ -23,10 +23,11 @@ struct request;
 struct feed_query {
 	struct slice stream;
 	bool forward;
-	bool at_head;     /* from the newest event backward */
-	int64_t from;     /* else: the first place */
-	int64_t count;    /* 0: FEED_DEFAULT_COUNT */
-	bool of_metadata; /* asked for as such, not by its stream's name */
+	bool at_head;       /* from the newest event backward */
+	int64_t from;       /* else: the first place */
+	int64_t count;      /* 0: FEED_DEFAULT_COUNT */
+	bool of_metadata;   /* asked for as such, not by its stream's name */
+	bool by_expression; /* it is /streams/$all/filtered */
 };
 
 /* A page on its way to the reply. */

@@ -2,9 +2,11 @@
 
 #include "fcgi/http/etag.h"
 #include "fcgi/http/filtering.h"
+#include "fcgi/server/header.h"
 #include "fcgi/server/request.h"
 #include "fcgi/server/uri.h"
 #include "store/base/clock.h"
+#include "store/events/expression.h"
 #include "store/events/filter.h"
 
 #define LONGEST_TIME 64
@@ -63,6 +65,89 @@ filtering_read(struct request *r, struct filter *f)
 	       read_list(r, "stream", &f->streams) && read_since(r, &f->since);
 }
 
+/* Add names or prefixes that have commas between them. */
+static bool
+add_names(struct filter_list *l, struct slice rest, bool are_prefixes)
+{
+	struct filter_name name = {.is_prefix = are_prefixes};
+
+	while (rest.n > 0) {
+		name.text = slice_take(&rest, ',');
+		if (name.text.n > 0 && !filter_add(l, &name))
+			return false;
+	}
+	return l->n > 0;
+}
+
+static bool
+read_names(
+    struct request *r, struct filter *f, bool is_of_type, bool are_prefixes)
+{
+	*f = (struct filter){.with_system = true};
+	if (add_names(is_of_type ? &f->types : &f->streams,
+		request_query(r, "data"), are_prefixes))
+		return true;
+	filter_fini(f);
+	return fail_because(r, ERR_INVALID,
+	    "data must be a comma-separated list of at least one name or "
+	    "prefix. A name in a set cannot end with *.");
+}
+
+static bool
+read_regex(struct request *r, struct filter *f, const struct expression *x)
+{
+	char why[PATTERN_WHY_SIZE];
+
+	return expression_to_filter(x, f, why) ||
+	       fail_because(r, ERR_INVALID, why);
+}
+
+bool
+filtering_read_expression(struct request *r, struct filter *f)
+{
+	struct expression x = {.is_of_type = true, .regex = slice_str("^[^$]")};
+	struct slice text;
+
+	if (uri_query(&r->uri, "exclude-system-events", &text))
+		return header_is(text, "true")
+			   ? read_regex(r, f, &x)
+			   : fail_because(r, ERR_INVALID,
+				 "exclude-system-events can only be true.");
+	text = request_query(r, "context");
+	x.is_of_type = slice_is(text, "eventtype");
+	if (!x.is_of_type && !slice_is(text, "streamid"))
+		return fail_because(
+		    r, ERR_INVALID, "context must be streamid or eventtype.");
+	text = request_query(r, "type");
+	if (slice_is(text, "prefix") ||
+	    (slice_is(text, "set") && !x.is_of_type))
+		return read_names(r, f, x.is_of_type, slice_is(text, "prefix"));
+	if (!slice_is(text, "regex"))
+		return fail_because(r, ERR_INVALID,
+		    "type must be regex or prefix, or set if context is "
+		    "streamid.");
+	x.regex = request_query(r, "data");
+	return read_regex(r, f, &x);
+}
+
+void
+filtering_print_expression(struct buf *b, struct request *r)
+{
+	static const char *const names[] = {
+	    "context", "type", "data", "exclude-system-events"};
+	struct slice value;
+	char mark = '?';
+	size_t i;
+
+	for (i = 0; i < sizeof(names) / sizeof(names[0]); i++) {
+		if (!uri_query(&r->uri, names[i], &value))
+			continue;
+		buf_printf(b, "%c%s=", mark, names[i]);
+		uri_escape(b, value);
+		mark = '&';
+	}
+}
+
 static char
 print_list(
     struct buf *b, const char *name, const struct filter_list *l, char mark)
@@ -108,11 +193,12 @@ filtering_print(struct buf *b, const struct filter *f, char mark)
 static void
 mix_list(struct etag *tag, const struct filter_list *l)
 {
+	struct slice text = filter_list_text(l);
 	size_t i;
 
-	etag_mix(tag, (int64_t)l->n);
-	for (i = 0; i < l->n; i++)
-		etag_mix(tag, l->text[i]);
+	etag_mix(tag, (int64_t)text.n);
+	for (i = 0; i < text.n; i++)
+		etag_mix(tag, text.p[i]);
 }
 
 void

@@ -1,6 +1,6 @@
 /*
  * filtering - what a request says of the events that it wants: type=, stream=
- * and since= of its query.
+ * and since= of its query, or the parameters of /streams/$all/filtered.
  *
  * See docs/api/filters.md.
  */
@@ -18,8 +18,17 @@ struct request;
 bool filtering_read(struct request *, struct filter *);
 
 /*
- * Print it as a query, for links to go on with; mark stands before it, ? or &.
- * Nothing if there is no filter.
+ * Read the filter of /streams/$all/filtered, an expression: see expression.h.
+ * Free it with filter_fini(), unless the reply says what is wrong with it.
+ */
+bool filtering_read_expression(struct request *, struct filter *);
+
+/* Print the parameters of that as a query, for links to go on with. */
+void filtering_print_expression(struct buf *, struct request *);
+
+/*
+ * Print the filter of filtering_read() as a query, for links to go on with;
+ * mark stands before it, ? or &.  Nothing if there is no filter.
  */
 void filtering_print(struct buf *, const struct filter *, char mark);
 

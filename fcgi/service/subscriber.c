@@ -50,7 +50,9 @@ reading_of(struct request *r, const struct subscriber *s)
 	return (struct reading){.source = {.name = s->stream,
 				    .who = r->who,
 				    .filter = s->filter,
-				    .follows_links = s->options.resolve_links},
+				    .follows_links = s->options.resolve_links,
+				    .follows_any_link = s->as_kurrentdb,
+				    .is_live = s->is_live},
 	    .from = s->after < INT64_MAX ? s->after + 1 : s->after,
 	    .at_end = s->after == SUBSCRIBER_END,
 	    .n = s->max_events,
@@ -84,6 +86,9 @@ read_page(struct request *r, struct subscriber *s, struct reading *rd)
 	if (!s->is_missing)
 		return read.outcome == ERR_OK || fail_with(r, read.outcome);
 	rd->walk.next = rd->at_end ? rd->source.stream.last + 1 : rd->from;
+	/* What was deleted before the subscriber is live stays hidden. */
+	if (s->as_kurrentdb && rd->walk.next <= rd->source.stream.last)
+		rd->walk.next = rd->source.stream.last + 1;
 	rd->source.stream.last = rd->walk.next - 1;
 	return true;
 }
@@ -133,25 +138,24 @@ watch_changes(struct request *r, const struct subscriber *s)
 		poll_look_also(r, account_stream(name, login));
 }
 
-/*
- * Deal with a place beyond the last event.  A stream without events has lost
- * nothing: a client may subscribe to what it will have.
- */
+/* Deal with a place beyond the last event. */
 static bool
 settle_past_end(struct request *r, struct subscriber *s, struct reading *rd)
 {
-	bool is_new =
-	    !s->may_start_over && !s->is_confirmed && rd->source.beyond > 0;
+	bool is_new = !s->may_start_over && !s->is_confirmed &&
+		      rd->source.is_all && rd->source.beyond > 0;
 
-	s->may_be_lost = !subscriber_is_lost(r);
+	s->may_be_lost =
+	    (is_new || s->may_start_over) && !subscriber_is_lost(r);
 	s->is_doubtful = s->may_be_lost && is_new;
 	if (s->may_be_lost)
 		return true;
 	if (is_new)
 		return fail_because(r, ERR_PAST_END,
-		    "This position is past the end of the feed, which can "
-		    "happen after a backup is restored. Subscribe again from "
-		    "the start.");
+		    "This position is past the end of $all: it comes from "
+		    "another server, or a backup was restored. Subscribe again "
+		    "from the start, or translate the position with rillctl "
+		    "migrate --reader.");
 	s->starts_over = s->may_start_over;
 	if (s->starts_over) {
 		rd->from = 0;
@@ -174,7 +178,10 @@ read_forward(struct request *r, struct subscriber *s)
 	s->page_from = rd.from;
 	s->after = rd.walk.next - 1;
 	s->is_caught_up = s->after >= rd.source.stream.last;
-	return true;
+	if (!rd.source.is_deleted || !s->is_caught_up)
+		return true;
+	s->is_caught_up = false; /* the tombstone follows these events */
+	return page_count(r->page) > 0 || fail_with(r, ERR_DELETED);
 }
 
 bool
@@ -183,6 +190,8 @@ subscriber_read(struct request *r, struct subscriber *s)
 	int steps = r->streaming.has_begun ? 1 : FIRST_STEPS_BACK;
 	bool was_woken = r->wait.due == DUE_MOVED;
 
+	if (s->as_kurrentdb && s->is_caught_up && s->is_confirmed)
+		s->is_live = true;
 	s->is_caught_up = s->starts_over = s->may_be_lost = s->is_doubtful =
 	    false;
 	while (s->newest > 0 && steps-- > 0)
@@ -195,6 +204,28 @@ subscriber_read(struct request *r, struct subscriber *s)
 	else
 		s->idle_reads = 0;
 	return true;
+}
+
+struct tombstone {
+	struct slice stream;
+	struct page *page;
+};
+
+static enum err
+find_tombstone(struct txn *tx, void *arg)
+{
+	const struct tombstone *t = arg;
+
+	page_reset(t->page);
+	return stream_tombstone(tx, t->stream, t->page);
+}
+
+enum err
+subscriber_read_tombstone(struct request *r, const struct subscriber *s)
+{
+	struct tombstone t = {s->stream, r->page};
+
+	return run_read(r->server->store, find_tombstone, &t);
 }
 
 static int64_t

@@ -4,6 +4,10 @@
  * A place is an event's number in a stream, or its position in $all.  One that
  * lies beyond the last event may be lost, as after a backup was restored: its
  * subscriber would silently miss every event up to it.
+ *
+ * A subscriber of gRPC or TCP is live once it has caught up.  From then on it
+ * gets every event, even if a deletion or $maxCount hides that before it is
+ * read.
  */
 #ifndef FCGI_SERVICE_SUBSCRIBER_H
 #define FCGI_SERVICE_SUBSCRIBER_H
@@ -35,9 +39,11 @@ struct subscriber {
 	int64_t after; /* the subscriber's place; it advances with each read */
 	/*
 	 * What becomes of a lost place.  True: the subscriber starts over.
-	 * False: it keeps the place if it is confirmed, and otherwise fails.
+	 * False: it keeps the place, except that in $all it fails unless it is
+	 * confirmed.  Positions there may be those of another server.
 	 */
 	bool may_start_over;
+	bool as_kurrentdb; /* it becomes live, and follows any link */
 	bool is_confirmed; /* the client knows that it has subscribed */
 	int64_t newest;    /* start this many events before SUBSCRIBER_END */
 	int64_t wake_ms, end_ms; /* when to run anyway, and to end; 0: never */
@@ -52,6 +58,7 @@ struct subscriber {
 	bool may_be_lost;  /* a replica cannot tell yet whether the place is */
 	bool is_doubtful;  /* so the subscriber must not be confirmed yet */
 
+	bool is_live;            /* it has caught up before */
 	int64_t page_from;       /* where the last read began */
 	int64_t next_back;       /* where the search for the newest goes on */
 	unsigned int idle_reads; /* in a row, that found nothing */
@@ -72,6 +79,12 @@ bool subscriber_read(struct request *, struct subscriber *);
  * has failed or must end.  It has a place: see streaming.h.
  */
 void subscriber_send(struct request *, struct subscriber *);
+
+/*
+ * After ERR_DELETED: read the stream's tombstone into the request's page, as
+ * its only entry.  ERR_NO_EVENT: it has none, as a metastream.
+ */
+enum err subscriber_read_tombstone(struct request *, const struct subscriber *);
 
 /* The place of an event that was read. */
 int64_t subscriber_place(const struct subscriber *, const struct entry *);

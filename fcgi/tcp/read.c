@@ -38,16 +38,16 @@ bool
 tcp_read_filter(const Pb__TcpFilter *m, struct filter *f, struct page *pg,
     char why[PATTERN_WHY_SIZE])
 {
+	static const struct expression everything = {.regex = {"^", 1}};
 	struct expression x = {.is_of_type = m != NULL && m->is_of_type};
 	struct slice *texts;
 	void *room;
 	size_t i;
 
-	if (m == NULL || m->n_texts == 0 ||
-	    page_alloc(pg, m->n_texts * sizeof(*texts), &room) != ERR_OK) {
-		snprintf(why, PATTERN_WHY_SIZE,
-		    "The filter has neither a regular expression nor "
-		    "prefixes.");
+	if (m == NULL || m->n_texts == 0)
+		return expression_to_filter(&everything, f, why);
+	if (page_alloc(pg, m->n_texts * sizeof(*texts), &room) != ERR_OK) {
+		snprintf(why, PATTERN_WHY_SIZE, "The filter is too large.");
 		return false;
 	}
 	texts = room;
@@ -182,7 +182,8 @@ tcp_read_decode(struct tcp_read *t, const struct relay *m, struct page *pg)
 	bool is_read;
 
 	*t = (struct tcp_read){.request = *m,
-	    .reading = {.source.filter = &t->filter,
+	    .reading = {
+		.source = {.filter = &t->filter, .follows_any_link = true},
 		.is_back = m->command == TCP_READ_STREAM_BACK ||
 			   m->command == TCP_READ_ALL_BACK ||
 			   m->command == TCP_READ_FILTERED_BACK,

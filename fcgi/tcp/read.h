@@ -52,7 +52,7 @@ void tcp_read_fini(struct tcp_read *);
 
 /*
  * Fill a whole filter, as expression_to_filter() does; the page is room for
- * that.
+ * that.  One without any text takes every event.
  */
 bool tcp_read_filter(const Pb__TcpFilter *, struct filter *, struct page *,
     char why[PATTERN_WHY_SIZE]);

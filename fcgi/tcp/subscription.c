@@ -148,6 +148,7 @@ begin_subscription(struct request *r)
 	    .options = {.resolve_links = m->resolve_links, .min_position = -1},
 	    .max_events = SUBSCRIBER_PAGE,
 	    .max_bytes = PAGE_BYTES,
+	    .as_kurrentdb = true,
 	    .after = request.note != 0 ? t->checkpoint : SUBSCRIBER_END,
 	    .is_confirmed = request.note != 0,
 	    .print = print_page};
@@ -157,17 +158,6 @@ begin_subscription(struct request *r)
 		t->window = m->checkpoint_interval;
 	return tcp_read_filter(m->filter, &t->filter, r->page, why) ||
 	       fail_because(r, ERR_INVALID, why);
-}
-
-/* A run_body_f, with the request. */
-static enum err
-find_tombstone(struct txn *tx, void *request)
-{
-	struct request *r = request;
-	const struct subscriber *s = r->context;
-
-	page_reset(r->page);
-	return stream_tombstone(tx, s->stream, r->page);
 }
 
 /*
@@ -184,7 +174,7 @@ report_deleted(struct request *r, const struct subscriber *s)
 	if (!s->is_confirmed)
 		print_confirmation(r, (struct relay){.command = TCP_SUBSCRIBED},
 		    EVENT_NUMBER_TOMB);
-	else if ((e = run_read(r->server->store, find_tombstone, r)) == ERR_OK)
+	else if ((e = subscriber_read_tombstone(r, s)) == ERR_OK)
 		print_event(r, (struct relay){.command = TCP_EVENT},
 		    page_entry(r->page, 0));
 	else if (e == ERR_NO_EVENT) /* the metadata of such a stream has none */

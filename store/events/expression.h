@@ -4,13 +4,11 @@
  * of several texts.
  *
  * Where that comes to a list of names and beginnings, as ^(order-|bill-) and
- * ^abc$ do, the filter has the list, and with it the indexes.  A line end
+ * ^abc$ do, the filter has the list, which is faster to match.  A line end
  * behind a name, which .NET's $ passes over, is not looked for then.
  *
- * Such a filter takes from $all what the server has for itself, and links, too.
- * But types that are named, or begin somehow, are those of ordinary streams,
- * unless one begins with $; and in streams that are named so, links stand that
- * led somewhere when they were written.
+ * Such a filter selects from all that $all has, including links and system
+ * streams.  Whether that covers hidden events depends on the reader's rights.
  */
 #ifndef STORE_EVENTS_EXPRESSION_H
 #define STORE_EVENTS_EXPRESSION_H

@@ -185,14 +185,13 @@ filter_takes_stream(const struct filter *f, struct slice name, size_t *cost)
 }
 
 static bool
-names_system(const struct filter *f, const struct filter_list *l)
+names_system(const struct filter_list *l)
 {
 	struct slice rest = filter_list_text(l);
 	struct filter_name name;
 
 	while (filter_next(&rest, &name))
-		if (slice_starts(name.text, "$") ||
-		    (f->with_system && name.text.n == 0))
+		if (slice_starts(name.text, "$"))
 			return true;
 	return false;
 }
@@ -200,6 +199,6 @@ names_system(const struct filter *f, const struct filter_list *l)
 bool
 filter_takes_system(const struct filter *f)
 {
-	return (f->with_system && f->types.n == 0 && f->streams.n == 0) ||
-	       names_system(f, &f->types) || names_system(f, &f->streams);
+	return f->with_system || names_system(&f->types) ||
+	       names_system(&f->streams);
 }

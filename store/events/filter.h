@@ -36,7 +36,7 @@ struct filter {
 	struct filter_list types, streams;
 	struct pattern *type_pattern, *stream_pattern; /* NULL: there is none */
 	int64_t since;    /* ticks: nothing from before; 0: all */
-	bool with_system; /* of $all: see filter_takes_system() */
+	bool with_system; /* it is an expression: see expression.h */
 };
 
 /*
@@ -74,9 +74,8 @@ enum err filter_takes_stream(
 bool filter_takes(const struct filter_list *, struct slice name);
 
 /*
- * Whether it takes what the server has for itself in $all: if one of its names
- * begins with $.  One that is with_system has it as well if it has no names, or
- * one that stands for all.
+ * Whether it takes system streams and links from $all: if it is with_system, or
+ * one of its names begins with $.
  */
 bool filter_takes_system(const struct filter *);
 

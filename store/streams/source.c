@@ -7,6 +7,7 @@
 #include "store/events/filter.h"
 #include "store/events/page.h"
 #include "store/streams/access.h"
+#include "store/streams/link.h"
 #include "store/streams/source.h"
 #include "store/streams/source_kind.h"
 
@@ -24,7 +25,7 @@ source_open(struct txn *tx, struct source *s)
 	enum err found;
 	size_t i = 0;
 
-	s->was_denied = false;
+	s->was_denied = s->is_deleted = false;
 	if (s->filter == NULL)
 		s->filter = &everything;
 	s->stream.first = s->stream.oldest = 0;
@@ -64,6 +65,61 @@ may_read_target(struct txn *tx, void *arg, struct stream *target)
 }
 
 /*
+ * Read a link's target through a source of its own, which may be an index.  The
+ * target is left as the page's last entry.
+ */
+static enum err
+read_target(
+    struct txn *tx, struct source *s, struct entry *link, struct page *pg)
+{
+	struct source target = {.name = link->target_stream, .who = s->who};
+	const char *why;
+	enum err e;
+
+	if (!name_check(target.name, &why) || slice_is(target.name, "$all"))
+		return ERR_NO_STREAM;
+	s->stream.is_public = false;
+	if ((e = source_open(tx, &target)) != ERR_OK)
+		return e;
+	if (link->target_number == LINK_NEWEST)
+		link->target_number = target.stream.last;
+	return source_event(tx, &target, link->target_number, pg);
+}
+
+/* Whether stream_resolve() left a link that KurrentDB would try to resolve. */
+static bool
+is_left_over(struct entry *entry)
+{
+	struct index_name index;
+
+	if (entry->link == LINK_NONE)
+		return link_parse_leniently(&entry->event,
+		    &entry->target_number, &entry->target_stream);
+	return entry->link == LINK_BROKEN &&
+	       index_name_parse(entry->target_stream, &index);
+}
+
+static enum err
+follow_left_over(struct txn *tx, struct source *s, struct page *pg, size_t i)
+{
+	struct entry link = *page_entry(pg, i);
+	enum err e = read_target(tx, s, &link, pg);
+
+	link.link = e == ERR_OK ? LINK_RESOLVED : LINK_BROKEN;
+	if (e == ERR_OK) {
+		link.target = page_entry(pg, page_count(pg) - 1)->event;
+		link.via_stream = link.stream;
+		link.via = link.event;
+		page_drop_last(pg, 1);
+	}
+	*page_entry(pg, i) = link;
+	return e == ERR_NO_STREAM || e == ERR_DELETED || e == ERR_DENIED ||
+		       e == ERR_NO_EVENT
+		   ? ERR_OK
+		   : e;
+}
+
+/*
  * A link whose target the reader may not read looks like a link to nothing.  If
  * the whole page were refused, whoever may write links could close it to
  * others.
@@ -71,7 +127,13 @@ may_read_target(struct txn *tx, void *arg, struct stream *target)
 enum err
 source_follow(struct txn *tx, struct source *s, struct page *pg)
 {
-	return stream_resolve(tx, pg, may_read_target, s);
+	enum err e = stream_resolve(tx, pg, may_read_target, s);
+	size_t i, n = s->follows_any_link ? page_count(pg) : 0;
+
+	for (i = 0; i < n && e == ERR_OK; i++)
+		if (is_left_over(page_entry(pg, i)))
+			e = follow_left_over(tx, s, pg, i);
+	return e;
 }
 
 enum err

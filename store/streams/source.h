@@ -16,6 +16,7 @@
 #include "store/base/slice.h"
 #include "store/events/index_name.h"
 #include "store/streams/stream.h"
+#include "store/streams/view.h"
 
 struct entry;
 struct filter;
@@ -37,6 +38,13 @@ struct source {
 	const struct identity *who;
 	const struct filter *filter; /* NULL: takes all */
 	bool follows_links;          /* shows what they lead to */
+	bool follows_any_link; /* also those that only KurrentDB resolves: see
+				  link_parse_leniently() */
+	/*
+	 * The reader was subscribed when the events that it asks for were
+	 * written, so it gets them even if they have been hidden since.
+	 */
+	bool is_live;
 	bool is_ordinary; /* of $all: no links, nor what the server has for
 			     itself; a filter that names such has them */
 
@@ -47,9 +55,11 @@ struct source {
 				 is_public: so far, everybody would have been
 				 shown the same */
 	struct index_name index;
-	int64_t beyond;  /* the place behind them */
-	uint64_t end;    /* the position that ends what is shown */
-	bool was_denied; /* a link led to what the reader may not read */
+	enum view_scope scope; /* of $all through a filter */
+	bool is_deleted;       /* a live reader's stream has a tombstone */
+	int64_t beyond;        /* the place behind them */
+	uint64_t end;          /* the position that ends what is shown */
+	bool was_denied;       /* a link led to what the reader may not read */
 };
 
 /*

@@ -17,7 +17,6 @@ struct walk {
 	struct view view;
 	struct index_merge indexes; /* none: all rows are looked at */
 	bool with_system;
-	bool finds_links; /* behind the entries that the indexes have */
 	struct all_row rows[ROWS];
 };
 
@@ -31,6 +30,36 @@ is_all(struct source *s, enum err found)
 {
 	(void)found;
 	return slice_is(s->name, "$all");
+}
+
+static bool
+names_tombstones(const struct filter *filter)
+{
+	struct slice rest = filter_list_text(&filter->types);
+	struct filter_name name;
+
+	while (filter_next(&rest, &name))
+		if (slice_is(name.text, "$streamDeleted"))
+			return true;
+	return false;
+}
+
+/*
+ * An expression selects from all that $all has, for those who may read $all.
+ * For the others it selects from the streams that they may read.
+ */
+static enum err
+open_for_expression(struct txn *tx, struct source *s)
+{
+	enum err e = access_read(tx, s->who, &s->stream);
+
+	s->scope = VIEW_ALL;
+	if (e != ERR_DENIED)
+		return e;
+	s->scope = s->is_live ? VIEW_HIDDEN : VIEW_TOMBSTONES;
+	e = access_read_chosen(s->who, &s->stream);
+	s->stream.is_public = false;
+	return e;
 }
 
 /*
@@ -54,6 +83,9 @@ open_all(struct txn *tx, struct source *s, enum err found)
 	s->beyond = (int64_t)s->end;
 	st->first = (int64_t)begin;
 	st->last = (int64_t)s->end - 1;
+	if (s->filter->with_system)
+		return open_for_expression(tx, s);
+	s->scope = names_tombstones(s->filter) ? VIEW_TOMBSTONES : VIEW_STREAMS;
 	if (filter_chooses(s->filter))
 		return access_read_chosen(tx, s->who, st);
 	return access_read(tx, s->who, st);
@@ -96,7 +128,10 @@ choose_categories(struct index_merge *m, const struct filter_list *streams)
 	return m->n > 0;
 }
 
-/* Indexes that do not reach to the end are of no use. */
+/*
+ * Indexes are of no use if they do not reach to the end, or if the reader wants
+ * what they lack: system streams, tombstones and links.
+ */
 static enum err
 choose_indexes(struct walk *w)
 {
@@ -108,8 +143,6 @@ choose_indexes(struct walk *w)
 	    !(choose_types(&w->indexes, &filter->types) ||
 		choose_categories(&w->indexes, &filter->streams)))
 		w->indexes.n = 0;
-	w->finds_links =
-	    w->indexes.n > 0 && filter->with_system && filter->types.n == 0;
 	return e;
 }
 
@@ -133,14 +166,6 @@ read_rows(struct walk *w, const struct source_walk *a, size_t *n)
 	return e;
 }
 
-/* One that the category's index lacks is not shown without that either. */
-static bool
-shows_link(const struct walk *w, const struct event *ev)
-{
-	return w->with_system || (w->source->filter->with_system &&
-				     (ev->flags & EVENT_LINK_COUNTS) != 0);
-}
-
 /* ERR_NO_EVENT: it is not shown, and counts as passed over. */
 static enum err
 find_event(struct walk *w, const struct all_row *row, struct found *f)
@@ -154,25 +179,12 @@ find_event(struct walk *w, const struct all_row *row, struct found *f)
 		s->is_shown = false;
 	f->stream = s->name;
 	e = view_event(&w->view, s, row->number, &f->event);
-	if (e != ERR_OK || (f->event.position == row->position &&
-			       (!slice_is(f->event.type, LINK_TYPE) ||
-				   shows_link(w, &f->event))))
+	if (e != ERR_OK ||
+	    (f->event.position == row->position &&
+		(w->with_system || !slice_is(f->event.type, LINK_TYPE))))
 		return e;
 	w->view.passed++;
 	return ERR_NO_EVENT;
-}
-
-/*
- * The entry of a link in its category names the event it leads to; the link
- * itself stands in $all.
- */
-static enum err
-find_link(struct walk *w, const struct all_row *entry, struct found *f)
-{
-	struct all_row row;
-	enum err e = tbl_all_get(w->view.tx, entry->position, &row);
-
-	return e == ERR_OK ? find_event(w, &row, f) : e;
 }
 
 static enum err
@@ -182,8 +194,6 @@ show_row(struct walk *w, const struct all_row *row)
 	struct entry *entry;
 	enum err e = find_event(w, row, &f);
 
-	if (e == ERR_NO_EVENT && w->finds_links)
-		e = find_link(w, row, &f);
 	if (e != ERR_OK)
 		return e == ERR_NO_EVENT ? ERR_OK : e;
 	if ((e = page_add(w->view.page, &entry)) != ERR_OK)
@@ -232,14 +242,22 @@ read_chosen(
     struct txn *tx, struct source *s, struct source_walk *a, struct page *pg)
 {
 	struct walk w = {.source = s,
-	    .view = {.tx = tx, .who = s->who, .filter = s->filter, .page = pg},
+	    .view = {.tx = tx,
+		.who = s->who,
+		.filter = s->filter,
+		.scope = s->scope,
+		.page = pg},
 	    .with_system = filter_takes_system(s->filter)};
 	size_t most = page_count(pg) + a->n;
+	int64_t begin = a->next;
 	enum err e = choose_indexes(&w);
 
 	while (e == ERR_OK && source_walk_is_within(s, a) &&
 	       page_count(pg) < most && w.view.passed <= a->most_hidden)
 		e = walk_rows(&w, a, most);
+	/* The names of streams that were passed over may fill the page. */
+	if (e == ERR_TOO_LARGE && s->filter->with_system && a->next != begin)
+		e = ERR_OK;
 	a->is_whole = w.view.passed == 0;
 	if (w.view.not_for_all)
 		s->stream.is_public = false;
@@ -257,7 +275,7 @@ may_see(struct txn *tx, void *arg, struct slice name)
 	struct stream st;
 	enum err e;
 
-	if (!name_is_account(name_is_meta(name) ? name_base(name) : name))
+	if (!view_needs_right(name))
 		return ERR_OK;
 	s->stream.is_public = false;
 	e = access_lookup(tx, s->who, name, &st);

@@ -2,6 +2,7 @@
 
 #include <stdlib.h>
 
+#include "store/bdb/tbl_streams.h"
 #include "store/events/filter.h"
 #include "store/events/page.h"
 #include "store/streams/access.h"
@@ -30,6 +31,28 @@ is_stream(struct source *s, enum err found)
 	return true;
 }
 
+/*
+ * Show every event that is still stored.  A stream's tombstone does not end its
+ * metastream for a live reader: nothing more comes there.
+ */
+static enum err
+show_hidden(struct txn *tx, struct source *s, enum err found)
+{
+	struct stream *st = &s->stream;
+	struct stream_record record;
+	enum err e;
+
+	s->is_deleted = found == ERR_DELETED && !name_is_meta(s->name);
+	st->oldest = INT64_MIN;
+	if (st->last == EVENT_NUMBER_NONE)
+		return s->is_deleted ? ERR_DELETED : ERR_NO_STREAM;
+	if (st->first == 0)
+		return ERR_OK;
+	if ((e = tbl_streams_get(tx, s->name, &record)) == ERR_OK)
+		st->first = record.first;
+	return e;
+}
+
 static enum err
 open_stream(struct txn *tx, struct source *s, enum err found)
 {
@@ -41,8 +64,9 @@ open_stream(struct txn *tx, struct source *s, enum err found)
 	s->beyond = st->first > st->last ? st->first : st->last + 1;
 	if (s->filter->since > st->oldest)
 		st->oldest = s->filter->since;
-	e = access_read(tx, s->who, st);
-	return e != ERR_OK ? e : found;
+	if ((e = access_read(tx, s->who, st)) != ERR_OK)
+		return e;
+	return s->is_live ? show_hidden(tx, s, found) : found;
 }
 
 /* Written so that nothing overflows near the greatest number. */

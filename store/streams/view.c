@@ -8,11 +8,43 @@
 #include "store/streams/source.h"
 #include "store/streams/view.h"
 
+static void
+show_from(struct view_source *s, int64_t first)
+{
+	s->is_shown = true;
+	s->first = first;
+	s->last = EVENT_NUMBER_TOMB;
+	s->oldest = INT64_MIN;
+}
+
+/* Find which events of a stream the reader's rights and scope cover. */
+static enum err
+find_limits(struct view *v, struct view_source *s)
+{
+	struct stream found;
+	enum err e;
+
+	found.first = found.oldest = 0;
+	e = access_lookup(v->tx, v->who, s->name, &found);
+	if (!found.is_public)
+		v->not_for_all = true;
+	if (e != ERR_OK && e != ERR_NO_STREAM && e != ERR_DELETED)
+		return e == ERR_DENIED ? ERR_OK : e;
+	s->is_shown = e == ERR_OK;
+	s->first = found.first;
+	s->last = found.last;
+	s->oldest = found.oldest;
+	if (v->scope >= VIEW_HIDDEN)
+		show_from(s, 0);
+	else if (v->scope == VIEW_TOMBSTONES && e == ERR_DELETED)
+		show_from(s, EVENT_NUMBER_TOMB);
+	return ERR_OK;
+}
+
 static enum err
 look_at(struct view *v, struct view_source *s)
 {
 	char raw[STREAM_MAX_META_NAME];
-	struct stream found;
 	size_t n;
 	enum err e = tbl_streams_name(v->tx, s->id, raw, &n);
 
@@ -24,17 +56,17 @@ look_at(struct view *v, struct view_source *s)
 		return e == ERR_NO_EVENT ? ERR_OK : e;
 	if ((e = page_copy(v->page, slice(raw, n), &s->name)) != ERR_OK)
 		return e;
-	found.first = found.oldest = 0;
-	e = access_lookup(v->tx, v->who, s->name, &found);
-	if (!found.is_public)
-		v->not_for_all = true;
-	s->is_shown = e == ERR_OK;
-	s->first = found.first;
-	s->last = found.last;
-	s->oldest = found.oldest;
-	return e == ERR_NO_STREAM || e == ERR_DELETED || e == ERR_DENIED
-		   ? ERR_OK
-		   : e;
+	if (v->scope != VIEW_ALL || view_needs_right(s->name))
+		return find_limits(v, s);
+	v->not_for_all = true;
+	show_from(s, 0);
+	return ERR_OK;
+}
+
+bool
+view_needs_right(struct slice name)
+{
+	return name_is_account(name_is_meta(name) ? name_base(name) : name);
 }
 
 enum err

@@ -1,8 +1,7 @@
 /*
  * view - what a reader is shown of events that stand in many streams.
  *
- * An event is shown if its stream is there, shows it and may be read, and if
- * the reader's filter takes it.
+ * An event is shown if it lies in the reader's scope, and the filter takes it.
  */
 #ifndef STORE_STREAMS_VIEW_H
 #define STORE_STREAMS_VIEW_H
@@ -20,6 +19,14 @@ struct identity;
 struct page;
 struct txn;
 
+/* Each scope includes those before it. */
+enum view_scope {
+	VIEW_STREAMS,    /* what the streams show that the reader may read */
+	VIEW_TOMBSTONES, /* their tombstones */
+	VIEW_HIDDEN,     /* their deleted and truncated events */
+	VIEW_ALL         /* all other streams, except for accounts */
+};
+
 /* What is known of a stream that events are of. */
 struct view_source {
 	uint64_t id;       /* 0: of none yet */
@@ -34,11 +41,18 @@ struct view {
 	struct txn *tx;
 	const struct identity *who;
 	const struct filter *filter;
+	enum view_scope scope;
 	struct page *page;
 	bool not_for_all; /* out: others may be shown something else */
 	size_t passed;    /* out: see source.h */
 	struct view_source sources[VIEW_SOURCES];
 };
+
+/*
+ * Whether the right to read $all is not enough for a stream's events.  Those of
+ * an account have the hash of its password.
+ */
+bool view_needs_right(struct slice name);
 
 /* What holds of a stream, until the next call. */
 enum err view_source(struct view *, uint64_t id, struct view_source **);

@@ -10,6 +10,18 @@
 /* Of a stream: events that are looked at for one reading, hidden or not. */
 #define MOST_LOOKED_AT 4096
 
+/* A group's own acl does not open the hidden events of $all. */
+static enum err
+limit_scope(struct origin *o)
+{
+	enum err e = access_read(o->tx, o->who, &o->source.stream);
+
+	if (e != ERR_DENIED)
+		return e;
+	o->source.scope = VIEW_TOMBSTONES;
+	return ERR_OK;
+}
+
 enum err
 origin_open(struct origin *o, struct txn *tx, bool with_right)
 {
@@ -23,6 +35,8 @@ origin_open(struct origin *o, struct txn *tx, bool with_right)
 	    .filter = o->filter,
 	    .is_ordinary = true};
 	e = source_open(tx, s);
+	if (e == ERR_OK && with_right && s->scope == VIEW_ALL)
+		e = limit_scope(o);
 	o->last = e == ERR_OK ? s->stream.last : -1;
 	s->who = identity_server();
 	s->follows_links = o->resolves_links || origin_is_index(o);

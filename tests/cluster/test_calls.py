@@ -157,7 +157,7 @@ def test_a_place_behind_all_events_is_refused_at_any_node(lab):
         with connected(node) as client:
             client.append("short", event())
             with pytest.raises(grpc.RpcError) as caught:
-                next(client.call_read(read_request("short", start=100)))
+                next(client.call_read(read_request(None, start=10**12, prefix=["short"])))
             assert caught.value.code() == grpc.StatusCode.OUT_OF_RANGE
 
 

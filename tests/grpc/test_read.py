@@ -83,9 +83,10 @@ def test_a_read_of_hidden_events_tells_the_first_that_is_shown(client):
     write(client, stream, 5)
     client.append(f"$${stream}", event(b'{"$maxCount": 2}', "$metadata"),
                   headers=SIGNED_IN)
-    messages = client.read(stream, back=True, start=1)
-    assert kinds(messages) == ["first_number", "last_number"]
-    assert (messages[0].first_number, messages[1].last_number) == (3, 4)
+    assert kinds(client.read(stream, back=True, start=1)) == ["last_number"]
+    messages = client.read(stream, count=2, start=1)
+    assert kinds(messages) == ["first_number", "event", "event", "last_number"]
+    assert (messages[0].first_number, messages[-1].last_number) == (3, 4)
 
 
 def test_a_stream_that_is_not_there_is_an_answer(client):
@@ -110,7 +111,6 @@ def test_a_stream_that_is_gone_for_good_is_an_error(client):
     (read_request("a", start="end", back=True), "cannot read backward"),
     (read_request("a", count=1, prefix=["a"]), "when reading $all"),
     (read_request(None, count=1, regex="(a"), "regular expression"),
-    (read_request(None, count=1, prefix=[]), "neither"),
     (read_request("", count=1), "name"),
 ])
 def test_what_makes_no_sense_is_refused_with_a_reason(client, request_of, why):
@@ -262,3 +262,11 @@ def test_a_stream_deleted_amid_a_read_is_told(client):
     first = next(messages)
     client.delete(stream)
     assert kinds([first, *messages])[-1] == "not_found"
+
+
+def test_an_empty_uuid_option_means_structured(client):
+    stream = new_name()
+    write(client, stream, 1)
+    request = read_request(stream, count=1)
+    request.options.uuid_form.ClearField("text")
+    assert next(client.call_read(request)).event.event.id.HasField("bits")

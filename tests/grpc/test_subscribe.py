@@ -79,10 +79,17 @@ def test_a_stream_that_is_not_there_yet(client, start, first):
         assert s.data() == str(first).encode()
 
 
-def test_a_place_behind_all_events_is_refused(client):
+def test_a_number_behind_the_last_is_waited_for(client):
     stream = new_name()
-    client.append(stream, event())
-    s = client.call_read(read_request(stream, start=7))
+    client.append(stream, event(b"0"))
+    with Subscription(client, stream, start=2) as s:
+        assert s.next("caught_up").number == 2
+        client.append(stream, event(b"1"), event(b"2"), event(b"3"))
+        assert s.data() == b"3"
+
+
+def test_a_position_behind_all_events_is_refused(client):
+    s = client.call_read(read_request(None, start=10**12), SIGNED_IN)
     with pytest.raises(grpc.RpcError) as caught:
         next(s)
     assert caught.value.code() == grpc.StatusCode.OUT_OF_RANGE
@@ -126,6 +133,7 @@ def test_it_ends_when_its_stream_is_gone_for_good(client):
     with Subscription(client, stream) as s:
         s.next("caught_up")
         client.delete(stream, method="Tombstone")
+        assert s.next().event.number == 2**63 - 1
         error = s.error()
     assert error.code() == grpc.StatusCode.FAILED_PRECONDITION
     assert trailers(error)["exception"] == "stream-deleted"

@@ -208,6 +208,8 @@ def test_the_methods_are_those_that_a_node_has(node, path):
 def test_the_types_are_those_that_a_node_gives(node, path):
     responses = DOCUMENT["paths"][path]["get"]["responses"]
     where = fill_in(node, path)
+    if "/filtered" in path:
+        where += "?exclude-system-events=true"
     for name in resolve(responses.get("200", {})).get("content", {}):
         method = "HEAD" if name == "text/event-stream" else "GET"  # no end
         answer = node.request(method, where, headers={"Accept": name, **ADMIN})

@@ -265,22 +265,17 @@ prefixes_may_be_many_and_long(void **state)
 }
 
 static void
-the_servers_own_is_taken_unless_it_is_left_out(void **state)
+every_expression_sees_system_streams(void **state)
 {
-	static const struct {
-		const char *regex;
-		bool takes_system;
-	} cases[] = {{"^", true}, {"^[^$].*", true}, {"^\\$a", true},
-	    {"^(a|\\$b)$", true}, {"^a", false}, {"^(a|b)$", false}};
+	static const char *const cases[] = {"^", "^[^$].*", "^a", "^(a|b)$"};
 	struct filter f;
 	char why[PATTERN_WHY_SIZE];
 	size_t i;
 
 	(void)state;
 	for (i = 0; i < COUNT(cases); i++) {
-		assert_true(is_understood(cases[i].regex, &f, why));
-		assert_int_equal(
-		    filter_takes_system(&f), cases[i].takes_system);
+		assert_true(is_understood(cases[i], &f, why));
+		assert_true(filter_takes_system(&f));
 		filter_fini(&f);
 	}
 }
@@ -298,7 +293,7 @@ main(void)
 	    cmocka_unit_test(a_regex_has_an_end),
 	    cmocka_unit_test(a_prefix_is_a_text_as_it_is),
 	    cmocka_unit_test(prefixes_may_be_many_and_long),
-	    cmocka_unit_test(the_servers_own_is_taken_unless_it_is_left_out),
+	    cmocka_unit_test(every_expression_sees_system_streams),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

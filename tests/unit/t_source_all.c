@@ -105,17 +105,15 @@ an_index_tells_the_same_as_a_look_at_all(void **state)
 
 	fill(f);
 	for (round = 0; round < 2; round++) {
-		for (i = 0; i < 4 * COUNT(pairs); i++) {
-			const char *const *p = pairs[i / 4];
+		for (i = 0; i < 2 * COUNT(pairs); i++) {
+			const char *const *p = pairs[i / 2];
 
 			want(&by_index, p[0], p[1]);
-			by_index.filter.with_system = i % 4 > 1;
 			read_through(f, &by_index, i % 2 == 1);
 			want(&by_all, p[2], p[3]);
-			by_all.filter.with_system = i % 4 > 1;
 			read_through(f, &by_all, i % 2 == 1);
 			assert_string_equal(by_index.text, by_all.text);
-			assert_int_equal(by_index.n == 0, i / 4 == 2);
+			assert_int_equal(by_index.n == 0, i / 2 == 2);
 		}
 		fixture_delete(f, "z-3", APPEND_SOFT_DELETE, EXPECT_ANY);
 		fixture_describe(f, "none8", "{\"$maxCount\":2}");
@@ -138,7 +136,7 @@ an_expression_leaves_out_what_it_says(void **state)
 	    {{.regex = {"^\\$", 3}}, " 2 4"},
 	    {{true, .regex = {"^[^$].*", 7}}, " 0 3 4"},
 	    {{true, .regex = {"^(a|\\$>)$", 9}}, " 0 1 3 4"},
-	    {{true, .regex = {"^a$", 3}}, " 0 3"},
+	    {{true, .regex = {"^a$", 3}}, " 0 3 4"},
 	};
 	struct fixture *f = *state;
 	char why[PATTERN_WHY_SIZE];
