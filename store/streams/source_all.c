@@ -57,7 +57,7 @@ open_for_expression(struct txn *tx, struct source *s)
 	if (e != ERR_DENIED)
 		return e;
 	s->scope = s->is_live ? VIEW_HIDDEN : VIEW_TOMBSTONES;
-	e = access_read_chosen(s->who, &s->stream);
+	e = access_read_chosen(tx, s->who, &s->stream);
 	s->stream.is_public = false;
 	return e;
 }
