@@ -80,8 +80,12 @@ enum tcp_command {
 	TCP_IDENTIFIED = 0xf6
 };
 
-/* Flags of a request: its client has event numbers of 32 bits. */
-#define RELAY_NARROW 1u
+/*
+ * Flags of a request: its client has event numbers of 32 bits; a worker has had
+ * this write, and did not answer.
+ */
+#define RELAY_NARROW   1u
+#define RELAY_REPEATED 8u
 /* Flags of an answer: more answers follow; the transaction stays open. */
 #define RELAY_MORE 2u
 #define RELAY_OPEN 4u

@@ -245,12 +245,10 @@ check_names(struct request *r, const struct append *a)
 }
 
 static bool
-check_headers(struct request *r)
+check_headers(struct request *r, struct write_options *o)
 {
-	struct write_options o;
-
-	return options_for_write(r, &o) &&
-	       (o.expected == EXPECT_ANY ||
+	return options_for_write(r, o) &&
+	       (o->expected == EXPECT_ANY ||
 		   fail_because(r, ERR_INVALID,
 		       "A header cannot set the expected version for several "
 		       "streams: give each its own \"expectedVersion\" in the "
@@ -323,15 +321,17 @@ is_of_older_program(const struct request *r)
 }
 
 static void
-leave_list(struct request *r)
+leave_list(struct request *r, const struct write_options *o)
 {
 	struct pending *p = r->pending;
 	struct append *a;
 	struct task *t;
 
 	p->change = (struct change){p->list.appends, p->list.tasks};
-	for (a = p->list.appends; a != NULL; a = a->next)
+	for (a = p->list.appends; a != NULL; a = a->next) {
 		a->who = r->who;
+		a->as_kurrentdb = o->as_kurrentdb;
+	}
 	for (t = p->list.tasks; t != NULL; t = t->next)
 		t->who = r->who;
 	if (is_of_older_program(r)) {
@@ -352,14 +352,15 @@ multi_append_serve(struct request *r)
 {
 	const struct conf *c = r->server->conf;
 	struct pending *p = pending_begin(r);
+	struct write_options o;
 	enum err e;
 
-	if (!check_headers(r) || !http_read_body(r, c->max_body_bytes))
+	if (!check_headers(r, &o) || !http_read_body(r, c->max_body_bytes))
 		return;
 
 	e = append_list_read(&p->list, &p->events, buf_slice(&r->body));
 	if (e == ERR_OK && check_names(r, p->list.appends)) {
-		leave_list(r);
+		leave_list(r, &o);
 		return;
 	}
 	if (e != ERR_OK)

@@ -219,6 +219,17 @@ options_is_conditional(const struct request *r)
 	       request_has(r, HEADER_IF_NONE_MATCH);
 }
 
+static bool
+read_rules(struct request *r, struct write_options *o)
+{
+	struct slice rules = request_query(r, "rules");
+
+	o->as_kurrentdb = slice_is(rules, OPTIONS_KURRENTDB_RULES);
+	return o->as_kurrentdb || rules.n == 0 ||
+	       fail_because(r, ERR_INVALID,
+		   "rules can only be " OPTIONS_KURRENTDB_RULES ".");
+}
+
 bool
 options_for_write(struct request *r, struct write_options *o)
 {
@@ -226,7 +237,7 @@ options_for_write(struct request *r, struct write_options *o)
 
 	*o = (struct write_options){.expected = EXPECT_ANY};
 	return read_expected(r, o) && read_conditions(r, o) &&
-	       check_master(r, &required);
+	       read_rules(r, o) && check_master(r, &required);
 }
 
 bool

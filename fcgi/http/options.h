@@ -13,9 +13,12 @@
 
 #define OPTIONS_MAX_POLL_S 300 /* a longer ES-LongPoll means this */
 
+#define OPTIONS_KURRENTDB_RULES "kurrentdb" /* as the value of ?rules */
+
 struct write_options {
 	int64_t expected; /* ES-ExpectedVersion or If-Match; EXPECT_ANY */
 	bool hard_delete;
+	bool as_kurrentdb; /* ?rules=kurrentdb */
 };
 
 /*

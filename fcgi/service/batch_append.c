@@ -333,7 +333,7 @@ begin_retry(struct batch_append *a)
 	if (!a->was_left ||
 	    (a->result != ERR_NOT_MASTER && a->result != ERR_NOT_ACKED))
 		return false;
-	a->append.is_in_doubt = a->result == ERR_NOT_ACKED;
+	a->append.is_in_doubt |= a->result == ERR_NOT_ACKED;
 	a->result = ERR_NOT_ACKED;
 	return has_time(a);
 }

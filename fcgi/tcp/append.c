@@ -182,6 +182,7 @@ decode_write(struct batch_call *b, struct request *r, struct slice message)
 		decode_commit(r, a, &m);
 	else
 		return fail_because(r, ERR_INVALID, RELAY_MALFORMED);
+	a->append.is_in_doubt = (m.flags & RELAY_REPEATED) != 0;
 	((struct tcp_write *)a)->request =
 	    (struct relay){m.command, m.flags, m.note, slice("", 0)};
 	if (m.command != TCP_TRANSACTION_START &&

@@ -179,10 +179,12 @@ say_message(struct tcp_call *c, const struct relay *m)
 static void
 say_request(struct tcp_call *c, const struct tcp_request *q)
 {
+	unsigned int flags = c->session->is_narrow ? RELAY_NARROW : 0;
+
+	if (c->kind == TCP_CALL_WRITE && c->repeats > 0)
+		flags |= RELAY_REPEATED;
 	fastcgi_add_content(asker_out(&c->asker), FASTCGI_STDIN, q->parts);
-	say_message(c,
-	    &(struct relay){q->command,
-		c->session->is_narrow ? RELAY_NARROW : 0, q->note, q->payload});
+	say_message(c, &(struct relay){q->command, flags, q->note, q->payload});
 }
 
 static void

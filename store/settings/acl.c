@@ -97,9 +97,9 @@ acl_find(struct slice acl, const char *right, struct json_value *list)
 	if (acl.n == 0)
 		return false;
 	for (json_iter_init(&it, object); json_iter_member(&it, &name, &v);)
-		if (json_says(name, slice_str(right))) {
+		if (json_says(name, slice_str(right)) && v.kind != JSON_NULL) {
 			*list = v;
-			found = v.kind != JSON_NULL;
+			found = true;
 		}
 	return found;
 }

@@ -50,7 +50,7 @@ struct append {
 				 known already: it was carried out before */
 	bool has_deletion;    /* who asks has chosen that id */
 	bool was_allowed;     /* who had the right when this was tried before */
-	bool is_in_doubt;     /* a master has had it, and did not answer */
+	bool is_in_doubt;     /* it was sent before, and nobody answered */
 	struct append *next;  /* of the same request; NULL: none */
 
 	/* What came of it. */

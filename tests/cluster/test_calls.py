@@ -44,6 +44,18 @@ def test_a_client_reads_at_any_node_what_it_wrote_there(lab):
                 assert events_of(newest) == [b"%d" % i]
 
 
+def test_a_replica_passes_on_by_which_rules_it_writes(lab):
+    twice, other = event(), event()
+    with connected(lab.followers[0]) as client:
+        with pytest.raises(grpc.RpcError) as caught:
+            client.delete("ruled")
+        assert trailers(caught.value)["exception"] == "wrong-expected-version"
+        written = client.append("ruled", twice, other, twice).appended
+        assert written.number == 2
+        assert client.append("ruled", other, twice).appended.number == 0
+        assert client.append("ruled").appended.position.commit > written.position.commit
+
+
 def test_several_streams_are_written_at_any_node(lab):
     for i, node in enumerate(lab.nodes):
         with connected(node) as client:

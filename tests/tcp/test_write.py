@@ -14,6 +14,7 @@ from events import get, new_name, path
 from tcp import ADMIN, DONE, appending, data_of, event, numbered
 from users import create
 
+REPEATED = 8  # a flag of protocol/relay.h
 ONLY_ADMINS = b'{"$acl": {"$w": "$admins", "$r": "$admins", "$d": "$admins"}}'
 
 
@@ -100,27 +101,58 @@ def test_a_deleted_stream_is_gone_and_can_be_written_again(connection, name):
     assert data_of(connection.read(name).events) == [b"2"]
 
 
+def relay_writes(node, ticket, *writes, flags=0):
+    """Play the gateway: hand a worker these commands with their messages."""
+    relayed = [struct.pack(">BBQ", command, flags, ticket + n) + message.SerializeToString()
+               for n, (command, message) in enumerate(writes)]
+    address, = re.findall(r'"socket" => "(.*)"', (node.data / "run/lighttpd.conf").read_text())
+    with fastcgi.Connection(address + "-0") as worker:
+        worker.socket.sendall(fastcgi.begin() + fastcgi.stream(
+            fastcgi.PARAMS, fastcgi.parameters(
+                "POST", "/rill.Tcp/Write", CONTENT_TYPE="application/grpc", RILL_TWO_WAY=1))
+            + fastcgi.record(fastcgi.PARAMS))
+        worker.socket.recv(1)  # it listens
+        worker.socket.sendall(fastcgi.stream(fastcgi.STDIN, b"".join(
+            struct.pack(">BI", 0, len(each)) + each for each in relayed))
+            + fastcgi.record(fastcgi.STDIN))
+        output = worker.socket.makefile("rb").read()
+    assert b"grpc-status: 0" in output
+    return output
+
+
+def test_a_stream_that_never_existed_can_be_deleted(connection, name):
+    assert connection.delete(name, tcp.NO_STREAM).result == DONE
+
+
+def test_a_retry_after_a_deletion_writes_nothing(connection, name):
+    events = numbered(3)
+    connection.append(name, *events)
+    connection.delete(name, tcp.ANY)
+    done = connection.append(name, events[2], events[0])
+    assert (done.result, done.first, done.last) == (DONE, 2, 0)
+    assert connection.read(name).result == pb.TcpStreamRead.NO_STREAM
+
+
+def test_only_the_gateway_can_repeat_the_append_that_made_a_stream_anew(node, connection, name):
+    """Its client has sent it once, and would take a refusal for the truth."""
+    connection.append(name, event())
+    connection.delete(name, tcp.ANY)
+    anew = event()
+    done = connection.append(name, anew, version=tcp.NO_STREAM)
+    assert connection.append(name, anew, version=tcp.NO_STREAM).result == tcp.WRONG_VERSION
+    assert done.SerializeToString() in relay_writes(
+        node, 1, (tcp.APPEND, appending(name, anew, version=tcp.NO_STREAM)), flags=REPEATED)
+
+
 def test_a_deletion_that_the_gateway_repeats_leaves_what_was_appended_behind_it(
         node, connection, name):
-    """The test plays the gateway, whose worker died before it had answered."""
+    """The gateway's worker died before it had answered."""
     ticket = uuid.uuid4().int >> 65
-    writes = [struct.pack(">BBQ", command, 0, ticket + n) + message.SerializeToString()
-              for n, (command, message) in enumerate([
-                  (tcp.DELETE, pb.TcpStreamChange(stream=name.encode(), expected=tcp.ANY)),
-                  (tcp.APPEND, appending(name, event(b"1")))])]
+    writes = [(tcp.DELETE, pb.TcpStreamChange(stream=name.encode(), expected=tcp.ANY)),
+              (tcp.APPEND, appending(name, event(b"1")))]
     connection.append(name, event(b"0"))
-    address, = re.findall(r'"socket" => "(.*)"', (node.data / "run/lighttpd.conf").read_text())
     for _ in range(2):
-        with fastcgi.Connection(address + "-0") as worker:
-            worker.socket.sendall(fastcgi.begin() + fastcgi.stream(
-                fastcgi.PARAMS, fastcgi.parameters(
-                    "POST", "/rill.Tcp/Write", CONTENT_TYPE="application/grpc", RILL_TWO_WAY=1))
-                + fastcgi.record(fastcgi.PARAMS))
-            worker.socket.recv(1)  # it listens
-            worker.socket.sendall(fastcgi.stream(fastcgi.STDIN, b"".join(
-                struct.pack(">BI", 0, len(each)) + each for each in writes))
-                + fastcgi.record(fastcgi.STDIN))
-            assert b"grpc-status: 0" in worker.socket.makefile("rb").read()
+        relay_writes(node, ticket, *writes)
         assert [(each.event.number, each.event.data)
                 for each in connection.read(name).events] == [(1, b"1")]
 

@@ -56,6 +56,8 @@ sample_make(void **state)
 	    .n = 2,
 	    .who = s->who,
 	    .was_allowed = true,
+	    .as_kurrentdb = true,
+	    .is_in_doubt = true,
 	    .must_live = true};
 	s->change.appends = &s->a;
 	forward_msg_encode(&s->message, &s->change);
@@ -102,6 +104,8 @@ an_append_arrives_as_it_was_sent(void **state)
 	assert_int_equal(a->expected, 17);
 	assert_true(a->was_allowed);
 	assert_true(a->must_live);
+	assert_true(a->as_kurrentdb && a->is_in_doubt);
+	assert_false(a->must_have_existed);
 	assert_true(slice_is(identity_login(a->who), "ann"));
 	assert_true(identity_has_role(a->who, slice_str("editors")));
 	assert_int_equal(a->n, 2);
@@ -209,6 +213,7 @@ an_answer_arrives_as_it_was_sent(void **state)
 	    ERR_WRONG_VERSION, ERR_DELETED, ERR_TOO_LARGE, ERR_BUSY,
 	    ERR_NOT_MASTER, ERR_NO_MASTER, ERR_NOT_ACKED, ERR_DISK_FULL};
 	struct append sent = {.first = 3,
+	    .last = 2,
 	    .current = -1,
 	    .position = 1u << 30,
 	    .has_position = true,
@@ -230,6 +235,7 @@ an_answer_arrives_as_it_was_sent(void **state)
 		    ERR_OK);
 		assert_int_equal(e, outcomes[i]);
 		assert_int_equal(got.first, 3);
+		assert_int_equal(got.last, 2);
 		assert_int_equal(got.current, -1);
 		assert_true(got.position == 1u << 30 && got.has_position);
 		assert_false(got.was_allowed);
