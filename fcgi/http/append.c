@@ -302,7 +302,7 @@ http_append(struct request *r)
 {
 	struct posted w = {.stream = r->args[0]};
 
-	if (!append_check_name(r, w.stream))
+	if (!append_check_url_name(r, w.stream))
 		return;
 	if (!is_batch(r) && !request_has(r, HEADER_ES_EVENT_TYPE)) {
 		fail_titled(r, ERR_INVALID,
@@ -329,7 +329,7 @@ http_append_incoming(struct request *r)
 {
 	struct posted w = {.stream = r->args[0]};
 
-	if (!append_check_name(r, w.stream))
+	if (!append_check_url_name(r, w.stream))
 		return;
 	if (guid_parse(&w.id, r->args[1]) && !guid_is_zero(&w.id))
 		post_events(r, &w);
@@ -346,7 +346,7 @@ http_append_metadata(struct request *r, struct slice metastream)
 	struct slice type =
 	    header_trim(request_header(r, HEADER_ES_EVENT_TYPE));
 
-	if (!append_check_name(r, r->args[0]))
+	if (!append_check_url_name(r, r->args[0]))
 		return;
 	if (type.n > 0 && !slice_is(type, METADATA_TYPE)) {
 		fail_titled(r, ERR_INVALID,
@@ -370,7 +370,7 @@ http_delete_stream(struct request *r)
 	struct append a = {.stream = r->args[0], .who = r->who};
 	struct write_options o;
 
-	if (!append_check_name(r, a.stream) || !options_for_delete(r, &o))
+	if (!append_check_url_name(r, a.stream) || !options_for_delete(r, &o))
 		return;
 	a.kind = o.hard_delete ? APPEND_HARD_DELETE : APPEND_SOFT_DELETE;
 	a.expected = o.expected;

@@ -51,7 +51,7 @@ print_written(struct json_out *o, const struct append *a)
 	json_out_open_item(o, '{');
 	json_out_string_member(o, "stream", a->stream);
 	json_out_int_member(o, "first", a->first);
-	json_out_int_member(o, "currentVersion", a->first + (int64_t)a->n - 1);
+	json_out_int_member(o, "currentVersion", a->last);
 	json_out_close(o, '}');
 }
 
@@ -239,7 +239,8 @@ answer_list(struct request *r, enum err e)
 static bool
 check_names(struct request *r, const struct append *a)
 {
-	while (a != NULL && append_check_list_name(r, a->stream))
+	while (a != NULL && append_check_list_name(r, a->stream) &&
+	       append_check_url_name(r, a->stream))
 		a = a->next;
 	return a == NULL;
 }

@@ -12,20 +12,11 @@
 
 #define INVALID_BODY "Write request body invalid."
 
-/*
- * Only writes refuse . and ..: such a stream that already exists can be read.
- */
 bool
 append_name_is_valid(struct slice stream, const char **why)
 {
-	struct slice name = name_is_meta(stream) ? name_base(stream) : stream;
-
 	*why = "The stream name is empty.";
-	if (stream.n == 0 || !name_check(stream, why))
-		return false;
-	*why = "A stream cannot be named . or .. because browsers and proxies "
-	       "remove these from URLs.";
-	return !slice_is(name, ".") && !slice_is(name, "..");
+	return stream.n > 0 && name_check(stream, why);
 }
 
 bool
@@ -47,6 +38,18 @@ append_check_list_name(struct request *r, struct slice stream)
 		return fail_titled(r, ERR_INVALID, "Invalid stream name",
 		    "$all combines the events of all streams: append to one of "
 		    "those instead.");
+	return append_check_name(r, stream);
+}
+
+bool
+append_check_url_name(struct request *r, struct slice stream)
+{
+	struct slice name = name_is_meta(stream) ? name_base(stream) : stream;
+
+	if (slice_is(name, ".") || slice_is(name, ".."))
+		return fail_titled(r, ERR_INVALID, "Invalid stream name",
+		    "A stream cannot be named . or .. because browsers and "
+		    "proxies remove these from URLs.");
 	return append_check_name(r, stream);
 }
 

@@ -28,6 +28,12 @@ bool append_check_name(struct request *, struct slice stream);
 bool append_check_list_name(struct request *, struct slice stream);
 
 /*
+ * As append_check_name(), for HTTP, which writes to no stream named . or ..
+ * but can read one.
+ */
+bool append_check_url_name(struct request *, struct slice stream);
+
+/*
  * On a replica, wait until a list of appends that the master has written can be
  * read here.  Clients of gRPC and TCP have no other way to read their own
  * writes.

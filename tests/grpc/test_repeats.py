@@ -157,3 +157,18 @@ def test_http_follows_the_rules_for_several_streams(node, client):
 def test_http_refuses_rules_that_it_does_not_know(node):
     answer = http.post(node, http.path(new_name()) + "?rules=mine", [http.event()])
     http.assert_refused(answer, 400, "rules can only be kurrentdb")
+
+
+def test_http_tells_a_reordered_repeat_to_several_streams_a_version_that_exists(node, client):
+    stream = new_name()
+    client.append(stream, *lettered("ab"))
+    events = [http.event(event_id=id_of(each)) for each in "ba"]
+    answer = http.post(node, "/streams", {"append": [{"stream": stream, "events": events}]},
+                       {"Content-Type": http.JSON})
+    assert b'"currentVersion":0' in answer.body.replace(b" ", b"")
+
+
+@pytest.mark.parametrize("way", [by_append, by_batch, by_session])
+def test_a_stream_can_have_a_name_that_no_url_can(node, client, way):
+    assert way(node, client, "..", "a", "no_stream") == 0
+    assert stored(client, "..") == "a"
