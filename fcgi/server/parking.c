@@ -11,6 +11,7 @@
 #include "fcgi/server/request.h"
 #include "fcgi/server/server.h"
 #include "store/base/alloc.h"
+#include "store/base/identity.h"
 #include "store/base/log.h"
 #include "store/base/mutex.h"
 #include "store/node/store.h"
@@ -25,6 +26,7 @@ struct lot {
 	struct mutex mutex;
 	pthread_cond_t due;            /* or empty, and closing */
 	unsigned int taken;            /* places: parked, due, running */
+	unsigned int signed_in;        /* of those, by callers who are */
 	struct request *first, **last; /* the due ones */
 	struct request *spares;
 	unsigned int nspares;
@@ -57,8 +59,14 @@ static bool
 take_place(struct lot *lot, struct request *r)
 {
 	assert(mutex_is_held(&lot->mutex));
-	r->wait.has_place = lot->taken < lot->rules.places;
+	r->wait.is_signed_in = identity_is_signed_in(r->who);
+	r->wait.has_place =
+	    r->wait.is_signed_in
+		? lot->signed_in < lot->rules.places &&
+		      lot->taken < lot->rules.places + lot->rules.reserve
+		: lot->taken < lot->rules.places;
 	lot->taken += r->wait.has_place;
+	lot->signed_in += r->wait.has_place && r->wait.is_signed_in;
 	return r->wait.has_place;
 }
 
@@ -89,6 +97,7 @@ parking_leave_place(struct request *r)
 	lot = lot_of(r);
 	count_places(lot, -1);
 	mutex_lock(&lot->mutex);
+	lot->signed_in -= r->wait.is_signed_in;
 	if (--lot->taken == 0 && lot->closing)
 		pthread_cond_broadcast(&lot->due);
 	mutex_unlock(&lot->mutex);
@@ -331,7 +340,7 @@ parking_new(struct parking **out, struct server *server,
 	p->server = server;
 	for (k = 0; k < PARKING_KINDS; k++) {
 		lot_init(p, k, &rules[k]);
-		places += rules[k].places;
+		places += rules[k].places + rules[k].reserve;
 	}
 	if (lookout_new(&p->lookout, server, places, on_found) != ERR_OK) {
 		parking_free(&p);

@@ -60,9 +60,10 @@ enum due {
 /* What a request waits for, and what came of it. */
 struct waiting {
 	enum parking_kind kind;
-	bool has_place; /* of this kind */
-	bool gives_way; /* it only waits until others have had their turn */
-	bool hears;     /* it is also due when its client says more */
+	bool has_place;    /* of this kind */
+	bool is_signed_in; /* when it took the place */
+	bool gives_way;    /* it only waits until others have had their turn */
+	bool hears;        /* it is also due when its client says more */
 	unsigned int nmarks; /* it is due when one of these has moved: */
 	struct wakeup_mark marks[WAIT_MARKS]; /* taken before the last look */
 	int64_t rests_until;                  /* but not before that */
@@ -87,6 +88,11 @@ struct parking_rules {
 	parking_run_f *run;
 	unsigned int threads; /* at least 1; one alone does all in a row */
 	unsigned int places;
+	/*
+	 * Further places, for signed-in callers while anonymous ones hold some
+	 * of the above.  Neither kind of caller gets more than places.
+	 */
+	unsigned int reserve;
 	unsigned int spares;    /* answered ones to keep for parking_swap() */
 	enum tally_gauge gauge; /* of taken places; TALLY_GAUGES: none */
 };

@@ -1,8 +1,8 @@
 #include "config.h"
 
-#include <inttypes.h>
 #include <stdlib.h>
 
+#include "fcgi/auth/auth.h"
 #include "fcgi/server/callers.h"
 #include "fcgi/server/request.h"
 #include "fcgi/server/server.h"
@@ -77,6 +77,7 @@ struct consumer {
 	uint16_t mark; /* see struct task */
 	struct in_flight *in_flight;
 	size_t n_in_flight, most;
+	int64_t limit;        /* of the group's consumers; 0: none */
 	size_t sent, counted; /* for clients.h: messages by this run, and those
 				 that it in_flight after the last one */
 	size_t sharers;       /* consumers of the group, and ... */
@@ -351,36 +352,23 @@ forget_limit(void *limit)
 	*(int64_t *)limit = 0;
 }
 
-static size_t
-count_consumers(const struct consumer *c)
-{
-	return clients_count_consumers(
-	    c->server->conf->data, c->stream, c->group);
-}
-
 /* Fails unless the group exists and has room for another consumer. */
 static bool
 find_group(struct consumer *c, struct request *r)
 {
-	int64_t limit = 0;
 	struct status_query q = {.stream = c->stream,
 	    .name = c->group,
 	    .who = c->who,
 	    .begin = forget_limit,
 	    .each = note_limit,
-	    .arg = &limit};
+	    .arg = &c->limit};
 	enum err e =
 	    c->group.n == 0 ? ERR_NO_EVENT : submit_query(c->server->store, &q);
 
 	if (e != ERR_OK)
 		return groups_fail(r, c->stream, c->group, e);
-	if (limit > 0 && (int64_t)count_consumers(c) >= limit) {
-		groups_fail(r, c->stream, c->group, ERR_GROUP_FULL);
-		buf_printf(&r->failure.sentence,
-		    "The group's settings allow at most %" PRId64 " consumers.",
-		    limit);
-		return false;
-	}
+	if (!groups_have_room(r, c->stream, c->group, c->limit))
+		return groups_fail_full(r, c->stream, c->group, c->limit);
 	callers_begin(r, &(struct clients_about){.kind = CLIENTS_CONSUMER,
 			     .stream = c->stream,
 			     .group = c->group});
@@ -469,7 +457,8 @@ count_sharers(struct consumer *c)
 	    now - c->sharers_ms < COUNT_MS * (int64_t)c->sharers)
 		return;
 	c->sharers_mark = wakeup_mark(w, buf_slice(&c->names));
-	c->sharers = count_consumers(c);
+	c->sharers =
+	    clients_count_consumers(c->server->conf->data, c->stream, c->group);
 	c->sharers_ms = now;
 }
 
@@ -561,9 +550,10 @@ is_quiet(const struct consumer *c, const struct request *r)
 static bool
 deliver(struct consumer *c, struct request *r)
 {
+	if (!auth_renew(r))
+		return false;
 	identity_free(&c->who);
 	c->who = identity_keep(r->who);
-
 	if (c->stream.n == 0)
 		return true;
 	if (!c->is_counted && c->needs_master && master_is_elsewhere(r, NULL))
@@ -573,6 +563,9 @@ deliver(struct consumer *c, struct request *r)
 	c->is_counted = true;
 	drop_timed_out(c);
 	count_sharers(c);
+	if (!identity_is_signed_in(c->who) && c->limit > 0 &&
+	    (int64_t)c->sharers > c->limit)
+		return groups_fail_full(r, c->stream, c->group, c->limit);
 	c->has_more = false;
 	c->sent = 0;
 	if (c->has_begun && is_quiet(c, r))
@@ -619,6 +612,8 @@ end_call(struct request *r)
 	       decode_message(c, message, pg) == NULL)
 		continue;
 	page_free(&pg);
+	if (auth_is_revoked(r))
+		forget_answers(c);
 	callers_end(r);
 	free_consumer(c);
 }

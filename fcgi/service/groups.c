@@ -70,22 +70,36 @@ groups_list_consumers(const struct request *r, struct clients_list *list)
 	return e;
 }
 
-size_t
-groups_count_rivals(
-    const struct request *r, struct slice stream, struct slice group)
+bool
+groups_have_room(const struct request *r, struct slice stream,
+    struct slice group, int64_t limit)
 {
 	const char *dir = r->server->conf->data;
 	struct clients_list list;
-	size_t i, n = 0;
+	int64_t signed_in = 0;
+	size_t i;
 
+	if (limit == 0 ||
+	    (int64_t)clients_count_consumers(dir, stream, group) < limit)
+		return true;
 	if (!identity_is_signed_in(r->who) ||
 	    clients_list_read(&list, dir) != ERR_OK)
-		return clients_count_consumers(dir, stream, group);
+		return false;
 	for (i = 0; i < list.ncalls; i++)
-		n += clients_consumes(&list.calls[i], stream, group) &&
-		     list.calls[i].who.login[0] != '\0';
+		signed_in += clients_consumes(&list.calls[i], stream, group) &&
+			     list.calls[i].who.login[0] != '\0';
 	clients_list_fini(&list);
-	return n;
+	return signed_in < limit;
+}
+
+bool
+groups_fail_full(
+    struct request *r, struct slice stream, struct slice group, int64_t limit)
+{
+	groups_fail(r, stream, group, ERR_GROUP_FULL);
+	buf_printf(&r->failure.sentence,
+	    "The group's settings allow at most %" PRId64 " consumers.", limit);
+	return false;
 }
 
 /*

@@ -6,6 +6,7 @@
 #define FCGI_SERVICE_GROUPS_H
 
 #include <stdbool.h>
+#include <stdint.h>
 
 #include "store/base/err.h"
 #include "store/base/slice.h"
@@ -34,11 +35,16 @@ bool groups_fail(
 enum err groups_list_consumers(const struct request *, struct clients_list *);
 
 /*
- * How many consumers count against a group's limit when this client joins.
- * Anonymous ones do not if it is signed in: they have to make room.
+ * Whether the client can join a group that allows limit consumers; 0: any
+ * number.  If it is signed in, anonymous consumers do not count: they leave
+ * when they find the group over its limit.
  */
-size_t groups_count_rivals(
-    const struct request *, struct slice stream, struct slice group);
+bool groups_have_room(const struct request *, struct slice stream,
+    struct slice group, int64_t limit);
+
+/* Fail with ERR_GROUP_FULL.  Returns false. */
+bool groups_fail_full(
+    struct request *, struct slice stream, struct slice group, int64_t limit);
 
 /*
  * Complete and check the settings of a task, for protocols that send them as

@@ -185,10 +185,12 @@ answer_write(struct request *r)
 	route_end(r);
 }
 
+/* room: the open files that are left for the reserves. */
 static enum err
-make_parking(struct server *server, const unsigned int places[PARKING_KINDS])
+make_parking(struct server *server, const unsigned int places[PARKING_KINDS],
+    rlim_t room)
 {
-	const struct parking_rules rules[PARKING_KINDS] = {
+	struct parking_rules rules[PARKING_KINDS] = {
 	    [PARKING_POLL] = {.run = run_again,
 		.threads = count_runners(server->conf->threads),
 		.places = places[PARKING_POLL],
@@ -211,7 +213,12 @@ make_parking(struct server *server, const unsigned int places[PARKING_KINDS])
 		.spares = places[PARKING_APPEND],
 		.gauge = TALLY_GAUGES},
 	};
+	enum parking_kind k;
 
+	/* An append needs none: without a place it waits in its thread. */
+	for (k = 0; k < PARKING_KINDS; k++)
+		if (k != PARKING_APPEND)
+			rules[k].reserve = take_room(&room, places[k]);
 	return parking_new(&server->parking, server, rules);
 }
 
@@ -244,7 +251,8 @@ make_places(struct server *server, struct queue **queue, int listen_fd)
 	    count_places("max_waiting", c->max_waiting, room);
 	places[PARKING_LIVE] = count_places(
 	    "max_feeds", c->max_feeds, room - places[PARKING_POLL]);
-	return make_parking(server, places);
+	room -= places[PARKING_POLL] + places[PARKING_LIVE];
+	return make_parking(server, places, room);
 }
 
 /* When the last request has been accepted: have all that wait answered. */

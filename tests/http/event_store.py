@@ -124,6 +124,8 @@ class EventStore:
             context.load_cert_chain(
                 self.certificate, f"{self.certificate}.key")
             if self.handler is not Handler:
+                context.verify_mode = ssl.CERT_OPTIONAL
+                context.load_verify_locations(self.certificate)
                 context.set_alpn_protocols(["h2", "http/1.1"])
             self.server.socket = context.wrap_socket(
                 self.server.socket, server_side=True)

@@ -18,7 +18,7 @@ import h2.connection
 import h2.events
 
 from calls import GOSSIP, STREAMS, pb, stream_name
-from event_store import PLACE, TOMB, EventStore, Handler, bytes_of
+from event_store import LOGIN, PLACE, TOMB, EventStore, Handler, bytes_of
 
 GROUPS = "/event_store.client.persistent_subscriptions.PersistentSubscriptions/"
 PROJECTIONS = "/event_store.client.projections.Projections/"
@@ -240,6 +240,8 @@ class Connection(Handler):
     def do_GET(self):  # pylint: disable=invalid-name
         if self.path.startswith("/streams") and not self.store.has_atom:
             self.answer(404)
+        elif self.path == "/info":
+            self.answer(200, {"esVersion": self.store.version}, "application/json")
         else:
             super().do_GET()
 
@@ -267,6 +269,8 @@ class Connection(Handler):
 
     def serve_call(self, stream):
         (headers, request), body, end = self.calls.pop(stream), b"", Refusal(0)
+        if self.store.certificate and self.connection.getpeercert():
+            headers.setdefault("authorization", LOGIN)  # its own certificate is the administrator's
         head = [(":status", "200"), ("content-type", "application/grpc")]
         try:
             if headers[":method"] != "POST":

@@ -8,7 +8,8 @@ import uuid
 from events import basic
 from node import rillctl
 
-OWN = ("$projections-", "$persistent", "$stats-", "$scavenges", "$migration-")
+OWN = ("$projections-", "$persistent", "$stats-", "$scavenges", "$migration-",
+       "$case-sensitive")
 MADE = ("$users", "$user-admin", "$users-password-notifications")
 
 

@@ -96,6 +96,24 @@ def test_who_has_no_account_stays_outside(node, old):
     assert status_of(node, "/streams/order-1", "bob:pass phrase") == 200
 
 
+def test_a_client_certificate_does_not_make_the_server_look_open(node, tmp_path):
+    with Kurrent(certificate=tmp_path / "own.crt") as old:
+        old.append(**event("$$order-1", 0, "$metadata", {"$acl": {"$r": "$all"}}))
+        address = f"{old.url}?tlsVerifyCert=false&userCertFile={old.certificate}&userKeyFile={old.certificate}.key"
+        status, said = rillctl(node.data / "run/rill.json", "migrate", address, "--closed")
+    assert status == 0, said
+    assert node.request("GET", "/streams/order-1").status == 401
+
+
+def test_names_are_compared_as_on_the_old_server(node, old):
+    old.append(**event("$$order-1", 0, "$metadata", {"$acl": {"$r": "BOB"}}))
+    assert "now case-sensitive" in migrate(node, old)
+    assert status_of(node, "/streams/order-1", "bob:pass phrase") == 401
+    assert node.request("DELETE", "/streams/$case-sensitive", headers=ADMIN).status == 204
+    assert "case-sensitive" not in migrate(node, old)
+    assert status_of(node, "/streams/order-1", "bob:pass phrase") == 200
+
+
 def test_projections_come_along_disabled(node, old):
     old.append(**event("$projections-sums", 0, "$ProjectionUpdated", {
         "handlerType": "JS", "query": "fromAll()", "mode": "Continuous", "enabled": True}))

@@ -18,7 +18,10 @@
 #define GROUPS                                          \
 	"/event_store.client.persistent_subscriptions." \
 	"PersistentSubscriptions/List"
-#define PROJECTIONS "/event_store.client.projections.Projections/Statistics"
+#define PROJECTIONS     "/event_store.client.projections.Projections/Statistics"
+#define EXPORTED_GROUPS "/rill.Export/Groups"
+
+#define FIRST_WITH_GRPC 20 /* the version of Event Store */
 
 /* NULL: there is none to be had. */
 static json_t *
@@ -57,6 +60,35 @@ ctl_asking_is_shut(const struct ctl_http *h)
 	ctl_part_fini(&part);
 	ctl_http_close(&anybody);
 	return e != ERR_OK && e != ERR_NO_STREAM && e != ERR_DELETED;
+}
+
+static void
+ignore_message(void *arg, const void *message)
+{
+	(void)arg;
+	(void)message;
+}
+
+/* By gRPC it is, unless it has a service that only Rill has. */
+bool
+ctl_asking_is_kurrentdb(struct ctl_http *h)
+{
+	const Pb__Nothing nothing = PB__NOTHING__INIT;
+	struct ctl_grpc_question q = {.call.path = EXPORTED_GROUPS,
+	    .request = &nothing.base,
+	    .kind = &pb__export_lines__descriptor,
+	    .each = ignore_message};
+	json_t *info;
+	bool is;
+
+	if (ctl_http_is_grpc(h))
+		return ctl_grpc_ask(h, &q, CTL_ASKING_PATIENCE_MS) != ERR_OK;
+	info = get_document(h, "/info", CTL_ASKING_PATIENCE_MS);
+	is =
+	    json_object_get(info, "rillVersion") == NULL &&
+	    strtol(ctl_text_of(info, "esVersion"), NULL, 10) >= FIRST_WITH_GRPC;
+	json_decref(info);
+	return is;
 }
 
 json_t *
@@ -328,7 +360,7 @@ ctl_asking_exported_groups(
 {
 	const Pb__Nothing nothing = PB__NOTHING__INIT;
 	struct passing p = {.on_line = on_line, .arg = arg};
-	struct ctl_grpc_question q = {.call.path = "/rill.Export/Groups",
+	struct ctl_grpc_question q = {.call.path = EXPORTED_GROUPS,
 	    .request = &nothing.base,
 	    .kind = &pb__export_lines__descriptor,
 	    .each = pass_lines,

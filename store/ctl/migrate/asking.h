@@ -27,6 +27,9 @@
  */
 bool ctl_asking_is_shut(const struct ctl_http *);
 
+/* Whether it is KurrentDB, or Event Store from version 20 on. */
+bool ctl_asking_is_kurrentdb(struct ctl_http *);
+
 /* The data of a stream's newest event; NULL: there is none to be had. */
 struct json_t *ctl_asking_newest(struct ctl_http *, const char *stream);
 

@@ -14,6 +14,7 @@
 #include "store/node/run.h"
 #include "store/streams/access.h"
 #include "store/streams/document.h"
+#include "store/streams/exact_names.h"
 #include "store/streams/stream.h"
 #include "store/upkeep/event_line.h"
 
@@ -124,6 +125,42 @@ ctl_closing_write(struct store *st)
 	buf_fini(&now);
 	if (e != ERR_OK)
 		ctl_text_fail(0, "$settings: %s", err_text(e));
+	return e;
+}
+
+/* A run_body_f.  ERR_NO_STREAM: it was never turned on, nor off. */
+static enum err
+find_case_setting(struct txn *tx, void *unused)
+{
+	struct stream s;
+	enum err e = stream_lookup(tx, slice_str(EXACT_NAMES_STREAM), &s);
+
+	(void)unused;
+	return e == ERR_DELETED ||
+		       (e == ERR_NO_STREAM && s.last != EVENT_NUMBER_NONE)
+		   ? ERR_OK
+		   : e;
+}
+
+enum err
+ctl_closing_keep_case(struct ctl_http *http, struct store *st)
+{
+	const struct own_event own = {.stream = slice_str(EXACT_NAMES_STREAM),
+	    .expected = EXPECT_ANY,
+	    .type = "on",
+	    .data = slice_str("{}"),
+	    .is_json = true};
+	enum err e = run_read(st, find_case_setting, NULL);
+
+	if (e == ERR_NO_STREAM) {
+		if (!ctl_asking_is_kurrentdb(http))
+			return ERR_OK;
+		if ((e = own_event_write(st, &own)) == ERR_OK)
+			puts("logins and names in ACLs are now case-sensitive, "
+			     "as on the source server");
+	}
+	if (e != ERR_OK)
+		ctl_text_fail(0, EXACT_NAMES_STREAM ": %s", err_text(e));
 	return e;
 }
 

@@ -40,6 +40,12 @@ char *ctl_closing_add(struct slice settings);
 enum err ctl_closing_write(struct store *);
 
 /*
+ * KurrentDB compares names exactly: have this store do so if that is the other
+ * server, unless the setting was made here before.  Returns as above.
+ */
+enum err ctl_closing_keep_case(struct ctl_http *, struct store *);
+
+/*
  * Say so if the other server lets nobody in without an account, and this node
  * does; st NULL: if it would.
  */

@@ -483,6 +483,9 @@ migrate(struct migration *m)
 	m->closes_lists = m->args->closed && ctl_asking_is_shut(m->http);
 	if (m->args->closed && m->store != NULL)
 		e = ctl_closing_write(m->store);
+	/* A store that takes only some streams keeps its own accounts. */
+	if (e == ERR_OK && m->args->nstreams == 0 && m->store != NULL)
+		e = ctl_closing_keep_case(m->http, m->store);
 	if (e != ERR_OK)
 		return e;
 	e = copy_events(m);
