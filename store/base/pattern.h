@@ -4,7 +4,7 @@
  * It means what it means to .NET, for which clients of Event Store write them:
  * it may stand anywhere in a text unless it is anchored, $ also stands before a
  * line end that is the last character, and \d, \w and \s know all of Unicode.
- * What .NET has and PCRE2 has not is refused.
+ * What cannot be translated for PCRE2, such as a balancing group, is refused.
  *
  * Whatever it is, and whatever it is matched with, it takes so much memory and
  * time and no more.  One thread at a time may match with it; it then holds
@@ -35,7 +35,7 @@ void pattern_free(struct pattern **);
  * as . and [^a] stand for.  ERR_NO_EVENT: it does not.  ERR_TOO_COMPLEX: nobody
  * knows, since it would take too long.  ERR_NO_MEMORY.
  *
- * A match that takes long, up to a few ms, adds to *cost how many events could
+ * A match that takes long, up to 0.1 s, adds to *cost how many events could
  * have been read and passed over instead.
  */
 enum err pattern_match(struct pattern *, struct slice text, size_t *cost);

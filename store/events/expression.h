@@ -22,7 +22,7 @@
 struct buf;
 struct filter;
 
-#define EXPRESSION_MOST_REGEX 4096 /* bytes */
+#define EXPRESSION_MOST_REGEX 65536 /* bytes */
 
 struct expression {
 	bool is_of_type;    /* else of the stream's name */

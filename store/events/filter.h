@@ -16,7 +16,7 @@
 #include "store/base/slice.h"
 
 #define FILTER_MOST    2000  /* bytes of a list */
-#define FILTER_LONGEST 16384 /* of one that filter_add() makes */
+#define FILTER_LONGEST 65536 /* of one that filter_add() makes */
 
 /* In a list: a comma that is none of a name's.  No name has this byte. */
 #define FILTER_COMMA '\0'

@@ -41,7 +41,7 @@ enum subscription_strategy {
 struct buf;
 
 #define SUBSCRIPTION_ACL_MAX    500 /* bytes of JSON ... */
-#define SUBSCRIPTION_FILTER_MAX 2000
+#define SUBSCRIPTION_FILTER_MAX 16384
 #define SUBSCRIPTION_SETTINGS_SIZE                                 \
 	(9 * SUBSCRIPTION_SETTINGS + 4 + SUBSCRIPTION_FILTER_MAX + \
 	    SUBSCRIPTION_ACL_MAX)

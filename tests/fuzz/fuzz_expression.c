@@ -42,7 +42,6 @@ check(const struct expression *x, struct slice name)
 	e = filter_takes_stream(&f, name, &cost);
 	assert(e == ERR_OK || e == ERR_NO_EVENT || e == ERR_TOO_COMPLEX);
 	assert(e != ERR_TOO_COMPLEX || f.stream_pattern != NULL);
-	assert(cost <= 2000);
 	if (f.stream_pattern == NULL && x->regex.n > 0)
 		check_list(x->regex, name, e);
 	filter_fini(&f);

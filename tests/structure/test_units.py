@@ -58,6 +58,10 @@ APART = {
     "gateway/tcp": {
         "transactions": "what no worker has heard of yet, with limits of its own",
     },
+    "store/base": {
+        "dialect": "writes an expression again, and knows nothing of matching",
+        "unicode_blocks": "a table",
+    },
     "store/ctl": {
         "quoting": "how bash splits a line, not what completes it",
         "http_perform": "how libcurl waits, not what is asked",

@@ -163,8 +163,6 @@ what_is_not_understood_is_refused_with_a_reason(void **state)
 	} cases[] = {
 	    {"", "needs a regular expression or a prefix"},
 	    {"(a", "missing closing parenthesis, at byte 2."},
-	    {"[a-z-[aeiou]]", "uses class subtraction"},
-	    {"[^a-z-[aeiou]]", "uses class subtraction"},
 	    {"((ab){1000}){1000}", "too large"},
 	    {"\xff.", "UTF-8"},
 	};
@@ -190,7 +188,8 @@ a_regex_has_an_end(void **state)
 	struct filter f;
 
 	(void)state;
-	memset(text, 'a', EXPRESSION_MOST_REGEX);
+	memset(text, ' ', EXPRESSION_MOST_REGEX);
+	memcpy(text, "(?x)", 4);
 	assert_true(is_understood(text, &f, why));
 	filter_fini(&f);
 	text[EXPRESSION_MOST_REGEX] = 'a';
@@ -258,7 +257,7 @@ prefixes_may_be_many_and_long(void **state)
 	prefixes[0].p = texts[0];
 	prefixes[0].n = FILTER_LONGEST;
 	assert_false(expression_to_filter(&x, &f, why));
-	assert_non_null(strstr(why, "16384 bytes"));
+	assert_non_null(strstr(why, "65536 bytes"));
 	prefixes[0] = slice("a\0b", 3);
 	assert_false(expression_to_filter(&x, &f, why));
 	assert_non_null(strstr(why, "not contain NUL"));
