@@ -10,7 +10,8 @@
 #include <sys/queue.h>
 #include <uv.h>
 
-#include "gateway/endpoint.h"
+#include "gateway/options.h"
+#include "gateway/proxy_header.h"
 
 #define CONNECTION_READ_SIZE 65536
 #define CONNECTION_TICK_MS   250
@@ -39,11 +40,38 @@ struct connection {
  */
 void connection_read_buffer(uv_handle_t *, size_t, uv_buf_t *);
 
-/* The two ends of an accepted connection. */
-struct endpoint connection_client(const uv_tcp_t *);
-struct endpoint connection_server(const uv_tcp_t *);
+/* Whether a connection begins with a header of the PROXY protocol. */
+enum proxy_rule {
+	PROXY_NEVER,
+	PROXY_REQUIRED, /* its listener names the peer as a proxy */
+	/*
+	 * A TCP listener without that setting takes a header from anybody, as
+	 * no package can look like one.  The address in it is only a claim,
+	 * which a worker believes of its trusted_proxies.
+	 */
+	PROXY_TOLERATED
+};
+
+/* Who has connected, and to which address. */
+struct connection_ends {
+	struct endpoint client, server; /* a required header replaces them */
+	enum proxy_rule rule;           /* PROXY_NEVER once it has been read */
+	bool is_proxied;
+	struct proxy_header claim; /* a header that was tolerated */
+};
+
+/* Those of a connection that has been accepted at this port. */
+struct connection_ends connection_ends_of(
+    const uv_tcp_t *, const struct port *);
+
+/*
+ * Take a header off a connection's first bytes, as its rule says.  Without one
+ * the result is PROXY_MALFORMED if it is required, and otherwise PROXY_ABSENT.
+ */
+enum proxy_found connection_take_header(
+    struct connection_ends *, struct slice *rest);
 
 /* Add the CGI parameters that all calls of a connection share. */
-void connection_add_parameters(struct buf *, const uv_tcp_t *);
+void connection_add_parameters(struct buf *, const struct connection_ends *);
 
 #endif

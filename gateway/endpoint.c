@@ -1,6 +1,7 @@
 #include "config.h"
 
 #include <arpa/inet.h>
+#include <ctype.h>
 #include <netinet/in.h>
 #include <stdio.h>
 
@@ -54,6 +55,34 @@ endpoint_is_loopback(const struct endpoint *e)
 		   : memcmp(e->address.b, &loopback, sizeof(loopback)) == 0;
 }
 
+bool
+network_read(struct network *net, struct slice text)
+{
+	bool has_length = slice_find(text, '/') < text.n;
+	struct slice address = slice_take(&text, '/');
+	unsigned int bits = 0, all = 8 * sizeof(net->address.b);
+	size_t i;
+
+	for (i = 0; i < text.n && i < 3 && isdigit((unsigned char)text.p[i]);
+	     i++)
+		bits = bits * 10 + (unsigned int)(text.p[i] - '0');
+	if (slice_find(address, ':') == address.n)
+		bits += 8 * sizeof(mapped);
+	net->bits = has_length ? bits : all;
+	return i == text.n && has_length == (i > 0) && net->bits <= all &&
+	       address_parse(&net->address, address);
+}
+
+bool
+network_has(const struct network *net, const struct address *a)
+{
+	unsigned int whole = net->bits / 8, rest = net->bits % 8;
+
+	return memcmp(net->address.b, a->b, whole) == 0 &&
+	       (rest == 0 ||
+		   (net->address.b[whole] ^ a->b[whole]) >> (8 - rest) == 0);
+}
+
 struct endpoint
 endpoint_of(const struct sockaddr_storage *s)
 {
@@ -100,7 +129,10 @@ endpoint_add_proxy_line(
 	char from[ADDRESS_TEXT_SIZE], to[ADDRESS_TEXT_SIZE];
 
 	address_print(from, &client->address);
-	address_print(to, &server->address);
+	/* The line cannot have addresses of two families. */
+	address_print(to, is_ipv4(client) == is_ipv4(server)
+			      ? &server->address
+			      : &client->address);
 	buf_printf(b, "PROXY %s %s %s %u %u\r\n",
 	    is_ipv4(client) ? "TCP4" : "TCP6", from, to, client->port,
 	    server->port);

@@ -16,6 +16,12 @@ struct endpoint {
 	uint16_t port;
 };
 
+/* The addresses that share so many leading bits, as IPv6, with this one. */
+struct network {
+	struct address address;
+	unsigned int bits;
+};
+
 #define ENDPOINT_TEXT_SIZE (ADDRESS_TEXT_SIZE + 8)
 
 /* Read 127.0.0.1:2113 or [::1]:2113.  False: it is none. */
@@ -26,6 +32,11 @@ void endpoint_print(char out[ENDPOINT_TEXT_SIZE], const struct endpoint *);
 
 /* Whether only this machine can reach it. */
 bool endpoint_is_loopback(const struct endpoint *);
+
+/* Read 10.0.0.0/24, fd00::/8, or one address.  False: it is none. */
+bool network_read(struct network *, struct slice text);
+
+bool network_has(const struct network *, const struct address *);
 
 /* From what the system says, and for it. */
 struct endpoint endpoint_of(const struct sockaddr_storage *);

@@ -30,7 +30,7 @@ fastcgi_add_string(struct buf *b, const char *name, const char *value)
 	fastcgi_add_pair(b, slice_str(name), slice_str(value));
 }
 
-/* For tests: take one off what fastcgi_add_pair() has made.  False: none. */
+/* Take one off what fastcgi_add_pair() has made.  False: none. */
 bool fastcgi_take_pair(
     struct slice *rest, struct slice *name, struct slice *value);
 

@@ -29,6 +29,7 @@ struct gateway {
 	int64_t stopping_ms; /* since then */
 	struct output_queue outputs;
 	struct worker_pool workers;
+	struct worker_pool web_server; /* see http2/web_ui.h */
 	struct metrics metrics;
 	struct reservations reservations;
 	uint64_t max_unread; /* bytes of requests, and as many of answers */

@@ -202,10 +202,9 @@ set_up(struct proxy_side *side, struct http1_proxy *p, uv_stream_t *stream)
 }
 
 bool
-http1_proxy_begin(struct gateway *g, uv_tcp_t *tcp, struct slice first)
+http1_proxy_begin(struct gateway *g, uv_tcp_t *tcp,
+    const struct connection_ends *ends, struct slice first)
 {
-	struct endpoint client = connection_client(tcp);
-	struct endpoint server = connection_server(tcp);
 	struct http1_proxy *p;
 	int fd;
 
@@ -225,7 +224,8 @@ http1_proxy_begin(struct gateway *g, uv_tcp_t *tcp, struct slice first)
 		close_proxy(p);
 		return true;
 	}
-	endpoint_add_proxy_line(&p->server.output.out, &client, &server);
+	endpoint_add_proxy_line(
+	    &p->server.output.out, &ends->client, &ends->server);
 	buf_add_slice(&p->server.output.out, first);
 	output_buffer_flush(&p->server.output);
 	uv_read_start(p->client.stream, connection_read_buffer, on_read);

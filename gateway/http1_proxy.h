@@ -13,6 +13,7 @@
  * Take a connection, which is freed at its end, and what was read from it.
  * False: the web server has no room for it yet, and nothing was taken.
  */
-bool http1_proxy_begin(struct gateway *, uv_tcp_t *, struct slice first);
+bool http1_proxy_begin(struct gateway *, uv_tcp_t *,
+    const struct connection_ends *, struct slice first);
 
 #endif

@@ -48,6 +48,7 @@ has_room(const struct gateway *g)
 static void
 take_connection(struct gateway *g, uv_tcp_t *listener)
 {
+	const struct port *port = &g->options->ports[listener - g->listeners];
 	uv_tcp_t *tcp = xcalloc(1, sizeof(*tcp));
 
 	uv_tcp_init(&g->loop, tcp);
@@ -57,10 +58,10 @@ take_connection(struct gateway *g, uv_tcp_t *listener)
 	}
 	uv_tcp_nodelay(tcp, 1);
 	uv_tcp_keepalive(tcp, 1, KEEPALIVE_S);
-	if (g->options->ports[listener - g->listeners].is_tcp)
-		tcp_session_begin(g, tcp);
+	if (port->is_tcp)
+		tcp_session_begin(g, tcp, port);
 	else
-		protocol_detection_begin(g, tcp);
+		protocol_detection_begin(g, tcp, port);
 }
 
 static void
@@ -247,6 +248,10 @@ make_gateway(const struct options *o)
 	g->loop.data = g;
 	output_queue_init(&g->outputs, &g->loop);
 	worker_pool_init(&g->workers, &g->outputs, o->workers, o->nworkers);
+	/* It is only asked if there is a socket. */
+	worker_pool_init(&g->web_server, &g->outputs,
+	    (char *const *)(uintptr_t)&o->http_socket, 1);
+	g->web_server.speaks_http = true;
 	start_in_background(g);
 	return g;
 }
@@ -273,6 +278,7 @@ free_gateway(struct gateway *g)
 	uv_run(&g->loop, UV_RUN_DEFAULT);
 	uv_loop_close(&g->loop);
 	worker_pool_fini(&g->workers);
+	worker_pool_fini(&g->web_server);
 	buf_fini(&g->message);
 	free(g->listeners);
 	free(g);

@@ -22,6 +22,9 @@ const char options_usage[] =
     "                             default 127.0.0.1:2113\n"
     "  --tcp ADDRESS:PORT         the same for the TCP protocol; default\n"
     "                             127.0.0.1:1113 if free; off disables it\n"
+    "                             After either port, each "
+    ",proxy=ADDRESS[/BITS]\n"
+    "                             names who must send a PROXY protocol header\n"
     "  --http SOCKET              pass HTTP/1.1 connections to a web server\n"
     "  --http URL                 refer HTTP/1.1 clients to this URL\n"
     "  --insecure                 give everyone full access over gRPC and\n"
@@ -94,13 +97,43 @@ read_number(const char *text, uint32_t most, uint32_t *number)
 	return text[i] == '\0' && n > 0 && n <= most;
 }
 
+/* What follows a comma in --listen or --tcp. */
 static bool
-add_port(struct options *o, const char *text, struct port port)
+take_port_setting(struct port *port, struct slice setting)
 {
-	if (!endpoint_read(&port.at, text))
+	struct network net;
+
+	if (!slice_is(slice_take(&setting, '='), "proxy"))
+		return false;
+	port->names_proxies = true;
+	if (slice_is(setting, "none"))
+		return true;
+	if (!network_read(&net, setting))
+		return false;
+	port->proxies =
+	    xrealloc(port->proxies, (port->nproxies + 1) * sizeof(net));
+	port->proxies[port->nproxies++] = net;
+	return true;
+}
+
+static bool
+add_port(struct options *o, const char *text, struct port kind)
+{
+	struct slice rest = slice_str(text), first = slice_take(&rest, ',');
+	char at[ENDPOINT_TEXT_SIZE + 1];
+	struct port *port;
+
+	snprintf(at, sizeof(at), "%.*s", (int)first.n, first.p);
+	if (first.n >= sizeof(at) || !endpoint_read(&kind.at, at))
 		return complain("expected ADDRESS:PORT", text);
 	o->ports = xrealloc(o->ports, (o->nports + 1) * sizeof(*o->ports));
-	o->ports[o->nports++] = port;
+	port = &o->ports[o->nports++];
+	*port = kind;
+	while (rest.n > 0)
+		if (!take_port_setting(port, slice_take(&rest, ',')))
+			return complain("expected proxy=ADDRESS[/BITS] or "
+					"proxy=none after each comma",
+			    text);
 	return true;
 }
 
@@ -200,7 +233,7 @@ is_limit(int code)
 {
 	return code == OPTION_CONNECTIONS || code == OPTION_CALLS ||
 	       code == OPTION_UNREAD || code == OPTION_SILENCE ||
-	       code == OPTION_REQUEST;
+	       code == OPTION_REQUEST || code == OPTION_STALL;
 }
 
 enum options_wish
@@ -239,6 +272,10 @@ options_read(struct options *o, int argc, char **argv)
 void
 options_fini(struct options *o)
 {
+	size_t i;
+
+	for (i = 0; i < o->nports; i++)
+		free(o->ports[i].proxies);
 	free(o->ports);
 	free(o->workers);
 }

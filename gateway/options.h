@@ -13,8 +13,11 @@
 /* Where to listen. */
 struct port {
 	struct endpoint at;
-	bool is_tcp;      /* for Event Store's TCP protocol; else for HTTP */
-	bool is_optional; /* nobody has asked for it, and it may be taken */
+	bool is_tcp;        /* for Event Store's TCP protocol; else for HTTP */
+	bool is_optional;   /* nobody has asked for it, and it may be taken */
+	bool names_proxies; /* if only as "none" */
+	struct network *proxies; /* whose connections have a PROXY header */
+	size_t nproxies;
 };
 
 struct options {

@@ -6,6 +6,7 @@
 #include "gateway/http2/session.h"
 #include "gateway/protocol_detection.h"
 #include "store/base/alloc.h"
+#include "store/base/clock.h"
 
 #define PREFACE "PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n"
 #define METRICS "GET /gateway/metrics "
@@ -14,6 +15,7 @@ struct detector {
 	struct connection connection;
 	struct gateway *gateway;
 	uv_tcp_t *tcp;
+	struct connection_ends ends;
 	int64_t since_ms;
 	struct buf said; /* the client's first bytes */
 	struct output_buffer output;
@@ -110,7 +112,7 @@ static void
 begin_session(struct detector *d)
 {
 	uv_read_stop((uv_stream_t *)d->tcp);
-	http2_session_begin(d->gateway, d->tcp, buf_slice(&d->said));
+	http2_session_begin(d->gateway, d->tcp, &d->ends, buf_slice(&d->said));
 	free_detector(d);
 }
 
@@ -119,10 +121,33 @@ static void
 hand_on(struct detector *d)
 {
 	uv_read_stop((uv_stream_t *)d->tcp);
-	d->is_waiting =
-	    !http1_proxy_begin(d->gateway, d->tcp, buf_slice(&d->said));
+	d->is_waiting = !http1_proxy_begin(
+	    d->gateway, d->tcp, &d->ends, buf_slice(&d->said));
 	if (!d->is_waiting)
 		free_detector(d);
+}
+
+/* False: the PROXY header is yet to come, or the connection is closed. */
+static bool
+pass_header(struct detector *d)
+{
+	struct slice rest = buf_slice(&d->said);
+	enum proxy_found found = connection_take_header(&d->ends, &rest);
+	char where[ENDPOINT_TEXT_SIZE];
+
+	if (found == PROXY_WHOLE) {
+		memmove(d->said.p, rest.p, rest.n);
+		d->said.n = rest.n;
+	} else if (found == PROXY_MALFORMED) {
+		endpoint_print(where, &d->ends.client);
+		if (log_burst_admit(&d->gateway->failures, clock_mono_ms()))
+			log_warn("listen",
+			    "client=%s closed: proxy= names it, but it sent no "
+			    "valid PROXY header",
+			    where);
+		close_detector(d);
+	}
+	return found == PROXY_WHOLE || found == PROXY_ABSENT;
 }
 
 static void
@@ -137,6 +162,8 @@ on_read(uv_stream_t *tcp, ssize_t n, const uv_buf_t *b)
 		close_detector(d);
 		return;
 	}
+	if (!pass_header(d))
+		return;
 	said = buf_slice(&d->said);
 	if (is_undecided(said, PREFACE) || is_undecided(said, METRICS))
 		return;
@@ -175,12 +202,14 @@ on_stop(void *owner, int64_t elapsed_ms)
 static const struct connection_ops ops = {1000, on_check, on_stop};
 
 void
-protocol_detection_begin(struct gateway *g, uv_tcp_t *tcp)
+protocol_detection_begin(
+    struct gateway *g, uv_tcp_t *tcp, const struct port *port)
 {
 	struct detector *d = xcalloc(1, sizeof(*d));
 
 	d->gateway = g;
 	d->tcp = tcp;
+	d->ends = connection_ends_of(tcp, port);
 	d->since_ms = (int64_t)uv_now(&g->loop);
 	tcp->data = d;
 	d->connection = (struct connection){.ops = &ops, .owner = d};

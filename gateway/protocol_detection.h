@@ -3,7 +3,7 @@
  *
  * A connection that begins with the HTTP/2 preface becomes an HTTP/2 session.
  * Any other is proxied to the web server or, without one, gets status 421.
- * GET /gateway/metrics is answered here.
+ * GET /gateway/metrics is answered here.  A PROXY header is read before that.
  */
 #ifndef GATEWAY_PROTOCOL_DETECTION_H
 #define GATEWAY_PROTOCOL_DETECTION_H
@@ -11,6 +11,7 @@
 #include "gateway/gateway.h"
 
 /* Take over an accepted connection, and free it when it ends. */
-void protocol_detection_begin(struct gateway *, uv_tcp_t *);
+void protocol_detection_begin(
+    struct gateway *, uv_tcp_t *, const struct port *);
 
 #endif

@@ -42,6 +42,7 @@ struct channel {
 	int64_t idle_since_ms;
 	struct output_buffer output;
 	struct fastcgi_reader reader;
+	bool speaks_http;  /* as its pool */
 	bool may_repeat;   /* its request is whole, and short */
 	bool has_answered; /* something has come for this request */
 	bool is_deaf;      /* what was written, the worker has not taken */
@@ -145,8 +146,8 @@ break_off(struct channel *c, enum worker_failure why)
 static void
 end_request(struct channel *c)
 {
-	bool is_done =
-	    c->asker->has_said_all && output_buffer_left(&c->output) == 0;
+	bool is_done = !c->speaks_http && c->asker->has_said_all &&
+		       output_buffer_left(&c->output) == 0;
 	struct asker *a;
 
 	asker_go_on(
@@ -197,7 +198,12 @@ on_read(uv_stream_t *pipe, ssize_t n, const uv_buf_t *b)
 {
 	struct channel *c = pipe->data;
 
-	if (n < 0) {
+	if (c->speaks_http && n == UV_EOF) {
+		end_request(c);
+	} else if (c->speaks_http && n > 0) {
+		c->asker->events->output(
+		    c->asker->owner, slice(b->base, (size_t)n));
+	} else if (n < 0) {
 		break_off(
 		    c, is_surely_unread(c, n) ? WORKER_UNREAD : WORKER_LOST);
 	} else if (n > 0) {
@@ -259,6 +265,7 @@ open_channel(struct worker_pool *w, struct worker *worker)
 		return NULL;
 	c = xcalloc(1, sizeof(*c));
 	c->worker = worker;
+	c->speaks_http = w->speaks_http;
 	uv_pipe_init(w->again.loop, &c->pipe, 0);
 	c->pipe.data = c;
 	output_buffer_init(

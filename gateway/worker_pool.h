@@ -68,6 +68,8 @@ struct worker_pool {
 	size_t first; /* that is looked at: so all have their turn */
 	TAILQ_HEAD(askers_waiting, asker) waiting;
 	uv_timer_t again;
+	bool
+	    speaks_http; /* an answer has no records, and ends its connection */
 };
 
 /* The paths of their sockets are borrowed. */

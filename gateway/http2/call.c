@@ -6,6 +6,7 @@
 #include "gateway/http2/call.h"
 #include "gateway/http2/errors.h"
 #include "gateway/http2/session.h"
+#include "gateway/http2/web_ui.h"
 #include "store/base/alloc.h"
 #include "store/base/be.h"
 #include "store/base/clock.h"
@@ -90,7 +91,9 @@ let_go(struct call *c, size_t n)
 static struct worker_pool *
 workers_of(const struct call *c)
 {
-	return &c->session->gateway->workers;
+	struct gateway *g = c->session->gateway;
+
+	return c->is_for_web ? &g->web_server : &g->workers;
 }
 
 struct call *
@@ -296,7 +299,8 @@ add_last_parameters(struct call *c)
 		    slice(text, buf_print_int(text, length)));
 	if (c->request.is_two_way)
 		fastcgi_add_string(b, "RILL_TWO_WAY", "1");
-	if (g->options->is_insecure && !c->request.may_be_others)
+	if (g->options->is_insecure && !c->request.may_be_others &&
+	    !c->session->ends.is_proxied)
 		fastcgi_add_string(b, "RILL_INSECURE", "1");
 	hold(c, b->n - before);
 }
@@ -331,6 +335,7 @@ pass_on_request(struct call *c)
 	    (!c->is_whole && !c->request.is_two_way && !is_long(c)))
 		return;
 	c->is_passed_on = true;
+	c->is_for_web = web_ui_has(c);
 	add_last_parameters(c);
 	c->asker.wants_new = !is_short(c);
 	c->asker.talks = c->holds_back = c->request.is_two_way;
@@ -442,6 +447,10 @@ on_ready(void *owner)
 	struct call *c = owner;
 	struct buf *out = asker_out(&c->asker);
 
+	if (c->is_for_web) {
+		web_ui_ask(c);
+		return;
+	}
 	fastcgi_add_begin(out);
 	fastcgi_add_content(
 	    out, FASTCGI_PARAMS, buf_slice(&c->session->parameters));
@@ -477,6 +486,8 @@ on_output(void *owner, struct slice rest)
 
 	if (!c->holds_back)
 		forget_request(c);
+	if (c->is_for_web)
+		rest = web_ui_adapt(c, rest);
 	error = cgi_response_read(&c->response, rest, response_add, c);
 	if (error != NULL) {
 		log_failure(c, error);

@@ -45,12 +45,14 @@ struct call {
 	bool has_head;     /* all of its headers have come */
 	bool is_whole;     /* all of the request has come */
 	bool is_passed_on; /* a worker has it, or will */
+	bool is_for_web;   /* the web server takes its place: see web_ui.h */
 	bool holds_back;   /* the body, until the answer begins */
 	struct asker asker;
 	unsigned int repeats;      /* since a worker ended before it had read */
 	struct deadline *deadline; /* NULL: none */
 
 	struct cgi_response response;
+	size_t unwanted; /* bytes that the web server sends before it */
 	struct response_body out;
 	bool is_answered; /* nothing more will come from a worker */
 	bool has_begun;   /* the client was sent the head */

@@ -16,11 +16,11 @@
 #define MOST_ACKS    8192
 
 /*
- * Streams that a client may reset: so many at once, and a second.  A reader
- * that has found what it looked for does so each time.
+ * Calls a second that a client may cancel before their answer begins.  Those
+ * cost it nothing, so it is then not read for the rest of the second.  Later
+ * ones are free: a reader that has found what it looked for cancels each time.
  */
-#define RESETS_AT_ONCE  10000
-#define RESETS_A_SECOND 1000
+#define MOST_EARLY_RESETS 1000
 
 #define SILENCE_MS 20000 /* after which a client is asked if it is there */
 #define ANSWER_MS  20000 /* for which it may think about that */
@@ -70,6 +70,8 @@ on_frame(nghttp2_session *h2, const nghttp2_frame *frame, void *data)
 	bool is_headers = frame->hd.type == NGHTTP2_HEADERS;
 
 	(void)data;
+	if (c != NULL && frame->hd.type == NGHTTP2_RST_STREAM && !c->has_begun)
+		c->session->early_resets++;
 	if (c == NULL || (!is_headers && frame->hd.type != NGHTTP2_DATA))
 		return 0;
 	if ((frame->hd.flags & NGHTTP2_FLAG_END_STREAM) != 0)
@@ -141,8 +143,9 @@ configure(nghttp2_session_callbacks *callbacks, nghttp2_option *option)
 	 * ended would end the whole connection. */
 	nghttp2_option_set_no_closed_streams(option, 1);
 	nghttp2_option_set_max_outbound_ack(option, MOST_ACKS);
+	/* Its own limit would end the connection, with all other calls. */
 	nghttp2_option_set_stream_reset_rate_limit(
-	    option, RESETS_AT_ONCE, RESETS_A_SECOND);
+	    option, UINT32_MAX, UINT32_MAX);
 }
 
 /* Returns 0, or an error of nghttp2. */
@@ -224,9 +227,10 @@ take_bytes(struct session *s, struct slice bytes)
 }
 
 static bool
-has_much_to_say(const struct session *s)
+may_read(const struct session *s)
 {
-	return nghttp2_session_get_outbound_queue_size(s->h2) >= MOST_WAITING;
+	return nghttp2_session_get_outbound_queue_size(s->h2) < MOST_WAITING &&
+	       s->early_resets < MOST_EARLY_RESETS;
 }
 
 static void
@@ -240,7 +244,7 @@ on_read(uv_stream_t *tcp, ssize_t n, const uv_buf_t *b)
 		s->alive_ms = (int64_t)uv_now(tcp->loop);
 		s->is_asked = false;
 		take_bytes(s, slice(b->base, (size_t)n));
-		if (has_much_to_say(s))
+		if (!may_read(s))
 			uv_read_stop(tcp);
 	}
 }
@@ -280,7 +284,7 @@ fill_output(void *owner)
 		close_session(s);
 		return;
 	}
-	if (!has_much_to_say(s))
+	if (may_read(s))
 		uv_read_start(o->to, connection_read_buffer, on_read);
 	if (o->out.n == 0 && !nghttp2_session_want_read(s->h2) &&
 	    !nghttp2_session_want_write(s->h2))
@@ -322,6 +326,9 @@ on_check(void *owner, int64_t now)
 
 	for (c = LIST_FIRST(&s->calls); c != NULL; c = LIST_NEXT(c, link))
 		call_check(c, now);
+	if (s->early_resets >= MOST_EARLY_RESETS)
+		output_buffer_flush(&s->output); /* which reads on */
+	s->early_resets = 0;
 	ask_if_alive(s, now);
 }
 
@@ -356,12 +363,14 @@ on_stop(void *owner, int64_t elapsed_ms)
 static const struct connection_ops ops = {1000, on_check, on_stop};
 
 void
-http2_session_begin(struct gateway *g, uv_tcp_t *tcp, struct slice first)
+http2_session_begin(struct gateway *g, uv_tcp_t *tcp,
+    const struct connection_ends *ends, struct slice first)
 {
 	struct session *s = xcalloc(1, sizeof(*s));
 
 	s->gateway = g;
 	s->tcp = tcp;
+	s->ends = *ends;
 	s->alive_ms = (int64_t)uv_now(&g->loop);
 	tcp->data = s;
 	LIST_INIT(&s->calls);
@@ -371,7 +380,7 @@ http2_session_begin(struct gateway *g, uv_tcp_t *tcp, struct slice first)
 	g->metrics.connections++;
 	output_buffer_init(
 	    &s->output, &g->outputs, (uv_stream_t *)tcp, &output_events);
-	connection_add_parameters(&s->parameters, tcp);
+	connection_add_parameters(&s->parameters, ends);
 	if (http2_succeeded(s, 0, make_h2(s), "creating a session"))
 		http2_succeeded(s, 0, send_settings(s), "sending SETTINGS");
 	uv_read_start((uv_stream_t *)tcp, connection_read_buffer, on_read);

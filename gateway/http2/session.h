@@ -15,14 +15,16 @@ struct session {
 	struct connection connection;
 	struct gateway *gateway;
 	uv_tcp_t *tcp;
+	struct connection_ends ends;
 	struct output_buffer output;
 	nghttp2_session *h2;
 	size_t held;           /* bytes of requests that all its calls hold */
 	struct buf parameters; /* that all its calls have */
 	int64_t alive_ms;      /* when it last took or said something */
 	int64_t asked_ms;      /* when it was last asked if it is there */
-	bool is_asked;         /* and has said nothing since */
-	bool has_ended;        /* nothing more is said to the client */
+	unsigned int early_resets; /* of unanswered calls, in this second */
+	bool is_asked;             /* and has said nothing since */
+	bool has_ended;            /* nothing more is said to the client */
 	bool has_failed; /* nghttp2 is unusable: close at the next chance */
 	bool has_ended_calls; /* because the gateway stops */
 	uv_shutdown_t end;
@@ -31,6 +33,7 @@ struct session {
 };
 
 /* Take a connection, which is freed at its end, and what was read from it. */
-void http2_session_begin(struct gateway *, uv_tcp_t *, struct slice first);
+void http2_session_begin(struct gateway *, uv_tcp_t *,
+    const struct connection_ends *, struct slice first);
 
 #endif

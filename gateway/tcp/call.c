@@ -252,7 +252,7 @@ add_parameters(struct buf *b, const struct tcp_call *c)
 	fastcgi_add_string(b, "CONTENT_TYPE", "application/grpc");
 	if (is_two_way(c))
 		fastcgi_add_string(b, "RILL_TWO_WAY", "1");
-	if (s->gateway->options->is_insecure && !s->is_proxied)
+	if (s->gateway->options->is_insecure && !s->ends.is_proxied)
 		fastcgi_add_string(b, "RILL_INSECURE", "1");
 	if (s->name.n > 0)
 		fastcgi_add_pair(
@@ -417,10 +417,17 @@ give_up(struct tcp_call *c)
 		refuse_requests(c, m, SIZE_MAX);
 }
 
+static bool
+has_patience(const struct tcp_call *c)
+{
+	return (int64_t)uv_now(&gateway_of(c)->loop) - c->since_ms <
+	       PATIENCE_MS;
+}
+
 static void
 be_patient(struct tcp_call *c)
 {
-	if ((int64_t)uv_now(&gateway_of(c)->loop) - c->since_ms < PATIENCE_MS)
+	if (has_patience(c))
 		ask_later(c);
 	else
 		give_up(c);
@@ -546,6 +553,9 @@ on_ended(void *owner)
 		m.command = TCP_NOT_AUTHENTICATED;
 	if (is_put_off(c, status))
 		be_patient(c);
+	else if (slice_is(status, STATUS_UNAVAILABLE) && !subscribes(c) &&
+		 !has_patience(c))
+		give_up(c); /* the worker has waited for its store in vain */
 	else if (slice_is(status, STATUS_UNAVAILABLE) || m.payload.n == 0)
 		ask_again(c);
 	else

@@ -37,7 +37,7 @@ tcp_send_bad_request(
 	tcp_send(s, TCP_BAD_REQUEST, id, why);
 	if (!log_burst_admit(&s->gateway->failures, clock_mono_ms()))
 		return;
-	endpoint_print(where, &s->client);
+	endpoint_print(where, &s->ends.client);
 	log_warn("tcp", "client=%s told=\"%.*s\"", where, (int)why.n, why.p);
 }
 

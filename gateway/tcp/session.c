@@ -21,8 +21,7 @@
 
 #define ENDING_MS 2000 /* for a client to read the last words, and close */
 
-#define PROXY_LINE_MOST 107 /* bytes, as the PROXY protocol says */
-#define NAME_MOST       200 /* bytes of a connection's name that are kept */
+#define NAME_MOST 200 /* bytes of a connection's name that are kept */
 
 static const struct correlation nobody;
 
@@ -135,47 +134,24 @@ take_package(struct tcp_session *s, const struct package *p)
 	}
 }
 
-/*
- * "PROXY TCP4 client server port port".  Whether to believe it is for the
- * worker to say, as of X-Forwarded-For.
- */
-static void
-take_proxy_line(struct tcp_session *s, struct slice line)
-{
-	struct address client;
-	struct slice address;
-
-	slice_take(&line, ' ');
-	slice_take(&line, ' ');
-	address = slice_take(&line, ' ');
-	s->is_proxied = true;
-	if (address_parse(&client, address))
-		fastcgi_add_pair(
-		    &s->parameters, slice_str("HTTP_X_FORWARDED_FOR"), address);
-}
-
-/*
- * A proxy may say first who connects; no package begins like that.  TLS would
- * pass for the beginning of a long package, and both sides would wait.
- */
+/* TLS would pass for the beginning of a long package, and both would wait. */
 static void
 look_at_beginning(struct tcp_session *s, struct slice *rest)
 {
-	size_t end = slice_find(*rest, '\n');
+	enum proxy_found found = connection_take_header(&s->ends, rest);
 
-	if (rest->n < 4)
+	if (found == PROXY_MALFORMED)
+		end_with(s, &nobody,
+		    slice_str("The connection must begin with a valid header "
+			      "of the PROXY protocol."));
+	if (found == PROXY_MALFORMED || found == PROXY_PART || rest->n < 4)
 		return;
-	if (!s->is_proxied && slice_starts(*rest, "PROX")) {
-		if (end < rest->n && end < PROXY_LINE_MOST) {
-			take_proxy_line(s, slice(rest->p, end));
-			*rest = slice_from(*rest, end + 1);
-			look_at_beginning(s, rest);
-			return;
-		}
-		if (rest->n < PROXY_LINE_MOST)
-			return;
-	}
 	s->state = TCP_SESSION_OPEN;
+	connection_add_parameters(&s->parameters, &s->ends);
+	if (slice_starts(*rest, "PROX") || slice_starts(*rest, "\r\n\r\n"))
+		end_with(s, &nobody,
+		    slice_str("This port takes no PROXY header from this "
+			      "address: see proxy= in rill-gateway(8)."));
 	if (slice_starts(*rest, "\x16\x03\x01") ||
 	    slice_starts(*rest, "\x16\x03\x03"))
 		end_with(s, &nobody,
@@ -358,7 +334,7 @@ keeps_others_waiting(struct tcp_session *s, int64_t now)
 	    !reservations_stand_still(&g->reservations, now))
 		return false;
 	g->metrics.refused[LIMIT_STALL]++;
-	endpoint_print(where, &s->client);
+	endpoint_print(where, &s->ends.client);
 	log_warn("tcp",
 	    "client=%s closed: it has read nothing for too long while others "
 	    "wait for memory (--stall-timeout, --max-unread)",
@@ -401,15 +377,14 @@ static const struct connection_ops ops = {
     CONNECTION_TICK_MS, on_check, on_stop};
 
 void
-tcp_session_begin(struct gateway *g, uv_tcp_t *tcp)
+tcp_session_begin(struct gateway *g, uv_tcp_t *tcp, const struct port *port)
 {
 	struct tcp_session *s = xcalloc(1, sizeof(*s));
-	struct endpoint server = connection_server(tcp);
 	char host[ENDPOINT_TEXT_SIZE];
 
 	s->gateway = g;
 	s->tcp = tcp;
-	s->client = connection_client(tcp);
+	s->ends = connection_ends_of(tcp, port);
 	s->is_narrow = true;
 	s->alive_ms = s->sent_ms = now_ms(s);
 	tcp->data = s;
@@ -420,8 +395,7 @@ tcp_session_begin(struct gateway *g, uv_tcp_t *tcp)
 	output_buffer_init(
 	    &s->output, &g->outputs, (uv_stream_t *)tcp, &output_events);
 	tcp_requests_init(&s->requests, s);
-	connection_add_parameters(&s->parameters, tcp);
-	endpoint_print(host, &server);
+	endpoint_print(host, &s->ends.server);
 	fastcgi_add_string(&s->parameters, "HTTP_HOST", host);
 	read_if_there_is_room(s);
 }

@@ -26,7 +26,7 @@ struct tcp_session {
 	struct connection connection;
 	struct gateway *gateway;
 	uv_tcp_t *tcp;
-	struct endpoint client; /* for the log, also when it has gone */
+	struct connection_ends ends;
 	enum tcp_session_state state;
 	struct buf in; /* a package that has not come whole */
 	struct output_buffer output;
@@ -35,7 +35,6 @@ struct tcp_session {
 	struct buf parameters; /* that all its calls have */
 	struct buf name;       /* of the connection, as the client says */
 	bool is_narrow;        /* the client has event numbers of 32 bits */
-	bool is_proxied;       /* a proxy has said who the client is */
 
 	size_t kept;     /* bytes of its requests */
 	size_t answered; /* bytes from workers since the client had all */
@@ -54,6 +53,6 @@ struct tcp_session {
 };
 
 /* Take a connection that was accepted; it is freed at its end. */
-void tcp_session_begin(struct gateway *, uv_tcp_t *);
+void tcp_session_begin(struct gateway *, uv_tcp_t *, const struct port *);
 
 #endif

@@ -233,3 +233,15 @@ def test_who_pauses_for_seconds_gets_the_rest(worker, gateway):
         got = 0
         while got < size:
             got += len(client.await_frame(DATA, 1))
+
+
+def test_any_number_of_cancellations_leaves_the_connection_open(gateway):
+    with Client(gateway) as client:
+        client.call(1, "/echo")
+        client.await_frame(HEADERS, 1)
+        client.send(*[frame(RST_STREAM, 0, 1, CANCEL.to_bytes(4, "big"))] * 30_000)
+        for stream in range(3, 5003, 2):
+            client.call(stream, "/echo", flags=0)
+            client.send(frame(RST_STREAM, 0, stream, CANCEL.to_bytes(4, "big")))
+        client.call(5003, "/echo")
+        client.await_frame(HEADERS, 5003)

@@ -8,6 +8,7 @@ import signal
 import socket
 import struct
 import threading
+import time
 
 import pytest
 
@@ -68,7 +69,7 @@ def test_a_ping_comes_back_though_it_is_sent_byte_by_byte(connection):
     (struct.pack("<I", 0), NOBODY, "length"),
     (struct.pack("<I", 17) + bytes(17), NOBODY, "length"),
     (b"GET / HTTP/1.1\r\n\r\n", NOBODY, "length"),
-    (b"PROXY " + b"x" * 200, NOBODY, "length"),
+    (b"PROXY " + b"x" * 200, NOBODY, "PROXY protocol"),
     (b"\x16\x03\x01\x02\x00\x01", NOBODY, "UseSslConnection=false"),
     (struct.pack("<IBB", 20, tcp.READ, 1) + ID + b"\x09a", NOBODY, "credentials"),
     (struct.pack("<IBB", 18, tcp.APPEND, 2) + ID, ID, "trusted")], ids=range(8))
@@ -215,6 +216,19 @@ def test_a_request_of_which_every_worker_dies_is_given_back(worker, connection):
     worker.handlers[ASK] = lambda request: (request.body(), request.die())
     answer = connection.expect(tcp.NOT_HANDLED, connection.send(tcp.READ))
     assert (answer.reason, worker.asked[ASK]) == (pb.TcpNotHandled.NOT_READY, 6)
+
+
+def test_a_write_is_given_back_when_its_worker_has_waited_for_the_store_in_vain(
+        worker, connection):
+    def wait_in_vain(request):
+        request.begin_grpc()
+        next(request.messages())
+        time.sleep(3.1)  # as long as a worker waits
+        request.end_grpc(14, **{"grpc-message": "not ready"})
+
+    worker.handlers[WRITE] = wait_in_vain
+    assert connection.ask(tcp.APPEND).command == tcp.NOT_HANDLED
+    assert worker.asked[WRITE] == 1
 
 
 def test_a_subscription_goes_on_behind_the_last_whole_answer(worker, connection):

@@ -42,7 +42,9 @@ def name():
     lambda stream, kind: {"stream": ["nobody-*", stream[:-1] + "*"]},
     lambda stream, kind: {"type": f"{kind},other"},
     lambda stream, kind: {"streamRegex": f"{stream[-8:]}$"},
-    lambda stream, kind: {"typeRegex": f"^{kind}$|^$"}])
+    lambda stream, kind: {"typeRegex": f"^{kind}$|^$"},
+    lambda stream, kind: {"typeRegex": "|".join(
+        [f"Company.Billing.Events.Invoice{n:03}Happened" for n in range(300)] + [kind])}])
 def test_a_group_gets_what_its_filter_takes(node, name, choose):
     stream, kind = new_name("wanted"), new_name("kind")
     make(node, name, startFrom=-1, filter=choose(stream, kind))

@@ -50,9 +50,11 @@ APART = {
     },
     "gateway": {
         "http1_proxy": "connections whose protocol is known",
+        "proxy_header": "needs no connection, and is fuzzed by itself",
         "protocol_detection": "connections that nobody knows yet",
     },
     "gateway/http2": {
+        "web_ui": "speaks to the web server, not to a worker",
         "request_headers": "needs no connection, and is fuzzed by itself",
     },
     "gateway/tcp": {
