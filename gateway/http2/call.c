@@ -257,7 +257,10 @@ end_call(struct call *c, enum cause cause)
 	} else {
 		response_discard(c);
 		c->is_reset = true;
-		reset_stream(c, reset_code_of(cause));
+		/* The end of the connection tells it UNAVAILABLE; no reset
+		 * does. */
+		if (cause != STOPPING || !c->request.is_grpc)
+			reset_stream(c, reset_code_of(cause));
 	}
 	tell_client(c);
 }

@@ -205,7 +205,7 @@ def test_writes_that_a_dead_worker_had_go_to_the_next_with_the_same_tickets(work
             request.chunk(appended(note_of(heard[0]), 0))
             request.die()
         for n, message in enumerate(messages, 1):
-            request.chunk(appended(note_of(message), n if message == heard[n] else -1))
+            request.chunk(appended(note_of(message), n if message[2:] == heard[n][2:] else -1))
 
     worker.handlers[WRITE] = serve
     sent = [connection.send(tcp.APPEND, b"%d" % n) for n in range(3)]
