@@ -13,9 +13,15 @@
 #include "gateway/metrics.h"
 #include "gateway/options.h"
 #include "gateway/output_buffer.h"
-#include "gateway/tcp/reservation.h"
 #include "gateway/worker_pool.h"
 #include "store/base/log.h"
+
+/* The memory for large answers to TCP clients: see tcp/reservation.h. */
+struct reservations {
+	uint64_t bytes; /* that are granted */
+	TAILQ_HEAD(reservation_queue, tcp_call) queue;
+	int64_t moved_ms; /* when one was last granted, by uv_now() */
+};
 
 struct gateway {
 	uv_loop_t loop;

@@ -261,6 +261,7 @@ streaming_cut_off(struct request *r)
 		records_add_overloaded(&rest, &r->fcgx);
 	}
 	drop_backlog(r);
+	p->is_broken = buf_failed(&rest);
 	p->backlog = rest;
 	p->has_ended = true;
 }

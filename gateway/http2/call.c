@@ -356,7 +356,8 @@ tell_metrics(struct call *c)
 	c->response = (struct cgi_response){.part = CGI_BODY, .status = 200};
 	buf_add_str(&c->response.head, "content-type: " METRICS_TYPE "\n");
 	metrics_print(&text, &c->session->gateway->metrics);
-	response_add(c, buf_slice(&text));
+	if (buf_failed(&text) || !response_add(c, buf_slice(&text)))
+		end_call(c, NO_ROOM);
 	buf_fini(&text);
 	c->is_answered = true;
 	tell_client(c);

@@ -14,20 +14,13 @@
 #include <stdint.h>
 #include <sys/queue.h>
 
-#include "gateway/connection.h"
+#include "gateway/gateway.h"
 
 /* Bytes of the largest answer that needs none.  No single read brings more. */
 #define RESERVATION_SMALL ((size_t)2 * CONNECTION_READ_SIZE)
 
 struct tcp_call;
 struct tcp_session;
-
-/* Those of the whole gateway. */
-struct reservations {
-	uint64_t bytes; /* that are granted */
-	TAILQ_HEAD(reservation_queue, tcp_call) queue;
-	int64_t moved_ms; /* when one was last granted, by uv_now() */
-};
 
 /* That of a call.  All zero: it has none. */
 struct reservation {

@@ -5,9 +5,10 @@
 #include "store/base/dialect.h"
 #include "store/base/unicode_blocks.h"
 
-#define MOST_DEPTH 100  /* of groups, and of subtractions */
-#define MOST_CLASS 2048 /* bytes: all of a class is tried for each character \
-			 */
+#define MOST_DEPTH 100 /* of groups, and of subtractions */
+#define MOST_CLASS                                                \
+	2048 /* bytes: all of a class is tried for each character \
+	      */
 
 #define STEP "(?C)"
 
@@ -42,7 +43,7 @@ struct reader {
 static void read_alternatives(struct reader *);
 
 static void
-refuse(struct reader *r, const char *why)
+refuse_regex(struct reader *r, const char *why)
 {
 	if (r->t->why == NULL)
 		r->t->why = why;
@@ -73,7 +74,7 @@ span(struct slice s, const char *set)
 }
 
 static bool
-pass(struct reader *r, const char *text)
+pass_if(struct reader *r, const char *text)
 {
 	if (!slice_starts(r->rest, text))
 		return false;
@@ -94,7 +95,7 @@ copy(struct reader *r, size_t n)
 static bool
 copy_if(struct reader *r, const char *text)
 {
-	if (!pass(r, text))
+	if (!pass_if(r, text))
 		return false;
 	buf_add_str(r->out, text);
 	return true;
@@ -106,7 +107,7 @@ copy_name(struct reader *r, const char *closing)
 {
 	copy(r, span(r->rest, NAME "+-&^:="));
 	if (!copy_if(r, closing))
-		refuse(r, "a name is malformed");
+		refuse_regex(r, "a name is malformed");
 }
 
 /* Copy a character so that it stands for itself, within a class or outside. */
@@ -142,13 +143,13 @@ read_property(struct reader *r, bool is_negated)
 		else if (span(r->rest, NAME) > 0)
 			copy(r, 1);
 		else
-			refuse(r, "a name is malformed");
+			refuse_regex(r, "a name is malformed");
 		return;
 	}
 	rest = slice_from(r->rest, 1);
 	block = unicode_block_find(slice_take(&rest, '}'));
 	if (block == NULL || slice_find(r->rest, '}') == r->rest.n) {
-		refuse(r, "unknown block of Unicode");
+		refuse_regex(r, "unknown block of Unicode");
 		return;
 	}
 	r->rest = rest;
@@ -170,13 +171,13 @@ begins_set(struct slice s)
 static void
 read_set(struct reader *r)
 {
-	if (pass(r, "\\w"))
+	if (pass_if(r, "\\w"))
 		buf_add_str(r->out, WORD);
-	else if (pass(r, "\\W"))
+	else if (pass_if(r, "\\W"))
 		buf_add_str(r->out, NOT_WORD);
-	else if (pass(r, "\\p"))
+	else if (pass_if(r, "\\p"))
 		read_property(r, false);
-	else if (pass(r, "\\P"))
+	else if (pass_if(r, "\\P"))
 		read_property(r, true);
 	else
 		copy(r, 2);
@@ -194,7 +195,7 @@ copy_digits(struct reader *r, const char *digits, size_t most)
 static void
 read_escape(struct reader *r)
 {
-	if (pass(r, "\\v")) /* for PCRE2, any end of a line */
+	if (pass_if(r, "\\v")) /* for PCRE2, any end of a line */
 		buf_add_str(r->out, "\\x0b");
 	else if (copy_if(r, "\\x"))
 		copy_digits(r, HEX_DIGITS, 2);
@@ -202,8 +203,8 @@ read_escape(struct reader *r)
 		copy_digits(r, HEX_DIGITS, 4);
 	else if (copy_if(r, "\\c"))
 		copy(r, 1);
-	else if (pass(r, "\\Q") || pass(r, "\\E") || pass(r, "\\g"))
-		refuse(r, "unknown escape");
+	else if (pass_if(r, "\\Q") || pass_if(r, "\\E") || pass_if(r, "\\g"))
+		refuse_regex(r, "unknown escape");
 	else
 		copy(r, 2);
 }
@@ -246,7 +247,7 @@ read_member(struct reader *r)
 		return;
 	copy(r, 1);
 	if (begins_set(r->rest))
-		refuse(r, "a range ends with a class");
+		refuse_regex(r, "a range ends with a class");
 	else
 		read_character(r);
 }
@@ -266,22 +267,22 @@ read_class(struct reader *r)
 		read_member(r);
 	r->out = out;
 	if (members.n > MOST_CLASS)
-		refuse(r, "a class is too long");
-	subtracts = pass(r, "-[");
+		refuse_regex(r, "a class is too long");
+	subtracts = pass_if(r, "-[");
 	buf_add_str(out, subtracts ? "(?:[" : "[");
 	buf_add_slice(out, buf_slice(&members));
 	buf_add_char(out, ']');
 	buf_fini_part(&members, out);
 	if (subtracts && ++r->depth > MOST_DEPTH) {
-		refuse(r, "classes are nested too deeply");
+		refuse_regex(r, "classes are nested too deeply");
 	} else if (subtracts) {
 		buf_add_str(out, "(?<!");
 		read_class(r);
 		buf_add_str(out, "))");
 		r->depth--;
 	}
-	if (!pass(r, "]"))
-		refuse(r, "a class lacks its closing ]");
+	if (!pass_if(r, "]"))
+		refuse_regex(r, "a class lacks its closing ]");
 }
 
 static void
@@ -335,7 +336,7 @@ split_lookbehind(struct reader *r, bool is_negated)
 	buf_printf(&own, "(?C%d)", DIALECT_END_CALLOUT);
 	r->out = out;
 	if (t->nlookbehinds == DIALECT_MOST_LOOKBEHINDS) {
-		refuse(r, "there are too many lookbehinds");
+		refuse_regex(r, "there are too many lookbehinds");
 		buf_fini(&own);
 		return;
 	}
@@ -389,9 +390,9 @@ read_condition(struct reader *r)
 static bool
 read_by_head(struct reader *r)
 {
-	if (r->t->splits && pass(r, "(?<=")) {
+	if (r->t->splits && pass_if(r, "(?<=")) {
 		split_lookbehind(r, false);
-	} else if (r->t->splits && pass(r, "(?<!")) {
+	} else if (r->t->splits && pass_if(r, "(?<!")) {
 		split_lookbehind(r, true);
 	} else if (copy_plain_head(r)) {
 		read_contents(r);
@@ -402,12 +403,12 @@ read_by_head(struct reader *r)
 		read_condition(r);
 		read_contents(r);
 	} else {
-		pass(r, "(?");
+		pass_if(r, "(?");
 		read_options(r);
 		if (copy_if(r, ")"))
 			return false;
 		if (!copy_if(r, ":"))
-			refuse(r, "unknown kind of group");
+			refuse_regex(r, "unknown kind of group");
 		read_contents(r);
 	}
 	return true;
@@ -419,7 +420,7 @@ read_group(struct reader *r)
 	unsigned int options = r->options;
 
 	if (++r->depth > MOST_DEPTH)
-		refuse(r, "groups are nested too deeply");
+		refuse_regex(r, "groups are nested too deeply");
 	else if (read_by_head(r))
 		r->options = options;
 	r->depth--;
@@ -468,7 +469,7 @@ quantifier_length(struct slice s)
 static void
 read_quoted(struct reader *r)
 {
-	while (goes_on(r) && !pass(r, "\\E"))
+	while (goes_on(r) && !pass_if(r, "\\E"))
 		copy_literal(r);
 }
 
@@ -476,7 +477,7 @@ read_quoted(struct reader *r)
 static bool
 read_choice(struct reader *r)
 {
-	if (pass(r, "[")) {
+	if (pass_if(r, "[")) {
 		read_class(r);
 	} else if (begins_set(r->rest)) {
 		buf_add_char(r->out, '[');
@@ -496,11 +497,11 @@ read_item(struct reader *r)
 		buf_add_str(r->out, STEP);
 	} else if (*r->rest.p == '(') {
 		read_group(r);
-	} else if (pass(r, "\\b")) {
+	} else if (pass_if(r, "\\b")) {
 		buf_add_str(r->out, BOUNDARY);
-	} else if (pass(r, "\\B")) {
+	} else if (pass_if(r, "\\B")) {
 		buf_add_str(r->out, NOT_BOUNDARY);
-	} else if (pass(r, "\\Q")) {
+	} else if (pass_if(r, "\\Q")) {
 		read_quoted(r);
 	} else if (!copy_if(r, "^") && !copy_if(r, "$") && !read_choice(r)) {
 		read_character(r);
@@ -551,9 +552,9 @@ dialect_translate(struct translation *t, struct slice regex)
 
 	read_alternatives(&r);
 	if (goes_on(&r))
-		refuse(&r, "a ) closes nothing");
+		refuse_regex(&r, "a ) closes nothing");
 	if (buf_failed(&t->text))
-		refuse(&r, "the server is out of memory");
+		refuse_regex(&r, "the server is out of memory");
 	t->at = regex.n - r.rest.n;
 	return t->why == NULL;
 }

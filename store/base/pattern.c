@@ -128,7 +128,7 @@ add_parts(struct pattern *p, const struct translation *t)
 
 /* Say what PCRE2 has found, and where that is in the original. */
 static void
-explain(struct mistake m, struct slice text, char why[PATTERN_WHY_SIZE])
+explain_mistake(struct mistake m, struct slice text, char why[PATTERN_WHY_SIZE])
 {
 	struct translation t = {.stops_at = m.at};
 	char what[PATTERN_WHY_SIZE / 2];
@@ -176,7 +176,7 @@ compile(struct pattern *p, struct slice text, char why[PATTERN_WHY_SIZE])
 		snprintf(why, PATTERN_WHY_SIZE, UNUSABLE "%s, at byte %zu.",
 		    t.why, t.at);
 	else if (m.code != 0)
-		explain(m, text, why);
+		explain_mistake(m, text, why);
 	else if ((phrase = check_parts(p)) != NULL)
 		snprintf(why, PATTERN_WHY_SIZE, UNUSABLE "%s.", phrase);
 	else

@@ -21,7 +21,7 @@ MAX_COLUMNS = 80
 # Whose parameters are the library's to choose.
 CALLED_BY_A_LIBRARY = {
     ("cluster-agent/tls.c", "offer_key"),
-    ("gateway/http2/call.c", "read_out"),
+    ("gateway/http2/response.c", "read_out"),
     ("gateway/http2/session.c", "on_data"),
     ("gateway/http2/session.c", "on_header"),
     ("store/bdb/env_copy.c", "on_write"),
