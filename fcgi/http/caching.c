@@ -24,14 +24,26 @@
 	"Kurrent-MinimumPosition, ES-RequireMaster, "           \
 	"ES-RequiresMaster, ES-RequireLeader, Kurrent-RequireLeader"
 
+bool
+caching_may_be_public(const struct request *r)
+{
+	return r->server->conf->sign_in == CONF_SIGN_IN_OPTIONAL;
+}
+
+static bool
+is_public(const struct request *r, const struct stream *s)
+{
+	return s->is_public && caching_may_be_public(r);
+}
+
 /*
  * Behind the other headers: an answer that is not for everybody depends on who
  * asks.  Without it a browser shows it to the next user.
  */
 static const char *
-vary_reader(const struct stream *s)
+vary_reader(const struct request *r, const struct stream *s)
 {
-	return s->is_public ? "" : ", Authorization";
+	return is_public(r, s) ? "" : ", Authorization";
 }
 
 static void
@@ -41,9 +53,9 @@ add_max_age(struct request *r, const struct stream *s, int64_t seconds)
 
 	buf_add_str(h, "Cache-Control: max-age=");
 	buf_add_int(h, seconds);
-	buf_add_str(h, s->is_public ? ", public" : ", private");
+	buf_add_str(h, is_public(r, s) ? ", public" : ", private");
 	buf_add_str(h, "\r\nVary: " VARY_LINKS);
-	buf_add_str(h, vary_reader(s));
+	buf_add_str(h, vary_reader(r, s));
 }
 
 void
@@ -89,7 +101,7 @@ caching_briefly(
 		add_max_age(r, s, s->settings.cache_control);
 		buf_add_str(&r->reply.headers, VARY_TIME "\r\n");
 	} else {
-		add_never(r, VARY_LINKS, vary_reader(s));
+		add_never(r, VARY_LINKS, vary_reader(r, s));
 	}
 	add_tag(r, tag);
 }
@@ -172,12 +184,13 @@ caching_settle(struct request *r)
 void
 caching_for_stats(struct request *r)
 {
-	bool is_public = r->server->conf->stats_public;
+	bool is_open =
+	    r->server->conf->stats_public && caching_may_be_public(r);
 
 	reply_header(&r->reply, "Cache-Control", "max-age=1, %s",
-	    is_public ? "public" : "private");
+	    is_open ? "public" : "private");
 	reply_header(
-	    &r->reply, "Vary", is_public ? "Accept" : "Accept, Authorization");
+	    &r->reply, "Vary", is_open ? "Accept" : "Accept, Authorization");
 }
 
 /* What the response cache keeps beside a response's headers and body. */

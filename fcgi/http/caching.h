@@ -14,6 +14,9 @@
 struct request;
 struct stream;
 
+/* False if the node requires sign-in: a shared cache would serve anybody. */
+bool caching_may_be_public(const struct request *);
+
 /* Add Cache-Control and Vary for something that never changes. */
 void caching_forever(struct request *, const struct stream *);
 

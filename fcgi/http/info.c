@@ -91,9 +91,11 @@ info(struct request *r)
 }
 
 static const char *const durabilities[] = {"disk", "os", NULL};
+static const char *const sign_ins[] = {"optional", "required", NULL};
+static const char *const rule_sets[] = {"rill", "kurrentdb", NULL};
 static const char *const readers[] = {"all", "ops", NULL};
 
-enum kind { TEXT, NUMBER, BYTES, ADDRESSES, HOSTS, NODES, DURABILITY, READERS };
+enum kind { TEXT, NUMBER, BYTES, ADDRESSES, HOSTS, NODES, WORD, READERS };
 
 /*
  * What rill.json says, for /info/options, in the order in which it is told.
@@ -102,7 +104,7 @@ enum kind { TEXT, NUMBER, BYTES, ADDRESSES, HOSTS, NODES, DURABILITY, READERS };
 static const struct option {
 	const char *name, *group, *text;
 	enum kind kind;
-	size_t at; /* in struct conf, of the first four kinds */
+	size_t at; /* in struct conf, unless it is HOSTS, NODES or READERS */
 	const char *const *choices;
 } options[] = {
 #define OPTION(name, kind, group, text)                                     \
@@ -121,7 +123,7 @@ static const struct option {
     {"durability", "store",
 	"Whether an append is acknowledged once it is on disk or once the "
 	"operating system has it.",
-	DURABILITY, 0, durabilities},
+	WORD, offsetof(struct conf, durability), durabilities},
     OPTION(url, TEXT, "http", "The URL at which clients reach this node."),
     OPTION(hosts, HOSTS, "http", "Host names this node accepts; empty: any."),
     OPTION(threads, NUMBER, "http",
@@ -130,6 +132,11 @@ static const struct option {
 	"Maximum requests waiting for a thread, per worker."),
     OPTION(max_waiting, NUMBER, "http", "Maximum long polls per worker."),
     OPTION(max_feeds, NUMBER, "http", "Maximum live feeds per worker."),
+    OPTION(max_unsent_mb, NUMBER, "http",
+	"Memory for output that clients have not taken yet, per worker, in "
+	"MiB."),
+    OPTION(stall_seconds, NUMBER, "http",
+	"How long a client may take nothing while that memory is short."),
     OPTION(
 	max_event_bytes, BYTES, "http", "Maximum size of an event, in bytes."),
     OPTION(max_body_bytes, BYTES, "http",
@@ -143,6 +150,12 @@ static const struct option {
 	"Addresses whose ES-TrustedAuth header is trusted."),
     OPTION(trusted_proxies, ADDRESSES, "access",
 	"Addresses whose X-Forwarded-For header is trusted."),
+    {"sign_in", "access", "Whether callers must sign in.", WORD,
+	offsetof(struct conf, sign_in), sign_ins},
+    {"permissions", "access",
+	"Whose rules apply to $all, and to anonymous use of groups and "
+	"projections.",
+	WORD, offsetof(struct conf, permissions), rule_sets},
     {"stats", "access", "Who can read the statistics.", READERS, 0, readers},
     OPTION(cluster, NODES, "cluster",
 	"The nodes of the cluster; empty for a single node."),
@@ -214,8 +227,8 @@ add_value(struct buf *b, const struct option *o, const struct request *r)
 	case NODES:
 		add_nodes(b, r);
 		break;
-	case DURABILITY:
-		buf_add_str(b, durabilities[c->durability != CONF_DISK]);
+	case WORD:
+		buf_add_str(b, o->choices[*(const unsigned *)p]);
 		break;
 	case READERS:
 		buf_add_str(b, readers[!c->stats_public]);

@@ -1,5 +1,6 @@
 #include "config.h"
 
+#include "fcgi/http/caching.h"
 #include "fcgi/http/redirect.h"
 #include "fcgi/http/response.h"
 #include "fcgi/server/request.h"
@@ -47,7 +48,8 @@ redirect_without_slash(struct request *r)
 		buf_add_char(h, '?');
 		buf_add_slice(h, r->uri.query);
 	}
-	buf_add_str(h, "\r\nCache-Control: max-age=31536000, public\r\n");
+	buf_printf(h, "\r\nCache-Control: max-age=31536000, %s\r\n",
+	    caching_may_be_public(r) ? "public" : "private");
 }
 
 void

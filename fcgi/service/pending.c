@@ -2,6 +2,7 @@
 
 #include <stdlib.h>
 
+#include "fcgi/auth/auth.h"
 #include "fcgi/server/intake.h"
 #include "fcgi/server/parking.h"
 #include "fcgi/server/request.h"
@@ -139,9 +140,13 @@ park_request(struct request *r)
 struct request *
 pending_carry_out(struct request *r)
 {
-	struct request *other = park_request(r);
+	struct request *other;
 
-	if (other != NULL)
+	if (!auth_holds(r)) {
+		pending_forget(r);
+		return NULL;
+	}
+	if ((other = park_request(r)) != NULL)
 		return other;
 	r->pending->answer(
 	    r, submit_change(r->server->store, &r->pending->change));

@@ -64,7 +64,8 @@ bool pending_may_park(struct server *);
 
 /*
  * Carry out the change that was left.  If the request is parked for it, returns
- * an empty request for the thread to go on with.  NULL: it has been answered.
+ * an empty request for the thread to go on with.  NULL: it has been answered,
+ * or has failed as auth_holds().
  */
 struct request *pending_carry_out(struct request *);
 

@@ -10,6 +10,7 @@
 #include "fcgi/server/request.h"
 #include "fcgi/server/server.h"
 #include "fcgi/tcp/commands.h"
+#include "fcgi/worker/anonymous.h"
 #include "fcgi/worker/route.h"
 #include "store/base/clock.h"
 #include "store/base/log.h"
@@ -60,6 +61,14 @@ route_begin(struct request *r)
 	return to;
 }
 
+static const char *
+path_of(const struct route *to)
+{
+	if (to->call != NULL)
+		return to->call->path;
+	return to->resource != NULL ? to->resource->path : "";
+}
+
 static bool
 check_request(struct request *r, const struct route *to)
 {
@@ -76,7 +85,7 @@ check_request(struct request *r, const struct route *to)
 		    "in place of - count as the same header.",
 		    r->notes.twice);
 	return (!r->protocol->is_rpc || grpc_check_front(r)) && host_check(r) &&
-	       auth_check(r);
+	       auth_check(r) && anonymous_check(r, path_of(to));
 }
 
 void

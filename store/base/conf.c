@@ -16,7 +16,7 @@
 #define FOLDER \
 	"the path of a folder, of 1 to 1023 bytes without control characters"
 #define ADDRESSES "an array of at most 100 IP addresses, as in [\"127.0.0.1\"]"
-#define MEMBERS   23
+#define MEMBERS   25 /* rows of members[] */
 
 /* A file while it is read. */
 struct file {
@@ -137,6 +137,11 @@ static const struct conf_member members[MEMBERS] = {
 	.max = 100},
     {FIELD(trusted_proxies), .read = read_addresses, .must = ADDRESSES,
 	.max = 100},
+    {FIELD(sign_in), .read = conf_read_word,
+	.must = "\"optional\" or \"required\"",
+	.words = {"optional", "required"}},
+    {FIELD(permissions), .read = conf_read_word,
+	.must = "\"rill\" or \"kurrentdb\"", .words = {"rill", "kurrentdb"}},
     {.name = "stats",
 	.field = offsetof(struct conf, stats_public),
 	.read = read_stats,

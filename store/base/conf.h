@@ -23,6 +23,11 @@ enum conf_durability {
 	CONF_OS    /* after write; the system writes back when it likes */
 };
 
+enum conf_sign_in { CONF_SIGN_IN_OPTIONAL, CONF_SIGN_IN_REQUIRED };
+
+/* Whose rules apply where Rill's allow what KurrentDB's refuse. */
+enum conf_permissions { CONF_PERMISSIONS_RILL, CONF_PERMISSIONS_KURRENTDB };
+
 struct conf_cluster;
 
 struct conf {
@@ -53,6 +58,9 @@ struct conf {
 	 * these at most 100 each, and none if the file does not say. */
 	struct address_list trusted_auth;
 	struct address_list trusted_proxies;
+	enum conf_sign_in sign_in; /* "optional", the default, or "required" */
+	enum conf_permissions
+	    permissions;   /* "rill", the default, or "kurrentdb" */
 	bool stats_public; /* "stats" is "all", the default, not "ops" */
 	struct conf_cluster *cluster; /* NULL: a lone node */
 };

@@ -26,6 +26,7 @@
 #include "store/node/tally.h"
 #include "store/node/wakeup.h"
 #include "store/node/writer.h"
+#include "store/streams/access.h"
 
 #define RETRY_MS        20  /* between two tries to get in */
 #define RETRY_FAILED_MS 250 /* after an environment that would not open */
@@ -431,6 +432,8 @@ make_store(struct store **out, const struct store_options *o)
 	enum err e;
 
 	st->options = *o;
+	access_follow_kurrentdb(
+	    o->conf->permissions == CONF_PERMISSIONS_KURRENTDB);
 	st->agent_link = agent_link_new(dir);
 	sigaction(SIGUSR2, &nudge, NULL);
 	/* A write beyond the limit on a file's size fails, and kills nobody. */

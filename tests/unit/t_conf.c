@@ -282,7 +282,8 @@ an_unknown_key_is_refused_with_the_known_ones(void **state)
 	    "stall_seconds, cache_mb, "
 	    "max_event_bytes, max_body_bytes, durability, scavenge_hours, "
 	    "backup_log_mb, backup_folder, password_cost, "
-	    "trusted_auth, trusted_proxies, stats, tcp_port, secure_tcp_port, "
+	    "trusted_auth, trusted_proxies, sign_in, permissions, "
+	    "stats, tcp_port, secure_tcp_port, "
 	    "cluster";
 	static const char *const names[] = {
 	    "clusters", "Threads", "thread", "threads ", ""};
@@ -473,7 +474,8 @@ what_editors_add_is_read_over(void **state)
 	    "max_unsent_mb, stall_seconds, cache_mb, "
 	    "max_event_bytes, max_body_bytes, durability, scavenge_hours, "
 	    "backup_log_mb, backup_folder, password_cost, trusted_auth, "
-	    "trusted_proxies, stats, tcp_port, secure_tcp_port, cluster");
+	    "trusted_proxies, sign_in, permissions, "
+	    "stats, tcp_port, secure_tcp_port, cluster");
 }
 
 static void

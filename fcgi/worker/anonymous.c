@@ -1,0 +1,66 @@
+#include "config.h"
+
+#include "fcgi/server/request.h"
+#include "fcgi/server/server.h"
+#include "fcgi/worker/anonymous.h"
+#include "protocol/relay.h"
+#include "store/base/conf.h"
+#include "store/base/identity.h"
+
+#define GRPC "/event_store.client."
+
+/* Probes, the way to the UI, and what a client asks before it signs in. */
+static const char *const always_open[] = {"/", "/web", "/ping", "/info",
+    "/gossip", "/openapi.json", GRPC "gossip.Gossip/Read",
+    GRPC "server_features.ServerFeatures/GetSupportedMethods", NULL};
+
+/* Prefixes of what KurrentDB never serves anonymously, whatever its options. */
+static const char *const closed_by_kurrentdb[] = {"/subscriptions",
+    "/projection", "/users", GRPC "persistent_subscriptions.",
+    GRPC "projections.", GRPC "users.", RELAY_CONSUME, NULL};
+
+/* Their clients expect "access denied" as the answer to each message. */
+static const char *const refused_by_message[] = {GRPC
+    "streams.Streams/BatchAppend",
+    RELAY_ASK, RELAY_WRITE, RELAY_FOLLOW, RELAY_CONSUME, NULL};
+
+static bool
+is_listed(const char *const *list, const char *route)
+{
+	while (*list != NULL && strcmp(*list, route) != 0)
+		list++;
+	return *list != NULL;
+}
+
+static bool
+has_listed_prefix(const char *const *list, const char *route)
+{
+	while (*list != NULL && !slice_starts(slice_str(route), *list))
+		list++;
+	return *list != NULL;
+}
+
+static bool
+needs_sign_in(const struct conf *c, const char *route)
+{
+	if (c->sign_in == CONF_SIGN_IN_REQUIRED)
+		return !is_listed(always_open, route);
+	return c->permissions == CONF_PERMISSIONS_KURRENTDB &&
+	       has_listed_prefix(closed_by_kurrentdb, route);
+}
+
+/* A browser sends no credentials with OPTIONS, and no handler runs for it. */
+bool
+anonymous_check(struct request *r, const char *route)
+{
+	if (identity_is_signed_in(r->who) ||
+	    !needs_sign_in(r->server->conf, route) ||
+	    slice_is(request_header(r, HEADER_METHOD), "OPTIONS"))
+		return true;
+	if (!is_listed(refused_by_message, route))
+		return fail_because(
+		    r, ERR_DENIED, "This node requires you to sign in.");
+	identity_free(&r->who);
+	r->who = identity_keep(identity_barred());
+	return true;
+}
