@@ -9,6 +9,7 @@ AM_CPPFLAGS = -D_GNU_SOURCE -DRILL_SYSCONFDIR='"$(rillconfdir)"' \
 AM_CFLAGS = -std=c11 $(WARN_CFLAGS) $(SAN_CFLAGS) -pthread \
 	$(LIBCURL_CFLAGS) $(JANSSON_CFLAGS) $(NETTLE_CFLAGS) $(NGHTTP2_CFLAGS) \
 	$(PCRE2_CFLAGS) $(PROTOBUF_CFLAGS) $(UUID_CFLAGS) $(UV_CFLAGS) $(XML_CFLAGS) \
+	$(ZLIB_CFLAGS) \
 	$(agent_cflags)
 AM_LDFLAGS = $(SAN_CFLAGS) $(SAN_LDFLAGS) -pthread
 
@@ -58,7 +59,7 @@ sbin_PROGRAMS = cluster-agent/rill-agent
 cluster_agent_rill_agent_SOURCES = cluster-agent/main.c
 cluster_agent_rill_agent_LDADD = cluster-agent/libagent.a $(store_libs) \
 	protocol/libprotocol.a $(PROTOBUF_LIBS) $(RAFT_LIBS)
-# No other program uses libraft, OpenSSL or zlib.
+# No other program uses libraft or OpenSSL.
 cluster-agent/%.o tests/unit/%.o: agent_cflags = $(RAFT_CFLAGS)
 
 dist_man_MANS += cluster-agent/rill-agent.8
@@ -118,7 +119,7 @@ EXTRA_DIST += fcgi/openapi.json
 rillexec_PROGRAMS = fcgi/rill.fcgi
 fcgi_rill_fcgi_SOURCES = fcgi/worker/main.c
 fcgi_rill_fcgi_LDADD = fcgi/libworker.a $(store_libs) protocol/libprotocol.a \
-	$(FCGI_LIBS) $(CRYPT_LIBS) $(PROTOBUF_LIBS) $(XML_LIBS)
+	$(FCGI_LIBS) $(CRYPT_LIBS) $(PROTOBUF_LIBS) $(XML_LIBS) $(ZLIB_LIBS)
 
 dist_man_MANS += fcgi/rill.fcgi.8
 

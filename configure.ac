@@ -54,6 +54,8 @@ PKG_CHECK_MODULES([UV], [libuv >= 1.44], [],
     [RILL_NEED([the library libuv], [libuv1-dev])])
 PKG_CHECK_MODULES([XML], [libxml-2.0 >= 2.9], [],
     [RILL_NEED([the library libxml2], [libxml2-dev])])
+PKG_CHECK_MODULES([ZLIB], [zlib], [],
+    [RILL_NEED([the library zlib], [zlib1g-dev])])
 
 AC_ARG_VAR([DB_CPPFLAGS], [-I flags for db.h of Berkeley DB 5.3])
 AC_ARG_VAR([DB_LIBS], [how to link Berkeley DB 5.3; default -ldb-5.3])
@@ -87,7 +89,7 @@ AC_CHECK_LIB([crypt], [crypt_r], [AC_SUBST([CRYPT_LIBS], [-lcrypt])],
 # What only a cluster needs, and so only rill-agent.
 
 AC_ARG_WITH([raft], [AS_HELP_STRING([--without-raft],
-    [build without libraft, OpenSSL and zlib: a node then runs alone, not in a cluster])],
+    [build without libraft and OpenSSL: a node then runs alone, not in a cluster])],
     [], [with_raft=check])
 have_raft=no
 AS_IF([test "$with_raft" != no],
@@ -96,9 +98,9 @@ AS_IF([test $have_raft = yes],
     [AC_DEFINE([HAVE_RAFT], [1], [Define to 1 if rill-agent can be a node of a cluster.])],
     [RAFT_CFLAGS= RAFT_LIBS=])
 AM_CONDITIONAL([HAVE_RAFT], [test $have_raft = yes])
-rill_raft_advice="Clusters need libraft 0.22 or later, OpenSSL 3 and zlib.
-  Debian's packages libraft-dev (on Debian 12 from bookworm-backports), libssl-dev
-  and zlib1g-dev have them; ./autogen.sh --install-deps=run installs them."
+rill_raft_advice="Clusters need libraft 0.22 or later and OpenSSL 3.
+  Debian's packages libraft-dev (on Debian 12 from bookworm-backports) and
+  libssl-dev have them; ./autogen.sh --install-deps=run installs them."
 AS_IF([test "$with_raft" = yes && test $have_raft = no],
     [AC_MSG_ERROR([--with-raft: a library is missing or too old.
   $rill_raft_advice])])

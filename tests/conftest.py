@@ -113,8 +113,10 @@ def node_factory(tmp_path):
 
 @pytest.fixture(scope="session")
 def node(tmp_path_factory):
-    """One node that the tests of a suite share; they use streams of their own."""
-    with started(Node(tmp_path_factory.mktemp("node"), tcp=True, password_cost=1)) as shared:
+    """One node that the tests of a suite share; they use streams of their own.  Its
+    limits are below the defaults, so that tests exceed them quickly."""
+    with started(Node(tmp_path_factory.mktemp("node"), tcp=True, password_cost=1,
+                      max_event_bytes=4 << 20, max_body_bytes=16 << 20)) as shared:
         yield shared
 
 

@@ -10,6 +10,7 @@
 #include "fcgi/grpc/errors.h"
 #include "fcgi/grpc/services.h"
 #include "fcgi/server/request.h"
+#include "fcgi/service/admission.h"
 #include "fcgi/service/append.h"
 #include "fcgi/service/pending.h"
 #include "store/events/message.h"
@@ -61,9 +62,10 @@ decode_event(struct request *r, const Pb__ProposedEvent *p)
 		return true;
 	if (e != ERR_TOO_LARGE)
 		return new_events_fail(r, events, e);
-	if (size <= events->max_event_bytes) /* there are too many */
-		return new_events_fail(r, events, ERR_INVALID);
-	new_events_fail(r, events, ERR_EVENT_TOO_LARGE);
+	fail_format(r, ERR_EVENT_TOO_LARGE,
+	    "Event %zu has %zu bytes, which exceeds Maximum Append Event Size "
+	    "of %zu. The limit is max_event_bytes in rill.json.",
+	    events->n, size, events->max_event_bytes);
 	f->event_id = message_guid_text(p->id, id);
 	f->size = size;
 	f->limit = events->max_event_bytes;
@@ -93,16 +95,30 @@ decode_message(struct request *r, struct append *a)
 	return is_taken;
 }
 
+/* Check the caller's right once, as soon as the append has become large. */
+static bool
+admit_append(struct request *r, const struct append *a, size_t bytes_before)
+{
+	if (bytes_before > ADMISSION_BYTES ||
+	    r->pending->events.bytes <= ADMISSION_BYTES ||
+	    !admission_is_denied(r, a->stream))
+		return true;
+	append_fail(r, a, ERR_DENIED);
+	return false;
+}
+
 /* Read all messages of the call. */
 static bool
 read_messages(struct request *r, struct append *a)
 {
 	enum received got;
-	size_t used = 0;
+	size_t before, used = 0;
 
-	while ((got = call_read_append(r, &used)) == RECEIVED_MESSAGE)
-		if (!decode_message(r, a))
+	while ((got = call_read_append(r, &used)) == RECEIVED_MESSAGE) {
+		before = r->pending->events.bytes;
+		if (!decode_message(r, a) || !admit_append(r, a, before))
 			return false;
+	}
 	return got == RECEIVED_END &&
 	       (a->stream.n > 0 || refuse_message(r, ""));
 }

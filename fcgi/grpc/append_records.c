@@ -142,7 +142,7 @@ add_append(struct decoder *t, struct slice stream)
 
 	if (!append_check_list_name(r, stream))
 		return NULL;
-	if (t->n++ == NEW_EVENTS_MAX) {
+	if (t->n++ == NEW_EVENTS_MAX_STREAMS) {
 		refuse_too_many(r, "streams");
 		return NULL;
 	}
@@ -341,8 +341,8 @@ decode_records(struct decoder *t)
 	if (t->n > 0)
 		return fail_because(
 		    r, ERR_INVALID, "The call has more than one message.");
-	if (m->n_records > NEW_EVENTS_MAX || m->n_checks > NEW_EVENTS_MAX)
-		return refuse_too_many(r, "records or checks");
+	if (m->n_checks > NEW_EVENTS_MAX_STREAMS)
+		return refuse_too_many(r, "checks");
 	n = m->n_records + m->n_checks;
 	all = xcalloc(n + 1, sizeof(*all));
 	is_decoded = read_mentions(r, m, all);

@@ -1,6 +1,9 @@
 #include "config.h"
 
+#include <stdlib.h>
+
 #include "fcgi/grpc/call.h"
+#include "fcgi/grpc/compression.h"
 #include "fcgi/grpc/errors.h"
 #include "fcgi/server/callers.h"
 #include "fcgi/server/header.h"
@@ -8,6 +11,8 @@
 #include "fcgi/server/meter.h"
 #include "fcgi/server/request.h"
 #include "fcgi/server/server.h"
+#include "fcgi/service/admission.h"
+#include "fcgi/service/pending.h"
 #include "store/base/be.h"
 #include "store/base/conf.h"
 #include "store/events/message.h"
@@ -15,8 +20,8 @@
 /* In front of each message: whether it is compressed, and its length. */
 #define PREFIX 5
 
-/* A duplex call reads this far beyond a complete message. */
-#define READ_AHEAD ((size_t)256 << 10)
+/* The gateway passes a longer call on while the client is still sending. */
+#define COLLECTED ((size_t)32 << 20)
 
 #define HEAD "Status: 200 OK\r\nContent-Type: application/grpc\r\n"
 
@@ -24,8 +29,7 @@
 	HEAD "grpc-status: 14\r\ngrpc-message: The server is out of " \
 	     "memory.\r\n\r\n"
 
-#define COMPRESSED "Compressed messages are not supported."
-#define TRUNCATED  "The last message is shorter than its declared length."
+#define TRUNCATED "The last message is shorter than its declared length."
 
 bool
 grpc_is_call(const struct request *r)
@@ -67,30 +71,71 @@ fail_incomplete(struct request *r)
 	return fail_because(r, ERR_INVALID, TRUNCATED);
 }
 
-/*
- * The prefix has been read.  too_large is the error for a call beyond max
- * bytes.
- */
+static bool
+refuse_length(struct request *r, enum err e, size_t length, size_t max)
+{
+	r->failure.size = length;
+	r->failure.limit = max;
+	return fail_format(
+	    r, e, "A message is longer than the limit of %zu bytes.", max);
+}
+
+/* Into the request's body.  too_large is the error for more than max bytes. */
+static bool
+inflate_message(
+    struct request *r, struct slice message, size_t max, enum err too_large)
+{
+	enum err e = compression_inflate(r, message, max);
+
+	if (e == ERR_TOO_LARGE)
+		return refuse_length(r, too_large, r->body.n, max);
+	if (e == ERR_INVALID)
+		return fail_because(r, e, "A compressed message is damaged.");
+	if (e != ERR_UNSUPPORTED)
+		return e == ERR_OK || fail_with(r, e);
+	reply_own_header(
+	    &r->reply, "grpc-accept-encoding", "%s", COMPRESSION_ACCEPTED);
+	return fail_titled(r, e, NULL,
+	    "A message is compressed with neither gzip nor deflate.");
+}
+
+/* The body keeps its buffer, and no copy of a password is left behind. */
+static bool
+inflate_body(struct request *r, size_t max, enum err too_large)
+{
+	struct charge charge = {r, 0};
+	size_t n = r->body.n;
+	char *copy = input_budget_charge(&charge, n) ? malloc(n + 1) : NULL;
+	bool is_inflated = copy != NULL || fail_with(r, ERR_NO_MEMORY);
+
+	if (copy != NULL) {
+		memcpy(copy, r->body.p, n);
+		explicit_bzero(r->body.p, n);
+		is_inflated =
+		    inflate_message(r, slice(copy, n), max, too_large);
+		explicit_bzero(copy, n);
+	}
+	free(copy);
+	input_budget_charge(&charge, 0);
+	return is_inflated;
+}
+
+/* The prefix has been read. */
 static bool
 read_message(struct request *r, size_t *used, size_t max, enum err too_large)
 {
-	size_t length = be_get32((const unsigned char *)r->body.p + 1),
-	       left = max - *used;
+	size_t length = be_get32((const unsigned char *)r->body.p + 1);
+	bool is_compressed = r->body.p[0] != 0;
 
-	if (r->body.p[0] != 0)
-		return fail_titled(r, ERR_UNSUPPORTED, NULL, COMPRESSED);
-	if (left < PREFIX || length > left - PREFIX) {
-		r->failure.size = *used + length;
-		r->failure.limit = max;
-		return fail_format(r, too_large,
-		    "A message of %zu bytes is too long: only %zu bytes remain "
-		    "of this call's limit.",
-		    length, left);
-	}
+	if (length > max)
+		return refuse_length(r, too_large, length, max);
 	*used += PREFIX + length;
+	if (*used > COLLECTED && !input_budget_hold_thread(r))
+		return false;
 	buf_reset(&r->body);
-	return length == 0 || intake_read_part(r, length) == length ||
-	       fail_incomplete(r);
+	if (length > 0 && intake_read_part(r, length) < length)
+		return fail_incomplete(r);
+	return !is_compressed || inflate_body(r, max, too_large);
 }
 
 static enum received
@@ -113,8 +158,24 @@ read_next(struct request *r, size_t *used, size_t max, enum err too_large)
 enum received
 call_read_append(struct request *r, size_t *used)
 {
-	return read_next(
-	    r, used, r->server->conf->max_body_bytes, ERR_APPEND_TOO_LARGE);
+	const struct conf *c = r->server->conf;
+	size_t bytes = r->pending->events.bytes;
+	enum received got;
+
+	if (bytes <= c->max_append_bytes) {
+		input_budget_meter_page(r);
+		got = read_next(
+		    r, used, admission_max_message(c), ERR_APPEND_TOO_LARGE);
+		if (r->failure.err != ERR_APPEND_TOO_LARGE)
+			return got;
+		bytes += r->failure.size;
+	}
+	fail_titled(r, ERR_APPEND_TOO_LARGE, NULL, NULL);
+	buf_printf(
+	    &r->failure.sentence, ADMISSION_TOO_LARGE, c->max_append_bytes);
+	r->failure.size = bytes;
+	r->failure.limit = c->max_append_bytes;
+	return RECEIVED_FAILURE;
 }
 
 bool
@@ -147,44 +208,59 @@ call_message(
 	return m;
 }
 
-/*
- * Whether the next message of a duplex call has arrived completely.  *length is
- * set as soon as its prefix has.
- */
-static bool
-has_message(const struct duplex *d, size_t *length)
+/* The next message of a duplex call, as far as it has arrived. */
+struct arrival {
+	struct slice bytes;
+	size_t length; /* of all of it */
+	bool is_compressed;
+	bool has_head, is_complete;
+};
+
+static struct arrival
+next_arrival(const struct duplex *d)
 {
 	size_t n = d->input.n - d->taken;
+	struct arrival a = {.length = 0};
+	const char *p;
 
 	if (n < PREFIX)
-		return false;
-	*length = be_get32((const unsigned char *)d->input.p + d->taken + 1);
-	return n - PREFIX >= *length;
+		return a;
+	p = d->input.p + d->taken;
+	a.length = be_get32((const unsigned char *)p + 1);
+	a.is_compressed = p[0] != 0;
+	a.is_complete = n - PREFIX >= a.length;
+	a.has_head = a.is_complete || n >= DUPLEX_HEAD_BYTES;
+	a.bytes = slice(p + PREFIX, a.is_complete ? a.length : n - PREFIX);
+	return a;
+}
+
+static enum received
+take_arrival(struct request *r, size_t max, struct slice *message)
+{
+	struct arrival a = next_arrival(&r->duplex);
+
+	if (a.is_compressed && !inflate_message(r, a.bytes, max, ERR_INVALID))
+		return RECEIVED_FAILURE;
+	*message = a.is_compressed ? buf_slice(&r->body) : a.bytes;
+	r->duplex.taken += PREFIX + a.length;
+	return RECEIVED_MESSAGE;
 }
 
 static enum received
 receive_message(struct request *r, size_t max, struct slice *message)
 {
 	struct duplex *d = &r->duplex;
-	size_t length = 0;
-	bool is_complete;
+	bool has_room = next_arrival(d).is_complete || duplex_fill(r);
+	struct arrival a = next_arrival(d);
 
-	if (!has_message(d, &length))
-		duplex_fill(r, max + PREFIX + READ_AHEAD);
-	is_complete = has_message(d, &length) && length <= max;
-	if (is_complete && d->input.p[d->taken] == 0) {
-		*message = slice(d->input.p + d->taken + PREFIX, length);
-		d->taken += PREFIX + length;
-		return RECEIVED_MESSAGE;
-	}
-	if (is_complete)
-		fail_titled(r, ERR_UNSUPPORTED, NULL, COMPRESSED);
-	else if (buf_failed(&d->input))
+	if (a.is_complete && a.length <= max)
+		return take_arrival(r, max, message);
+	if (buf_failed(&d->input))
 		fail_with(r, ERR_NO_MEMORY);
-	else if (length > max)
-		fail_format(r, ERR_INVALID,
-		    "A message of %zu bytes is too long: the limit is %zu.",
-		    length, max);
+	else if (a.length > max && (a.has_head || d->body.has_ended))
+		refuse_length(r, ERR_INVALID, a.length, max);
+	else if (!has_room)
+		fail_because(r, ERR_OVER_LIMIT, INPUT_BUDGET_IS_FULL);
 	else if (!d->body.has_ended)
 		return RECEIVED_NOTHING;
 	else if (d->input.n == d->taken)
@@ -192,6 +268,31 @@ receive_message(struct request *r, size_t max, struct slice *message)
 	else
 		fail_because(r, ERR_INVALID, TRUNCATED);
 	return RECEIVED_FAILURE;
+}
+
+static size_t
+peek_message(struct request *r, struct slice *head)
+{
+	const struct duplex *d = &r->duplex;
+	struct arrival a = next_arrival(d);
+
+	if (!a.has_head || buf_failed(&d->input) ||
+	    (d->body.has_ended && !a.is_complete))
+		return 0;
+	if (a.is_compressed) {
+		/* It fails when the head is full, or the input at its end. */
+		(void)compression_inflate(r, a.bytes, DUPLEX_HEAD_BYTES);
+		a.bytes = buf_slice(&r->body);
+	}
+	*head = slice(a.bytes.p,
+	    a.bytes.n < DUPLEX_HEAD_BYTES ? a.bytes.n : DUPLEX_HEAD_BYTES);
+	return a.length;
+}
+
+static void
+skip_message(struct request *r)
+{
+	duplex_skip(r, PREFIX + next_arrival(&r->duplex).length);
 }
 
 /* The status and what follows it, to the empty line. */
@@ -277,4 +378,6 @@ const struct protocol grpc_protocol = {.finish = grpc_report,
     .may_wait = may_wait,
     .is_rpc = true,
     .print_trailers = print_trailers,
-    .receive = receive_message};
+    .receive = receive_message,
+    .peek = peek_message,
+    .skip = skip_message};

@@ -22,10 +22,10 @@ bool grpc_is_call(const struct request *);
 bool grpc_check_front(struct request *);
 
 /*
- * Read the next message of an append into request->body; *used counts the
- * call's bytes.  A message that would take it beyond max_body_bytes is refused
- * unread, with ERR_APPEND_TOO_LARGE.  Other failures: ERR_INVALID,
- * ERR_UNSUPPORTED, ERR_UNAVAILABLE, ERR_NO_MEMORY.
+ * Read the next message of an append into request->body, inflated if need be;
+ * *used counts the call's bytes.  ERR_APPEND_TOO_LARGE: the pending events are
+ * beyond max_append_bytes, or the message alone is far beyond.  Other failures:
+ * ERR_INVALID, ERR_UNSUPPORTED, ERR_UNAVAILABLE, ERR_NO_MEMORY, ERR_OVER_LIMIT.
  */
 enum received call_read_append(struct request *, size_t *used);
 

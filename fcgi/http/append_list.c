@@ -84,7 +84,7 @@ read_item(struct reading *rd, struct json_value item)
 		return refuse_at(rd, item.text,
 		    "An item must be an object: {\"stream\": ..., "
 		    "\"expectedVersion\": ..., \"events\": [...]}.");
-	if (rd->nitems++ == NEW_EVENTS_MAX)
+	if (rd->nitems++ == NEW_EVENTS_MAX_STREAMS)
 		return new_events_too_many(rd->body, "streams");
 	a = *rd->next = xcalloc(1, sizeof(*a));
 	a->expected = EXPECT_ANY;

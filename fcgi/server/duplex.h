@@ -15,6 +15,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "fcgi/server/input_budget.h"
 #include "fcgi/server/records.h"
 #include "store/base/buf.h"
 
@@ -33,8 +34,11 @@ struct duplex {
 	void *state; /* the handler's own, from one run to the next */
 	duplex_end_f *end;
 	struct records_body body;
-	struct buf input; /* what has arrived */
-	size_t taken;     /* bytes of it that the protocol has consumed */
+	struct buf input;     /* what has arrived */
+	size_t taken;         /* bytes of it that the protocol has consumed */
+	size_t skipping;      /* bytes that are dropped when they arrive */
+	int64_t heard_ms;     /* when the last ones did, in clock_mono_ms() */
+	struct charge charge; /* for the input */
 };
 
 /*
@@ -44,10 +48,15 @@ struct duplex {
 bool duplex_begin(struct request *, void *state, duplex_end_f *);
 
 /*
- * Drop the consumed input, and add what has arrived since, up to about max
- * bytes in all.  Does not wait.
+ * Drop the consumed input, and add some of what has arrived since.  Does not
+ * wait.  False: the budget has no room for more, which is never so while the
+ * input is shorter than DUPLEX_HEAD_BYTES.
  */
-void duplex_fill(struct request *, size_t max);
+#define DUPLEX_HEAD_BYTES 4096
+bool duplex_fill(struct request *);
+
+/* Consume n bytes, whether or not they have arrived. */
+void duplex_skip(struct request *, size_t n);
 
 /* As streaming_wait(), but a message from the client ends the wait too. */
 bool duplex_wait(struct request *, int64_t deadline);

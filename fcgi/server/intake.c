@@ -17,6 +17,9 @@
 #define SKIPPED_TIMES 2
 #define SKIPPING_MS   2000
 
+/* A body is charged for as it arrives, not for the length that it declares. */
+#define STEP_BYTES ((size_t)1 << 20)
+
 void
 intake_wipe(struct request *r)
 {
@@ -111,10 +114,24 @@ read_some(struct request *r, char *to, size_t most)
 	return n;
 }
 
-size_t
-intake_read_part(struct request *r, size_t n)
+char *
+intake_room(struct request *r, size_t n)
 {
-	char *to = buf_room(&r->body, n);
+	size_t bytes = r->body.n + n;
+
+	/* The buffer keeps its memory when it is reset, and so its charge. */
+	if (bytes > INTAKE_UNCHARGED && bytes > r->input.body.bytes &&
+	    !input_budget_charge(&r->input.body, bytes)) {
+		buf_fail(&r->body);
+		return NULL;
+	}
+	return buf_room(&r->body, n);
+}
+
+static size_t
+read_step(struct request *r, size_t n)
+{
+	char *to = intake_room(r, n);
 	size_t got = 0;
 	int k = 1;
 
@@ -124,6 +141,18 @@ intake_read_part(struct request *r, size_t n)
 	}
 	if (to != NULL)
 		buf_end(&r->body, to + got);
+	return got;
+}
+
+size_t
+intake_read_part(struct request *r, size_t n)
+{
+	size_t got = 0, k;
+
+	do {
+		k = read_step(r, n - got < STEP_BYTES ? n - got : STEP_BYTES);
+		got += k;
+	} while (k == STEP_BYTES && got < n);
 	return got;
 }
 

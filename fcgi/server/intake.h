@@ -11,6 +11,15 @@
 
 struct request;
 
+/* A body of this size costs nothing: every thread keeps that much anyway. */
+#define INTAKE_UNCHARGED 8192
+
+/*
+ * As buf_room() for the body, which is charged to the budget.  If that has no
+ * room, the body fails as if memory had run out.
+ */
+char *intake_room(struct request *, size_t n);
+
 /*
  * Add to the body what comes next of it, at most n bytes; less only at its end,
  * or where the connection failed, which intake_is_cut() tells.  For bodies

@@ -47,16 +47,25 @@ struct protocol {
 
 	/*
 	 * A protocol of remote procedure calls sends its reply in chunks that
-	 * end with trailers.  Only it has the two functions below.
+	 * end with trailers.  Only it has the functions below.
 	 */
 	bool is_rpc;
 	void (*print_trailers)(const struct request *, struct buf *);
 	/*
 	 * Take the next message of a duplex call, without waiting.  It is
-	 * borrowed until the next call.  One longer than max bytes is a
-	 * failure.
+	 * borrowed until the next call, and may be in the request's body.  One
+	 * longer than max bytes is a failure, whose limit is max.  A message
+	 * that caused a failure is still the next one.
 	 */
 	enum received (*receive)(struct request *, size_t max, struct slice *);
+	/*
+	 * The first bytes of the next message, borrowed likewise.  Returns its
+	 * length as it is sent; 0: they have not arrived.
+	 */
+	size_t (*peek)(struct request *, struct slice *head);
+	/* After peek(): drop that message, also what has yet to arrive of it.
+	 */
+	void (*skip)(struct request *);
 };
 
 #endif

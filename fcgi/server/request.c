@@ -56,6 +56,7 @@ request_make(struct server *server)
 	struct request *r = xcalloc(1, sizeof(*r));
 
 	r->server = server;
+	r->input.body.request = r->input.page.request = r;
 	if (FCGX_InitRequest(&r->fcgx, NO_SOCKET, FCGI_FAIL_ACCEPT_ON_INTR) ==
 	    0)
 		return r;
@@ -66,6 +67,7 @@ request_make(struct server *server)
 void
 request_rest(struct request *r)
 {
+	input_budget_release(r);
 	page_free(&r->page);
 	failure_reset(&r->failure);
 	reply_fini(&r->reply);
@@ -91,6 +93,15 @@ request_lend(struct request *from, struct request *to)
 	from->body = from->base = from->room = from->out = (struct buf){0};
 }
 
+static void
+give_back_large(struct request *r, struct buf *b)
+{
+	if (b->size <= KEPT_BYTES)
+		return;
+	buf_fini(b);
+	atomic_store(&r->server->has_freed_much, true);
+}
+
 /* Move a buf to where another one was. */
 static void
 move_buf(struct buf *from, struct buf *to)
@@ -103,6 +114,8 @@ move_buf(struct buf *from, struct buf *to)
 void
 request_pass_on(struct request *from, struct request *to)
 {
+	input_budget_release(from);
+	give_back_large(from, &from->body);
 	page_free(&to->page);
 	to->page = from->page;
 	from->page = NULL;
@@ -234,6 +247,7 @@ request_begin(struct request *r)
 	failure_reset(&r->failure);
 	r->basis = (struct answer_basis){0};
 	r->has_non_ascii_login = false;
+	r->input.was_refused = false;
 	r->answering_ms = ANSWERING_MS;
 	if (r->page == NULL)
 		r->page = page_new();
@@ -249,15 +263,6 @@ request_resume(struct request *r)
 {
 	request_step(r, REQUEST_RUNNING);
 	log_about(r->id);
-}
-
-static void
-give_back_large(struct request *r, struct buf *b)
-{
-	if (b->size <= KEPT_BYTES)
-		return;
-	buf_fini(b);
-	atomic_store(&r->server->has_freed_much, true);
 }
 
 static void
@@ -340,6 +345,7 @@ request_end(struct request *r)
 	streaming_fini(r);
 	release_handler(r);
 	give_back_large(r, &r->body);
+	input_budget_release(r);
 	give_back_large(r, &r->out);
 	give_back_large(r, &r->reply.body);
 	parking_leave_place(r);

@@ -14,6 +14,7 @@
 #include "fcgi/server/duplex.h"
 #include "fcgi/server/failure.h"
 #include "fcgi/server/headers.h"
+#include "fcgi/server/input_budget.h"
 #include "fcgi/server/parking.h"
 #include "fcgi/server/poll.h"
 #include "fcgi/server/protocol.h"
@@ -62,6 +63,7 @@ struct request {
 	struct slice args[REQUEST_MAX_ARGS];  /* the route's placeholders */
 	char meta_name[STREAM_MAX_META_NAME]; /* room for a name */
 	struct buf body;
+	struct input_share input;
 	struct buf base; /* what links begin with */
 	struct failure failure;
 	struct reply reply;

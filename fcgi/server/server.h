@@ -30,6 +30,8 @@ struct server {
 	_Atomic uint64_t next_id;   /* of a request that has none */
 	struct parking *parking;    /* requests that wait */
 	struct output_budget *output_budget;
+	_Atomic size_t input_bytes; /* these two: see input_budget.h */
+	atomic_uint held_threads;
 	struct response_cache *responses;
 	struct connections *connections;
 	struct refusals *refusals;

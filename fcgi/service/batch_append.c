@@ -1,8 +1,8 @@
 #include "config.h"
 
+#include <limits.h>
 #include <poll.h>
 #include <stdatomic.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <sys/eventfd.h>
 #include <unistd.h>
@@ -14,21 +14,14 @@
 #include "fcgi/server/server.h"
 #include "fcgi/service/append.h"
 #include "fcgi/service/batch_append.h"
+#include "fcgi/service/batch_call.h"
 #include "store/base/alloc.h"
 #include "store/base/clock.h"
-#include "store/base/conf.h"
 #include "store/base/identity.h"
 #include "store/base/log.h"
-#include "store/events/page.h"
+#include "store/node/store.h"
 #include "store/node/submit.h"
-
-/* Limits of a call: complete appends that are not yet answered. */
-#define MOST_APPENDS 2048
-#define MOST_BYTES   ((size_t)32 << 20)
-
-/* Limits of a call: appends that are still incomplete. */
-#define MOST_OPEN       256
-#define MOST_OPEN_BYTES ((size_t)64 << 20)
+#include "store/streams/refusal.h"
 
 #define RESTARTING                                                            \
 	"The node is restarting. It is safe to retry any append that got no " \
@@ -37,46 +30,24 @@
 /* How long the call is served before others have their turn. */
 #define TURN_MS 50
 
-/* What a message may have beside max_body_bytes of events. */
-#define FRAME_BYTES ((size_t)64 << 10)
+/* The largest append that the call's own thread writes. */
+#define LONE_BYTES ((size_t)1 << 20)
 
-/* Appends in the order of their arrival. */
-struct batch_list {
-	struct batch_append *first, **last;
-};
+#define LOOK_MS 10 /* whether there is a master again */
 
-/* A number of appends, and the bytes of their messages. */
-struct sum {
-	size_t n, bytes;
-};
-
-struct batch_call {
-	struct server *server;
-	const struct batch_codec *codec;
-	struct batch_list open;  /* parts of these are still to come */
-	struct batch_list ready; /* complete, and not yet with the writer */
-	struct sum open_total, complete_total;
-	size_t submitted; /* appends given to the writer and not yet answered */
-	_Atomic(struct batch_append *)
-	    done; /* finished by the writer, newest first */
-	int fd;
-	uint64_t
-	    unsignalled; /* lists taken from done before fd signalled them */
-};
-
-static void
-list_add(struct batch_list *l, struct batch_append *a)
+static struct store *
+store_of(const struct batch_call *b)
 {
-	a->next = NULL;
-	*l->last = a;
-	l->last = &a->next;
+	return b->request->server->store;
 }
 
 static void
 free_append(struct batch_append *a)
 {
+	TAILQ_REMOVE(&a->call->all, a, link);
 	identity_free(&a->who);
 	new_events_fini(&a->events);
+	input_budget_charge(&a->charge, 0);
 	free(a);
 }
 
@@ -102,7 +73,7 @@ on_done(void *arg, enum err e)
 	struct batch_append *a = arg, *before;
 	struct batch_call *b = a->call;
 
-	a->result = e;
+	a->written = e;
 	before = atomic_load(&b->done);
 	do
 		a->next = before;
@@ -123,6 +94,7 @@ take_done(struct batch_call *b)
 	b->unsignalled += (a != NULL) - told;
 	for (; a != NULL; a = next) {
 		next = a->next;
+		a->result = a->written;
 		a->next = list;
 		list = a;
 	}
@@ -150,105 +122,10 @@ free_call(struct batch_call *b)
 	free(b);
 }
 
-static void
-remove_from(struct batch_list *l, struct batch_append *a)
-{
-	struct batch_append **at = &l->first;
-
-	while (*at != a)
-		at = &(*at)->next;
-	if ((*at = a->next) == NULL)
-		l->last = at;
-}
-
-void
-batch_append_refuse(struct batch_append *a, const char *why)
-{
-	if (a->result != ERR_OK)
-		return;
-	a->result = ERR_INVALID;
-	snprintf(a->events.why, sizeof(a->events.why), "%s", why);
-}
-
-struct batch_append *
-batch_append_begin(struct batch_call *b, const struct identity *who,
-    const struct guid *id, struct slice name)
-{
-	size_t size = b->codec->append_size;
-	struct batch_append *a = xcalloc(
-	    1, size + (name.n < STREAM_MAX_NAME ? name.n : STREAM_MAX_NAME));
-	const char *why;
-
-	a->call = b;
-	a->id = *id;
-	a->until_ms = INT64_MAX;
-	a->who = identity_keep(who);
-	a->events.max_event_bytes = b->server->conf->max_event_bytes;
-	a->append.who = a->who;
-	a->append.as_kurrentdb = true;
-	a->change.appends = &a->append;
-	if (append_name_is_valid(name, &why))
-		a->append.stream =
-		    slice(memcpy((char *)a + size, name.p, name.n), name.n);
-	else
-		batch_append_refuse(a, why);
-	list_add(&b->open, a);
-	b->open_total.n++;
-	return a;
-}
-
-void
-batch_append_count(struct batch_append *a, size_t n)
-{
-	struct batch_call *b = a->call;
-
-	if (a->result == ERR_OK &&
-	    n > b->server->conf->max_body_bytes - a->bytes)
-		a->result = ERR_TOO_LARGE;
-	if (a->result == ERR_OK) {
-		a->bytes += n;
-		b->open_total.bytes += n;
-	}
-}
-
-void
-batch_append_complete(struct batch_append *a)
-{
-	struct batch_call *b = a->call;
-
-	remove_from(&b->open, a);
-	b->open_total.n--;
-	b->open_total.bytes -= a->bytes;
-	b->complete_total.n++;
-	b->complete_total.bytes += a->bytes;
-	if (a->events.n == 0 && a->append.kind == APPEND_EVENTS)
-		a->append.kind = APPEND_EMPTY;
-	a->append.events = a->events.events;
-	a->append.n = a->events.n;
-	list_add(&b->ready, a);
-}
-
-struct batch_append *
-batch_append_find(struct batch_call *b, const struct guid *id)
-{
-	struct batch_append *a = b->open.first;
-
-	while (a != NULL && guid_cmp(&a->id, id) != 0)
-		a = a->next;
-	return a;
-}
-
-static bool
-has_room(const struct batch_call *b)
-{
-	return b->complete_total.n < MOST_APPENDS &&
-	       b->complete_total.bytes < MOST_BYTES;
-}
-
 static bool
 has_time(struct batch_append *a)
 {
-	a->is_late = clock_mono_ms() > a->until_ms;
+	a->is_late = clock_mono_ms() >= a->until_ms;
 	return !a->is_late;
 }
 
@@ -265,14 +142,13 @@ begin_try(struct batch_append *a)
 static void
 leave_append(struct batch_call *b, struct batch_append *a)
 {
-	struct store *st = b->server->store;
 	enum err e;
 
 	a->was_left = begin_try(a);
 	if (!a->was_left)
 		on_done(a, a->result);
-	else if ((e = submit_change_later(st, &a->change, on_done, a)) !=
-		 ERR_OK)
+	else if ((e = submit_change_later(
+		      store_of(b), &a->change, on_done, a)) != ERR_OK)
 		on_done(a, e);
 }
 
@@ -283,17 +159,55 @@ static void
 await_appends(struct batch_call *b, struct batch_append *first,
     bool (*is_due)(struct batch_append *))
 {
-	struct append *due[MOST_APPENDS] = {NULL};
+	struct append *due[BATCH_MOST_APPENDS] = {NULL};
 	struct batch_append *a;
 	size_t i = 0, n = 0;
 
 	for (a = first; a != NULL; a = a->next)
 		if (is_due(a))
 			due[n++] = &a->append;
-	submit_appends(b->server->store, due, n);
+	submit_appends(store_of(b), due, n);
 	for (a = first; i < n; a = a->next)
 		if (&a->append == due[i])
 			a->result = due[i++]->outcome;
+}
+
+/*
+ * Whether this thread should write the one append that there is itself (see
+ * writer.h).  Not if that could take it past the append's deadline.
+ */
+static bool
+is_lone(const struct batch_call *b)
+{
+	const struct batch_append *a = b->ready.first;
+
+	return b->submitted == 0 && a->next == NULL && a->bytes <= LONE_BYTES &&
+	       !submit_would_wait(store_of(b)) &&
+	       a->until_ms > store_deadline(store_of(b));
+}
+
+/*
+ * Whether the complete appends are to wait here for a master, where their
+ * deadlines can pass.  When the store's patience is over, they fail.
+ */
+static bool
+await_master(struct batch_call *b)
+{
+	struct batch_append *a;
+
+	if (submit_has_master(store_of(b))) {
+		b->masterless_ms = 0;
+		return false;
+	}
+	if (b->masterless_ms == 0)
+		b->masterless_ms = store_deadline(store_of(b));
+	if (clock_mono_ms() < b->masterless_ms)
+		return true;
+	b->masterless_ms = 0;
+	for (a = b->ready.first; a != NULL; a = a->next)
+		if (a->result == ERR_OK)
+			a->result = ERR_NO_MASTER;
+	return false;
 }
 
 /*
@@ -304,17 +218,18 @@ static void
 submit_ready(struct batch_call *b)
 {
 	struct batch_append *a = b->ready.first;
-	/* This thread writes a lone append itself: see writer.h. */
-	bool may_leave = submit_may_leave(b->server->store) &&
-			 (b->submitted > 0 || (a != NULL && a->next != NULL));
+	bool may_leave;
 
+	if (a == NULL || await_master(b))
+		return;
+	may_leave = submit_may_leave(store_of(b)) && !is_lone(b);
 	/* Earlier appends may need a retry, and must be written first. */
 	if (!may_leave && b->submitted > 0)
 		return;
 	if (!may_leave)
 		await_appends(b, a, begin_try);
 	while ((a = b->ready.first) != NULL) {
-		remove_from(&b->ready, a);
+		batch_list_remove(&b->ready, a);
 		b->submitted++;
 		if (may_leave)
 			leave_append(b, a);
@@ -338,52 +253,115 @@ begin_retry(struct batch_append *a)
 	return has_time(a);
 }
 
-/* The client is told only a result code, so the cause goes to the log. */
+/* Clients may see only a result code, so the cause goes to the log. */
 static void
 log_failure(const struct batch_call *b, enum err e)
 {
 	const char *why = failure_cause(e);
 
 	if (failure_is_servers(e) &&
-	    refusals_admit(b->server->refusals, slice_str(why)))
+	    refusals_admit(b->request->server->refusals, slice_str(why)))
 		log_warn("batch", "an append failed: %s", why);
+}
+
+void
+batch_append_explain(struct buf *why, const struct batch_append *a)
+{
+	if (a->events.why[0] != '\0')
+		buf_add_str(why, a->events.why);
+	else if (a->result == ERR_INVALID || a->result == ERR_TOO_LARGE)
+		refusal_explain(why, &a->append, a->result);
+	else
+		buf_add_str(why, failure_cause(a->result));
+}
+
+static void
+answer_append(struct batch_call *b, struct batch_append *a)
+{
+	enum err e = a->result;
+
+	if (e == ERR_OK)
+		append_await_replica(b->request, &a->append);
+	else if (!a->is_late && (a->was_tried || e != ERR_NOT_MASTER))
+		log_failure(b, e);
+	b->codec->answer(b->request, a);
+	a->is_answered = true;
+	callers_move(b->request, 1, 0);
 }
 
 /* Append the results that there are to the reply's body. */
 static void
-answer_done(struct batch_call *b, struct request *r)
+answer_done(struct batch_call *b)
 {
 	struct batch_append *a = take_done(b), *next;
-	enum err e;
 
 	await_appends(b, a, begin_retry);
 	for (; a != NULL; a = next) {
 		next = a->next;
-		if ((e = a->result) == ERR_OK)
-			append_await_replica(r, &a->append);
-		else if (!a->is_late && (a->was_tried || e != ERR_NOT_MASTER))
-			log_failure(b, e);
-		b->codec->answer(r, a);
+		if (!a->is_answered)
+			answer_append(b, a);
 		b->submitted--;
-		b->complete_total.n--;
-		b->complete_total.bytes -= a->bytes;
+		b->ncomplete--;
+		b->complete_bytes -= a->bytes;
 		free_append(a);
 	}
 }
 
-static bool
-decode_message(struct batch_call *b, struct request *r, struct slice message)
+/* One that the writer has may still be written, as after any timeout. */
+static void
+time_out(struct batch_call *b, struct batch_append *a)
 {
-	bool is_decoded;
+	a->is_late = true;
+	a->result = ERR_UNAVAILABLE;
+	if (a->is_open)
+		batch_append_complete(a);
+	answer_append(b, a);
+}
 
-	page_reset(r->page);
-	is_decoded = b->codec->decode(b, r, message);
-	page_reset(r->page);
-	return is_decoded &&
-	       ((b->open_total.n <= MOST_OPEN &&
-		    b->open_total.bytes <= MOST_OPEN_BYTES) ||
-		   fail_because(r, ERR_INVALID,
-		       "Too many appends have been started but not finished."));
+/* Answer the appends whose deadline has passed, wherever they are. */
+static void
+answer_late(struct batch_call *b)
+{
+	int64_t now = clock_mono_ms();
+	struct batch_append *a;
+
+	if (now < b->due_ms)
+		return;
+	b->due_ms = INT64_MAX;
+	TAILQ_FOREACH(a, &b->all, link)
+	{
+		if (!a->is_answered && now >= a->until_ms)
+			time_out(b, a);
+		else if (!a->is_answered && a->until_ms < b->due_ms)
+			b->due_ms = a->until_ms;
+	}
+}
+
+/* How long to wait for the writer or the client, as poll() takes it. */
+static int
+patience_ms(const struct batch_call *b)
+{
+	int64_t ms = b->due_ms - clock_mono_ms();
+
+	if (b->ready.first != NULL && ms > LOOK_MS)
+		return LOOK_MS;
+	return ms < 0 ? 0 : ms < INT_MAX ? (int)ms : -1;
+}
+
+/*
+ * Wait for results, or if it listens for the client's next message, and send
+ * the results that there are.  False: the client has no room for more.
+ */
+static bool
+await_results(struct batch_call *b, struct request *r, bool listens)
+{
+	struct pollfd p[] = {{b->fd, POLLIN, 0}, {r->fcgx.ipcFd, POLLIN, 0}};
+
+	if (b->ncomplete > 0)
+		poll(p, listens && batch_has_room(b) ? 2 : 1, patience_ms(b));
+	answer_done(b);
+	answer_late(b);
+	return r->reply.body.n == 0 || streaming_send(r);
 }
 
 /*
@@ -404,42 +382,16 @@ renew_rights(struct batch_call *b, struct request *r)
 	return is_renewed;
 }
 
-/*
- * Take the messages that have arrived, while there is room.  False: there will
- * be no more.
- */
+/* False: there will be no more. */
 static bool
-receive_appends(struct batch_call *b, struct request *r)
+receive_appends(struct batch_call *b)
 {
-	size_t max = r->server->conf->max_body_bytes + FRAME_BYTES;
-	enum received got = RECEIVED_MESSAGE;
-	struct slice message;
+	bool goes_on = batch_receive(b);
 
-	while (got == RECEIVED_MESSAGE && has_room(b)) {
-		got = r->protocol->receive(r, max, &message);
-		if (got == RECEIVED_MESSAGE && !decode_message(b, r, message))
-			got = RECEIVED_FAILURE;
-	}
-	if (!renew_rights(b, r))
-		got = RECEIVED_FAILURE;
+	if (!renew_rights(b, b->request))
+		goes_on = false;
 	submit_ready(b);
-	return got == RECEIVED_MESSAGE || got == RECEIVED_NOTHING;
-}
-
-/*
- * Wait for results, or if it listens for the client's next message, and send
- * the results that there are.  False: the client has no room for more.
- */
-static bool
-await_results(struct batch_call *b, struct request *r, bool listens)
-{
-	struct pollfd p[] = {{b->fd, POLLIN, 0}, {r->fcgx.ipcFd, POLLIN, 0}};
-	size_t before = b->complete_total.n;
-
-	poll(p, listens && has_room(b) ? 2 : 1, -1);
-	answer_done(b, r);
-	callers_move(r, before - b->complete_total.n, 0);
-	return r->reply.body.n == 0 || streaming_send(r);
+	return goes_on;
 }
 
 /* True: the request waits for its next turn. */
@@ -447,16 +399,20 @@ static bool
 take_turn(struct batch_call *b, struct request *r)
 {
 	int64_t end = clock_mono_ms() + TURN_MS;
-	bool can_send = true;
+	bool can_send = true, has_more;
 
 	do {
-		if (!receive_appends(b, r))
+		if (!receive_appends(b))
 			return false;
-		if (b->complete_total.n > 0)
+		/* Messages that did not fit may have been read already. */
+		has_more = !batch_has_room(b);
+		if (b->ncomplete > 0 || clock_mono_ms() >= b->due_ms)
 			can_send = await_results(b, r, true);
-	} while (can_send && b->complete_total.n > 0 && clock_mono_ms() < end);
-	r->wait.gives_way = can_send && b->complete_total.n > 0;
-	return duplex_wait(r, INT64_MAX) ||
+		has_more = has_more || b->ncomplete > 0;
+	} while (can_send && has_more && clock_mono_ms() < end);
+	r->wait.gives_way = can_send && has_more;
+	return duplex_wait(
+		   r, b->due_ms < b->stalls_ms ? b->due_ms : b->stalls_ms) ||
 	       fail_because(r, ERR_UNAVAILABLE, RESTARTING);
 }
 
@@ -472,7 +428,9 @@ begin_call(struct request *r, const struct batch_codec *codec)
 {
 	struct batch_call *b = xcalloc(1, sizeof(*b));
 
-	b->server = r->server;
+	b->request = r;
+	b->due_ms = b->stalls_ms = INT64_MAX;
+	TAILQ_INIT(&b->all);
 	b->codec = codec;
 	b->open.last = &b->open.first;
 	b->ready.last = &b->ready.first;
@@ -494,7 +452,7 @@ batch_append_serve(struct request *r, const struct batch_codec *codec)
 	if (b == NULL) {
 		begin_call(r, codec);
 	} else if (!take_turn(b, r)) {
-		while (b->complete_total.n > 0) {
+		while (b->ncomplete > 0) {
 			submit_ready(b);
 			await_results(b, r, false);
 		}

@@ -5,10 +5,22 @@
 #include <stdlib.h>
 
 #include "fcgi/server/request.h"
+#include "fcgi/server/server.h"
 #include "fcgi/service/new_events.h"
-#include "store/base/alloc.h"
+#include "store/base/conf.h"
 #include "store/base/encoding.h"
 #include "store/base/json.h"
+
+/* Beside its record: malloc()'s header, and its places in a list that doubles.
+ */
+#define EVENT_OVERHEAD (16 + 2 * sizeof(struct new_event))
+
+struct new_events
+new_events_for(struct request *r)
+{
+	return (struct new_events){.charge.request = r,
+	    .max_event_bytes = r->server->conf->max_event_bytes};
+}
 
 enum err
 new_events_refuse_as(
@@ -75,19 +87,35 @@ enum err
 new_events_too_many(struct new_events *b, const char *things)
 {
 	new_events_refuse_as(b, "Request Entity Too Large",
-	    "A batch may have at most %d %s.", NEW_EVENTS_MAX, things);
+	    "A batch may have at most %d %s.", NEW_EVENTS_MAX_STREAMS, things);
 	return ERR_TOO_LARGE;
 }
 
-static enum err
-check_room(struct new_events *b)
+static bool
+make_room(struct new_events *b)
 {
-	if (b->n == NEW_EVENTS_MAX)
-		return new_events_too_many(b, "events");
-	if (b->n == b->size) {
-		b->size = b->size == 0 ? 8 : 2 * b->size;
-		b->events = xrealloc(b->events, b->size * sizeof(*b->events));
-	}
+	size_t size = b->size == 0 ? 8 : 2 * b->size;
+	struct new_event *events;
+
+	if (b->n < b->size)
+		return true;
+	if ((events = reallocarray(b->events, size, sizeof(*events))) == NULL)
+		return false;
+	b->events = events;
+	b->size = size;
+	return true;
+}
+
+static enum err
+keep_event(struct new_events *b, const struct event *ev)
+{
+	size_t bytes = b->charge.bytes + event_record_size(ev) + EVENT_OVERHEAD;
+
+	if (!input_budget_charge(&b->charge, bytes) || !make_room(b) ||
+	    new_event_init(&b->events[b->n], ev) != ERR_OK)
+		return ERR_NO_MEMORY;
+	b->n++;
+	b->bytes += ev->type.n + ev->data.n + ev->metadata.n;
 	return ERR_OK;
 }
 
@@ -154,8 +182,7 @@ new_events_add(struct new_events *b, const struct sent_event *v)
 	    .flags = v->flags};
 	enum err e;
 
-	if ((e = check_room(b)) != ERR_OK ||
-	    (e = check_id(b, v->id, &ev.id)) != ERR_OK ||
+	if ((e = check_id(b, v->id, &ev.id)) != ERR_OK ||
 	    (e = check_type(b, v->type)) != ERR_OK)
 		return e;
 	if (v->data.n > b->max_event_bytes ||
@@ -167,9 +194,7 @@ new_events_add(struct new_events *b, const struct sent_event *v)
 	}
 	if (b->is_metadata && is_old_metadata(v->type, ev.data))
 		ev.type = slice_str("$metadata");
-	if ((e = new_event_init(&b->events[b->n], &ev)) == ERR_OK)
-		b->n++;
-	return e;
+	return keep_event(b, &ev);
 }
 
 enum err
@@ -192,7 +217,8 @@ new_events_fini(struct new_events *b)
 		new_event_fini(&b->events[i]);
 	free(b->events);
 	b->events = NULL;
-	b->n = b->size = 0;
+	b->n = b->size = b->bytes = 0;
+	input_budget_charge(&b->charge, 0);
 }
 
 bool

@@ -10,19 +10,22 @@
 #include <stdbool.h>
 #include <stddef.h>
 
+#include "fcgi/server/input_budget.h"
 #include "store/base/err.h"
 #include "store/events/event.h"
 
 struct request;
 
-#define NEW_EVENTS_MAX      20000
-#define NEW_EVENTS_WHY_SIZE 300
+#define NEW_EVENTS_MAX_STREAMS 20000 /* of a multi-stream append */
+#define NEW_EVENTS_WHY_SIZE    300
 
-/* Starts as {.max_event_bytes = ...}. */
+/* Starts as new_events_for() returns it. */
 struct new_events {
 	struct new_event *events;
 	size_t n;
 	size_t size;                   /* events there is room for */
+	size_t bytes;                  /* of their types, data and metadata */
+	struct charge charge;          /* for the memory that they take */
 	size_t max_event_bytes;        /* in: data and metadata together */
 	bool is_metadata;              /* in: they are a stream's metadata */
 	const char *title;             /* out: as in struct failure */
@@ -36,6 +39,9 @@ struct sent_event {
 	unsigned int flags; /* as in event.h */
 	bool is_bytes; /* do not guess from the text whether a part is JSON */
 };
+
+/* No events yet; those that are added are charged to the request. */
+struct new_events new_events_for(struct request *);
 
 /* Check an event and add a copy.  ERR_INVALID, ERR_TOO_LARGE, ERR_NO_MEMORY. */
 enum err new_events_add(struct new_events *, const struct sent_event *);
@@ -57,8 +63,8 @@ enum err new_events_refuse_as(struct new_events *, const char *title,
 enum err new_events_refuse_id(struct new_events *);
 
 /*
- * The next event is too large; there are more than NEW_EVENTS_MAX things.  Both
- * return ERR_TOO_LARGE.
+ * The next event is too large; there are more than NEW_EVENTS_MAX_STREAMS
+ * things.  Both return ERR_TOO_LARGE.
  */
 enum err new_events_too_large(struct new_events *);
 enum err new_events_too_many(struct new_events *, const char *things);

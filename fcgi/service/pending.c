@@ -9,7 +9,6 @@
 #include "fcgi/server/server.h"
 #include "fcgi/service/pending.h"
 #include "store/base/alloc.h"
-#include "store/base/conf.h"
 #include "store/base/log.h"
 #include "store/node/role.h"
 #include "store/node/store.h"
@@ -26,8 +25,7 @@ pending_begin(struct request *r)
 {
 	if (r->pending == NULL)
 		r->pending = xcalloc(1, sizeof(*r->pending));
-	r->pending->events = (struct new_events){
-	    .max_event_bytes = r->server->conf->max_event_bytes};
+	r->pending->events = new_events_for(r);
 	return r->pending;
 }
 
@@ -105,7 +103,7 @@ note_result(void *arg, enum err e)
 
 /*
  * Hand the change to the writer.  True: another thread may answer the request
- * at any moment.  False: the writer's queue is full.
+ * at any moment.  False: it is refused whatever is in the store.
  */
 static bool
 hand_over(struct request *r)

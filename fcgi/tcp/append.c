@@ -7,16 +7,13 @@
 #include "config.h"
 
 #include "fcgi/server/request.h"
-#include "fcgi/server/server.h"
 #include "fcgi/service/batch_append.h"
 #include "fcgi/service/master.h"
 #include "fcgi/tcp/commands.h"
 #include "fcgi/tcp/errors.h"
 #include "fcgi/tcp/messages.h"
 #include "fcgi/tcp/relay.h"
-#include "store/base/conf.h"
 #include "store/events/message.h"
-#include "store/streams/refusal.h"
 
 /* The id of the incomplete append; there is never more than one. */
 static const struct guid the_open_one;
@@ -107,7 +104,6 @@ decode_append(struct batch_call *b, struct request *r, const struct relay *m)
 		return begin_malformed(b, r);
 	a = begin_write(b, r, p->stream, p->expected);
 	insist_on_master(a, r, p->needs_master);
-	batch_append_count(a, m->payload.n);
 	decode_events(a, p->events, p->n_events, r->page);
 	return a;
 }
@@ -143,7 +139,6 @@ decode_part(struct request *r, struct batch_append *a, const struct relay *m)
 	const Pb__TcpTransactionWrite *p = message_read(
 	    &pb__tcp_transaction_write__descriptor, m->payload, r->page);
 
-	batch_append_count(a, m->payload.n);
 	if (p == NULL)
 		batch_append_refuse(a, RELAY_MALFORMED);
 	else
@@ -194,21 +189,9 @@ decode_write(struct batch_call *b, struct request *r, struct slice message)
 static void
 print_refusal(struct request *r, const struct tcp_write *w)
 {
-	const struct batch_append *a = &w->base;
-	enum err e = a->result;
 	struct buf why = {0};
 
-	if (a->events.why[0] != '\0')
-		buf_add_str(&why, a->events.why);
-	else if (e == ERR_TOO_LARGE && !a->was_tried)
-		buf_printf(&why,
-		    "An append can be at most %zu bytes: see max_body_bytes in "
-		    "rill.json.",
-		    r->server->conf->max_body_bytes);
-	else if (e == ERR_INVALID || e == ERR_TOO_LARGE)
-		refusal_explain(&why, &a->append, e);
-	else
-		buf_add_str(&why, failure_cause(e));
+	batch_append_explain(&why, &w->base);
 	tcp_message_refusal(&r->reply.body, w->request.note, buf_slice(&why));
 	buf_fini_part(&why, &r->reply.body);
 }
@@ -291,7 +274,7 @@ void
 tcp_serve_writes(struct request *r)
 {
 	static const struct batch_codec codec = {
-	    sizeof(struct tcp_write), decode_write, print_outcome};
+	    sizeof(struct tcp_write), decode_write, NULL, print_outcome};
 
 	batch_append_serve(r, &codec);
 }

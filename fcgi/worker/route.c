@@ -151,6 +151,7 @@ log_failure(struct request *r)
 void
 route_end(struct request *r)
 {
+	input_budget_explain(r);
 	r->protocol->finish(r);
 	if (!r->streaming.has_begun && reply_is_cut(&r->reply)) {
 		fail_cut_reply(r);

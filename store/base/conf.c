@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 
 #include "store/base/alloc.h"
 #include "store/base/conf.h"
@@ -13,10 +14,17 @@
 #include "store/base/place.h"
 
 #define MIB 1048576
+
+/* KurrentDB's defaults. */
+#define EVENT_BYTES  ((size_t)16 * MIB)
+#define APPEND_BYTES ((size_t)256 * MIB)
+
+/* A worker's budget, in largest appends: one is held twice while it arrives. */
+#define INPUT_TIMES 3
 #define FOLDER \
 	"the path of a folder, of 1 to 1023 bytes without control characters"
 #define ADDRESSES "an array of at most 100 IP addresses, as in [\"127.0.0.1\"]"
-#define MEMBERS   25 /* rows of members[] */
+#define MEMBERS   27 /* rows of members[] */
 
 /* A file while it is read. */
 struct file {
@@ -127,6 +135,9 @@ static const struct conf_member members[MEMBERS] = {
     {FIELD(max_event_bytes), .read = conf_read_size, .min = 1, .max = 64 * MIB},
     {FIELD(max_body_bytes), .read = conf_read_size, .min = 1,
 	.max = 1024 * MIB},
+    {FIELD(max_append_bytes), .read = conf_read_size, .min = 1,
+	.max = 1024 * MIB},
+    NUMBER(max_input_mb, 1, 65536),
     {FIELD(durability), .read = conf_read_word, .must = "\"disk\" or \"os\"",
 	.words = {"disk", "os"}},
     NUMBER(scavenge_hours, 0, 8760),
@@ -163,12 +174,46 @@ find_seen(const struct file *f, const char *name)
 	return f->seen[i];
 }
 
+/* Fill in the sizes that the file leaves out, to fit those that it has. */
+static void
+complete_sizes(struct conf *c)
+{
+	size_t largest;
+
+	if (c->max_append_bytes == 0)
+		c->max_append_bytes =
+		    c->max_body_bytes != 0 ? c->max_body_bytes : APPEND_BYTES;
+	if (c->max_body_bytes == 0)
+		c->max_body_bytes = EVENT_BYTES;
+	if (c->max_event_bytes == 0)
+		c->max_event_bytes = MIN(
+		    EVENT_BYTES, MIN(c->max_body_bytes, c->max_append_bytes));
+	largest =
+	    MAX(APPEND_BYTES, MAX(c->max_body_bytes, c->max_append_bytes));
+	if (c->max_input_mb == 0)
+		c->max_input_mb = (unsigned int)(INPUT_TIMES * largest / MIB);
+}
+
+static enum err
+check_holds_event(struct file *f, const char *name, size_t bytes)
+{
+	const char *at = find_seen(f, name);
+
+	if (bytes >= f->conf.max_event_bytes)
+		return ERR_OK;
+	return conf_refuse(&f->fault,
+	    at != NULL ? at : find_seen(f, "max_event_bytes"),
+	    "\"%s\" must be at least \"max_event_bytes\", which is %zu, not "
+	    "%zu",
+	    name, f->conf.max_event_bytes, bytes);
+}
+
 /* The rules that are about more than one member. */
 static enum err
 check_whole(struct file *f, const char *end)
 {
 	const struct conf *c = &f->conf;
-	const char *at = find_seen(f, "max_body_bytes");
+	enum err e;
 
 	if (c->data == NULL)
 		return conf_refuse(
@@ -178,13 +223,11 @@ check_whole(struct file *f, const char *end)
 		    "with \"seeds\", the file needs a \"url\", at which "
 		    "clients "
 		    "reach this node");
-	if (c->max_body_bytes >= c->max_event_bytes)
-		return ERR_OK;
-	return conf_refuse(&f->fault,
-	    at != NULL ? at : find_seen(f, "max_event_bytes"),
-	    "\"max_body_bytes\" must be at least \"max_event_bytes\", "
-	    "which is %zu, not %zu",
-	    c->max_event_bytes, c->max_body_bytes);
+	complete_sizes(&f->conf);
+	e = check_holds_event(f, "max_body_bytes", c->max_body_bytes);
+	return e != ERR_OK ? e
+			   : check_holds_event(
+				 f, "max_append_bytes", c->max_append_bytes);
 }
 
 static enum err
@@ -324,8 +367,6 @@ conf_read(struct conf **conf, const char *path, char why[CONF_WHY_SIZE])
 		.max_unsent_mb = 256,
 		.stall_seconds = 20,
 		.cache_mb = 64,
-		.max_event_bytes = 4 * MIB,
-		.max_body_bytes = 16 * MIB,
 		.durability = CONF_DISK,
 		.scavenge_hours = 24,
 		.password_cost = 5,

@@ -40,15 +40,18 @@ struct conf {
 	unsigned secure_tcp_port; /* with TLS; to 65535; 0 */
 	char **hosts; /* names besides that of url to answer to; none: any */
 	size_t nhosts;
-	unsigned threads;                /* 1 to 1024; 32 */
-	unsigned max_waiting;            /* 0 to 65536; 1000 */
-	unsigned max_feeds;              /* 0 to 65536; 1000 */
-	unsigned max_queued;             /* 0 to 65536; 1000 */
-	unsigned max_unsent_mb;          /* 1 to 65536; 256 */
-	unsigned stall_seconds;          /* 1 to 86400; 20 */
-	unsigned cache_mb;               /* 4 to 65536; 64 */
-	size_t max_event_bytes;          /* 1 to 64 MiB; 4 MiB */
+	unsigned threads;       /* 1 to 1024; 32 */
+	unsigned max_waiting;   /* 0 to 65536; 1000 */
+	unsigned max_feeds;     /* 0 to 65536; 1000 */
+	unsigned max_queued;    /* 0 to 65536; 1000 */
+	unsigned max_unsent_mb; /* 1 to 65536; 256 */
+	unsigned stall_seconds; /* 1 to 86400; 20 */
+	unsigned cache_mb;      /* 4 to 65536; 64 */
+	/* The defaults of these four depend on which of the others are set. */
+	size_t max_event_bytes;          /* 1 to 64 MiB; 16 MiB */
 	size_t max_body_bytes;           /* max_event_bytes to 1 GiB; 16 MiB */
+	size_t max_append_bytes;         /* max_event_bytes to 1 GiB; 256 MiB */
+	unsigned max_input_mb;           /* 1 to 65536; 768 */
 	enum conf_durability durability; /* "disk" or "os"; "disk" */
 	unsigned scavenge_hours;         /* 0 to 8760; 24; 0: when asked */
 	unsigned backup_log_mb;          /* 0 to 1048576; 0; see rill.json(5) */

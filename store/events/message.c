@@ -7,6 +7,8 @@
 
 #define HEAD 5 /* a zero, since it is not compressed, and the length */
 
+#define LENGTH_BYTES 5 /* the most that a field's length takes */
+
 /*
  * What a message may take in memory, for each of its bytes and beside that.  An
  * event without data takes more than five times its bytes; a message that is
@@ -78,6 +80,24 @@ message_read(
 	    kind, &allocator, s.n, (const uint8_t *)s.p);
 	page_limit(pg, PAGE_MAX_BYTES);
 	return m;
+}
+
+bool
+message_skip_field(struct slice *rest)
+{
+	const unsigned char *p = (const unsigned char *)rest->p;
+	uint64_t n = 0;
+	size_t i;
+
+	for (i = 1; i < rest->n && i <= LENGTH_BYTES; i++) {
+		n |= (uint64_t)(p[i] & 0x7f) << 7 * (i - 1);
+		if (p[i] < 0x80)
+			break;
+	}
+	if (i >= rest->n || i > LENGTH_BYTES || n >= rest->n - i)
+		return false;
+	*rest = slice_from(*rest, i + 1 + (size_t)n);
+	return true;
 }
 
 bool

@@ -24,10 +24,17 @@ void message_add_nothing(struct buf *);
 
 /*
  * Take one apart that came.  It stands in the page's memory, until that is
- * reset.  NULL: it is malformed, or has far more parts than such a one needs.
+ * reset.  NULL: it is malformed, or needs more than the page's meter allows.
+ * Without a meter it may take a few times its own size.
  */
 void *message_read(
     const ProtobufCMessageDescriptor *, struct slice, struct page *);
+
+/*
+ * Go past a field that has a tag of one byte, and a length.  False: it is cut
+ * off; *rest stays as it is.
+ */
+bool message_skip_field(struct slice *rest);
 
 /*
  * Take the first message off bytes that came, without its length.  False: it

@@ -20,6 +20,8 @@ struct page {
 	size_t n, size;
 	struct chunk *chunks; /* newest first; the last one is kept */
 	size_t bytes, limit;
+	page_meter_f *meter;
+	void *meter_arg;
 };
 
 static struct chunk *
@@ -115,6 +117,13 @@ page_limit(struct page *pg, size_t bytes)
 	pg->limit = bytes;
 }
 
+void
+page_meter(struct page *pg, page_meter_f *meter, void *arg)
+{
+	pg->meter = meter;
+	pg->meter_arg = arg;
+}
+
 /* A chunk with room for n bytes; NULL: memory is out. */
 static struct chunk *
 chunk_for(struct page *pg, size_t n)
@@ -124,6 +133,8 @@ chunk_for(struct page *pg, size_t n)
 
 	if (c->size - c->used >= n)
 		return c;
+	if (pg->meter != NULL && !pg->meter(pg->meter_arg, pg->bytes + size))
+		return NULL;
 	c = chunk_init(malloc(sizeof(*c) + size), size);
 	if (c != NULL) {
 		c->next = pg->chunks;
@@ -138,7 +149,7 @@ page_alloc(struct page *pg, size_t n, void **p)
 	struct chunk *c;
 
 	n = (n + 15) & ~(size_t)15;
-	if (pg->bytes + n > pg->limit)
+	if (pg->meter == NULL && pg->bytes + n > pg->limit)
 		return ERR_TOO_LARGE;
 	if ((c = chunk_for(pg, n)) == NULL)
 		return ERR_NO_MEMORY;

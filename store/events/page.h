@@ -70,6 +70,13 @@ bool page_has_broken_link(const struct page *);
 void page_limit(struct page *, size_t bytes);
 
 /*
+ * Have a function decide how large it may grow, in place of its limit; NULL
+ * ends that.  If the function refuses, memory counts as having run out.
+ */
+typedef bool page_meter_f(void *arg, size_t bytes);
+void page_meter(struct page *, page_meter_f *, void *arg);
+
+/*
  * n bytes of the page's memory.  ERR_TOO_LARGE: beyond its limit.
  * ERR_NO_MEMORY.
  */

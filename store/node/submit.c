@@ -228,18 +228,16 @@ write_batch(struct store *st, struct append *const *appends, size_t n)
 	struct handed *h = xcalloc(n, sizeof(*h));
 	struct awaited all = {.left = n};
 	size_t i;
-	enum err e;
 
 	mutex_init(&all.mutex);
 	clock_cond_init(&all.none_left);
 	for (i = 0; i < n; i++) {
 		h[i] = (struct handed){{.appends = appends[i]}, &all};
-		e = refusal_is_certain(appends[i])
-			? ERR_INVALID
-			: writer_write_later(
-			      store_writer(st), &h[i].change, note_done, &h[i]);
-		if (e != ERR_OK)
-			note_done(&h[i], e);
+		if (refusal_is_certain(appends[i]))
+			note_done(&h[i], ERR_INVALID);
+		else
+			writer_write_later(
+			    store_writer(st), &h[i].change, note_done, &h[i]);
 	}
 	mutex_lock(&all.mutex);
 	while (all.left > 0)
@@ -362,6 +360,17 @@ submit_would_wait(struct store *st)
 }
 
 bool
+submit_has_master(struct store *st)
+{
+	struct role_view view;
+
+	if (!role_has_peers(store_role(st)))
+		return true;
+	role_look(store_role(st), &view);
+	return view.kind != ROLE_NONE;
+}
+
+bool
 submit_may_leave(struct store *st)
 {
 	return !role_has_peers(store_role(st)) ||
@@ -372,8 +381,10 @@ enum err
 submit_change_later(
     struct store *st, const struct change *c, writer_done_f *done, void *arg)
 {
-	return prepare(c) ? writer_write_later(store_writer(st), c, done, arg)
-			  : ERR_INVALID;
+	if (!prepare(c))
+		return ERR_INVALID;
+	writer_write_later(store_writer(st), c, done, arg);
+	return ERR_OK;
 }
 
 static enum err

@@ -41,10 +41,13 @@ void submit_appends(struct store *, struct append *const *, size_t n);
 /* For a node that is alone: whether a change would have to wait for others. */
 bool submit_would_wait(struct store *);
 
+/* Whether this node is alone, is the master, or knows which node is. */
+bool submit_has_master(struct store *);
+
 /*
  * Whether a change may be submitted without waiting: not on a replica.  Then
  * done() is called later, or not at all when this returns anything but ERR_OK:
- * ERR_INVALID, ERR_BUSY.  See writer_write_later().  In a cluster it may be
+ * ERR_INVALID.  See writer_write_later().  In a cluster it may be
  * told ERR_NOT_MASTER or ERR_NOT_ACKED: then submit_change() does the rest.
  */
 bool submit_may_leave(struct store *);

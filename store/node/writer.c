@@ -22,8 +22,7 @@
 #include "store/streams/indexing.h"
 #include "store/subscriptions/change.h"
 
-#define QUEUE_MAX_BYTES ((size_t)256 << 20)
-#define BATCH_MAX_JOBS  1024 /* a tenth faster for BatchAppend than 256 */
+#define BATCH_MAX_JOBS 1024 /* a tenth faster for BatchAppend than 256 */
 #define BATCH_MAX_BYTES \
 	((size_t)16 << 20)    /* a cluster holds a batch in memory */
 #define BATCH_MAX_EVENTS 4096 /* unless one request alone has more */
@@ -59,7 +58,6 @@ struct writer {
 	struct indexing *indexing;
 	struct loop loop; /* its mutex is of what follows */
 	struct job *first, **last;
-	size_t bytes;
 	uint32_t round; /* of the next batch */
 	/*
 	 * The futexes of threads that wait for the end of a batch, one for even
@@ -100,7 +98,6 @@ take_lot(struct writer *w, struct lot *lot)
 		lot->jobs[lot->n++] = j;
 		lot->events += j->events;
 		lot->bytes += j->bytes;
-		w->bytes -= j->bytes;
 		if ((w->first = j->next) == NULL)
 			w->last = &w->first;
 	}
@@ -377,26 +374,19 @@ job_of(const struct change *c)
 	return j;
 }
 
-static bool
+static void
 enqueue(struct writer *w, struct job *j)
 {
-	bool fits;
-
 	mutex_lock(&w->loop.mutex);
-	fits = w->bytes == 0 || w->bytes + j->bytes <= QUEUE_MAX_BYTES;
-	if (fits) {
-		atomic_store(&j->round, w->round);
-		if (j->done == NULL)
-			atomic_fetch_add(&w->waiting, 1);
-		*w->last = j;
-		w->last = &j->next;
-		w->bytes += j->bytes;
-		tally_move(store_tally(w->store), TALLY_QUEUED, 1);
-		if (!w->has_leader)
-			pthread_cond_signal(&w->loop.changed);
-	}
+	atomic_store(&j->round, w->round);
+	if (j->done == NULL)
+		atomic_fetch_add(&w->waiting, 1);
+	*w->last = j;
+	w->last = &j->next;
+	tally_move(store_tally(w->store), TALLY_QUEUED, 1);
+	if (!w->has_leader)
+		pthread_cond_signal(&w->loop.changed);
 	mutex_unlock(&w->loop.mutex);
-	return fits;
 }
 
 static bool
@@ -455,8 +445,7 @@ writer_write(struct writer *w, const struct change *c)
 		stop_leading(w);
 		return j.result;
 	}
-	if (!enqueue(w, &j))
-		return ERR_BUSY;
+	enqueue(w, &j);
 	await_done(w, &j);
 	atomic_fetch_sub(&w->waiting, 1); /* and it may be gone */
 	return j.result;
@@ -473,7 +462,7 @@ writer_is_busy(struct writer *w)
 	return is_busy;
 }
 
-enum err
+void
 writer_write_later(
     struct writer *w, const struct change *c, writer_done_f *done, void *arg)
 {
@@ -482,8 +471,5 @@ writer_write_later(
 	*j = job_of(c);
 	j->done = done;
 	j->arg = arg;
-	if (enqueue(w, j))
-		return ERR_OK;
-	free(j);
-	return ERR_BUSY;
+	enqueue(w, j);
 }

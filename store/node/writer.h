@@ -25,11 +25,12 @@ void writer_free(struct writer **);
 
 /*
  * Carry out a change, and wait for it; what came of it is in it as well, and
- * change_outcome() returned.
+ * change_outcome() returned.  The queue has no limit of its own: callers bound
+ * what they hold.
  * When ERR_OK is returned, it is as durable as the configuration promises.  The
  * ids of a stream's events differ from each other, and so do the streams.
  * ERR_DENIED, ERR_WRONG_VERSION, ERR_DELETED, ERR_TOO_LARGE: see append.h.
- * ERR_BUSY: the queue is full.  ERR_UNAVAILABLE: the store did not come
+ * ERR_BUSY: too many deadlocks.  ERR_UNAVAILABLE: the store did not come
  * back in time; the events may or may not have been written, and it is safe
  * to repeat.  ERR_DISK_FULL, ERR_NO_MEMORY, ERR_IO, ERR_CORRUPT.
  * In a cluster also ERR_NOT_MASTER: nothing was written; and ERR_NOT_ACKED:
@@ -46,11 +47,10 @@ bool writer_is_busy(struct writer *);
 /*
  * The same without waiting: what came of it is told by a call of done() in
  * the writer's thread, from which on nobody here uses the change.  It must not
- * take long, nor call the store.  ERR_BUSY is returned: the queue is full, and
- * done() is not called.
+ * take long, nor call the store.
  */
 typedef void writer_done_f(void *arg, enum err);
-enum err writer_write_later(
+void writer_write_later(
     struct writer *, const struct change *, writer_done_f *done, void *arg);
 
 #endif

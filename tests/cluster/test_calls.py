@@ -248,6 +248,30 @@ def test_all_of_a_batch_is_answered_when_no_quorum_is_left(lab, left):
         sent = [batch.send(part("after", event())) for _ in range(1000)]
         answers = batch.end()
     assert {each.correlation.text for each in answers} == {each.text for each in sent}
-    assert {error_of(each) for each in answers} == {"Timeout"}
+    assert {error_of(each) for each in answers} <= {"Timeout", "Server Is Not Ready"}
     wait_until(lambda: "an append failed" in node.output, START_SECONDS,
                "the log says why")
+
+
+def test_a_batch_without_a_master_keeps_its_deadlines(lab):
+    """The append with the deadline is answered before the one that was sent first."""
+    node = lab.followers[0]
+    with connected(node) as client, Batch(client) as batch:
+        for each in lab.nodes:
+            if each is not node:
+                each.crash()
+        wait_until(lambda: error_of(batch.append("s", event())) == "Server Is Not Ready",
+                   START_SECONDS, "the node knows that there is no master")
+        batch.send(part("s", event()))
+        batch.send(part("s", event(), within=pb.Time(nanos=100_000_000)))
+        assert [error_of(each) for each in batch.end()] == ["Timeout", "Server Is Not Ready"]
+
+
+def test_a_large_append_at_a_replica_reaches_every_node(lab):
+    data = bytes(16 << 20)
+    with connected(lab.followers[0]) as client:
+        events = [event(data, json=False) for _ in range(3)]
+        assert client.append("large", *events).appended.number == 2
+    for node in lab.nodes:
+        with connected(node) as client:
+            assert events_of(client.read("large", 1, start=2, headers=LEADER)) == [data]

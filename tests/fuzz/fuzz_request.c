@@ -65,7 +65,9 @@ LLVMFuzzerInitialize(int *argc, char ***argv)
 	    .url = url,
 	    .password_cost = 1,
 	    .max_event_bytes = MAX_EVENT_BYTES,
-	    .max_body_bytes = MAX_BODY_BYTES};
+	    .max_body_bytes = MAX_BODY_BYTES,
+	    .max_append_bytes = MAX_BODY_BYTES,
+	    .max_input_mb = 64};
 	struct store_options o = {.program = "fuzz", .conf = &conf};
 
 	(void)argc;

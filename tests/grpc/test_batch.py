@@ -3,11 +3,10 @@
 import json
 import uuid
 
-import grpc
 import pytest
 
 from batches import Batch, error_of, part
-from calls import Client, event, events_of, pb
+from calls import STREAMS, Client, event, events_of, pb
 from events import ADMIN, new_name
 
 SIGNED_IN = [("authorization", ADMIN["Authorization"])]
@@ -136,9 +135,9 @@ def test_what_is_under_way_is_answered_before_the_call_is_refused(batch):
     name = new_name("batch")
     for _ in range(500):
         batch.send(part(name, event()))
-    batch.send(part(None, event()))
+    batch.send(pb.BatchRequest())
     assert [batch.answer().appended.number for _ in range(500)] == list(range(500))
-    assert batch.refusal().details() == "The first message of an append must have options."
+    assert batch.refusal().details() == "A message in this call is malformed."
 
 
 def test_an_append_that_is_too_large_is_refused_alone(batch):
@@ -153,11 +152,31 @@ def test_an_append_that_is_too_large_is_refused_alone(batch):
     assert batch.append(name, event()).appended.number == 0
 
 
-@pytest.mark.parametrize("seconds", [-1, -(1 << 63), -(1 << 60) + 1000])
-def test_an_append_whose_time_is_over_is_not_written(batch, client, seconds):
+@pytest.mark.parametrize("deadline", [
+    {"within": pb.Time()}, {"within": pb.Time(nanos=100)}, {"within": pb.Time(seconds=-1)},
+    {"within": pb.Time(seconds=-(1 << 63))}, {"within": pb.Time(seconds=-(1 << 60) + 1000)},
+    {"until": pb.Time(seconds=1_700_000_000)}, {"until": pb.Time(seconds=-1)}])
+def test_an_append_whose_time_is_over_is_not_written(batch, client, deadline):
     name = new_name("batch")
-    answer = batch.append(name, event(), within=pb.Time(seconds=seconds))
+    answer = batch.append(name, event(), **deadline)
     assert (error_of(answer), answer.error.code) == ("Timeout", 4)
+    assert client.read(name)[0].WhichOneof("content") == "not_found"
+
+
+@pytest.mark.parametrize("kind", ["within", "until"])
+@pytest.mark.parametrize("seconds", [4_000_000_000, 253_402_300_799, (1 << 63) - 1])
+def test_a_distant_deadline_is_no_obstacle(batch, kind, seconds):
+    answer = batch.append(new_name("batch"), event(), **{kind: pb.Time(seconds=seconds)})
+    assert answer.HasField("appended")
+
+
+def test_an_unfinished_append_is_answered_at_its_deadline(batch, client):
+    name, append_id = new_name("batch"), uuid.uuid4()
+    batch.send(part(name, event(), append_id=append_id, is_last=False,
+                    within=pb.Time(nanos=200_000_000)))
+    assert error_of(batch.answer()) == "Timeout"
+    batch.send(part(None, event(), append_id=append_id))
+    assert batch.end() == []
     assert client.read(name)[0].WhichOneof("content") == "not_found"
 
 
@@ -169,11 +188,28 @@ def test_what_was_sent_before_the_end_is_answered(batch):
     assert numbers == list(range(100))
 
 
-def test_who_does_not_begin_with_options_is_told(batch):
-    batch.send(part(None, event()))
-    error = batch.refusal()
-    assert error.code() == grpc.StatusCode.INVALID_ARGUMENT
-    assert error.details() == "The first message of an append must have options."
+def test_later_parts_of_a_refused_append_are_ignored(batch, client):
+    name, append_id = new_name("batch"), uuid.uuid4()
+    batch.send(part(name, pb.ProposedEvent(), append_id=append_id, is_last=False))
+    assert error_of(batch.answer()) == "BadRequest"
+    batch.send(part(None, event(), append_id=append_id))
+    assert batch.end() == []
+    assert client.read(name)[0].WhichOneof("content") == "not_found"
+
+
+def test_what_the_store_refuses_has_a_text(batch):
+    answer = batch.append("$$" + new_name("batch"), event(b'{"$acl": "x"}', "$metadata"))
+    assert error_of(answer) == "BadRequest"
+    assert "access list" in pb.BatchBadRequest.FromString(answer.error.details.value).message
+
+
+def test_a_malformed_event_fails_only_its_append(client):
+    name = new_name("batch")
+    messages = [part(name).SerializeToString() + b"\x1a\x01\xff",
+                part(name, event()).SerializeToString()]
+    call = client.channel.stream_stream(STREAMS + "BatchAppend", None, pb.BatchResponse.FromString)
+    refusal, written = call(iter(messages), timeout=client.seconds)
+    assert error_of(refusal) == "BadRequest" and written.HasField("appended")
 
 
 def test_clients_are_told_of_it(client):

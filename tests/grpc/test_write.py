@@ -138,18 +138,7 @@ def test_a_huge_message_is_refused_unread(client):
     assert code == grpc.StatusCode.INVALID_ARGUMENT
     assert told["exception"] == "maximum-append-size-exceeded"
     assert told["maximum-append-size"] == str(16 * MIB)
-    assert "is too long" in details
-
-
-def test_a_compressed_message_is_refused(client):
-    call = client.channel.stream_unary(
-        "/event_store.client.streams.Streams/Append",
-        pb.AppendRequest.SerializeToString, pb.AppendResponse.FromString)
-    code, _, details = refused(
-        call, iter([pb.AppendRequest(event=event(b"x" * 1000))]),
-        compression=grpc.Compression.Gzip)
-    assert code == grpc.StatusCode.UNIMPLEMENTED
-    assert "Compressed" in details
+    assert "Maximum Append Size" in details
 
 
 def test_an_append_that_its_client_breaks_off_writes_nothing(client):

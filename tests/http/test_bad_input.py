@@ -213,14 +213,9 @@ def test_json_in_a_string_is_the_data_of_a_feed(node):
         '{"a":1}', '{"m":1}', True)
 
 
-def test_a_batch_may_have_20000_events_and_no_more(node):
-    stream = new_name("many")
+def test_a_batch_may_have_any_number_of_events(node):
     batch = [event(0) for _ in range(20001)]
-    answer = post(node, path(stream), batch)
-    assert_refused(answer, 413, "A batch may have at most 20000 events.")
-    assert get(node, path(stream)).status == 404
-    batch.pop()
-    assert write(node, stream, batch).headers["es-currentversion"] == "19999"
+    assert write(node, new_name("many"), batch).headers["es-currentversion"] == "20000"
 
 
 def test_5000_small_events_are_read_in_a_page_of_4096(node):

@@ -56,9 +56,11 @@ def test_only_the_table_of_grpc_writes_trailers():
 
 
 def test_no_failure_is_taken_back():
+    """But a message that cannot be received fails its batched append instead of the call."""
     undone = r"failure_reset\(|(?:failure\.|f->)err = ERR_OK"
     assert matches(undone, ["fcgi"], but=[
-        "fcgi/server/failure.c", "fcgi/server/failure.h", "fcgi/server/request.c"]) == []
+        "fcgi/server/failure.c", "fcgi/server/failure.h", "fcgi/server/request.c",
+        "fcgi/service/batch_receive.c"]) == []
 
 
 def test_the_base_of_the_store_knows_nothing_of_events():

@@ -8,6 +8,7 @@ import grpc
 from calls import STREAMS, expected, pb, stream_name
 
 DETAILS = "type.googleapis.com/event_store.client."
+EMPTY = "type.googleapis.com/google.protobuf.Empty"
 
 
 def part(stream, *events, version="any", append_id=None, is_last=True, **more):
@@ -24,13 +25,13 @@ def part(stream, *events, version="any", append_id=None, is_last=True, **more):
 class Batch:
     """A call that goes on until it is closed."""
 
-    def __init__(self, client, headers=()):
+    def __init__(self, client, headers=(), compression=None):
         self.sent = queue.SimpleQueue()
         call = client.channel.stream_stream(
             STREAMS + "BatchAppend", pb.BatchRequest.SerializeToString,
             pb.BatchResponse.FromString)
         self.call = call(iter(self.sent.get, None), timeout=client.seconds,
-                         metadata=headers)
+                         metadata=headers, compression=compression)
 
     def __enter__(self):
         return self
@@ -68,5 +69,7 @@ class Batch:
 def error_of(answer):
     """The name of what an append was refused for."""
     assert answer.WhichOneof("result") == "error", answer
+    if answer.error.details.type_url == EMPTY:
+        return answer.error.message
     assert answer.error.details.type_url.startswith(DETAILS)
     return answer.error.details.type_url[len(DETAILS):]

@@ -83,8 +83,8 @@ def test_a_bad_append_is_refused_alone(connection, name, message, sentence):
 
 def test_one_too_long_for_a_worker_to_read_is_refused_alone(connection, name):
     before, bad, after = (connection.send(tcp.APPEND, appending(name, *events)) for events in (
-        numbered(1), [event(bytes(2**20)) for _ in range(17)], numbered(1, 1)))
-    assert "too long" in connection.expect(tcp.BAD_REQUEST, bad)
+        numbered(1), [event(bytes(2**20)) for _ in range(25)], numbered(1, 1)))
+    assert "max_append_bytes" in connection.expect(tcp.BAD_REQUEST, bad)
     assert [connection.expect(tcp.APPEND + 1, each).last for each in (before, after)] == [0, 1]
 
 

@@ -21,7 +21,8 @@ int
 fixture_server_setup(void **state)
 {
 	static char url[] = "http://127.0.0.1:2113";
-	static struct conf conf = {.data = folder.dir, .url = url};
+	static struct conf conf = {
+	    .data = folder.dir, .url = url, .max_input_mb = 768};
 	struct store_options o = {.program = "test", .conf = &conf};
 
 	(void)state;

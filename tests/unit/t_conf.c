@@ -101,8 +101,10 @@ a_file_with_data_alone_gets_the_defaults(void **state)
 	assert_int_equal(c->secure_tcp_port, 0);
 	assert_int_equal(c->max_queued, 1000);
 	assert_int_equal(c->cache_mb, 64);
-	assert_int_equal(c->max_event_bytes, 4194304);
+	assert_int_equal(c->max_event_bytes, 16777216);
 	assert_int_equal(c->max_body_bytes, 16777216);
+	assert_int_equal(c->max_append_bytes, 268435456);
+	assert_int_equal(c->max_input_mb, 768);
 	assert_int_equal(c->durability, CONF_DISK);
 	assert_int_equal(c->scavenge_hours, 24);
 	assert_int_equal(c->backup_log_mb, 0);
@@ -144,6 +146,22 @@ every_key_is_read(void **state)
 	assert_int_equal(c->password_cost, 1);
 	assert_int_equal(c->trusted_auth.n, 1);
 	assert_int_equal(c->trusted_proxies.n, 2);
+	conf_free(&c);
+}
+
+static void
+sizes_that_are_left_out_fit_those_that_are_set(void **state)
+{
+	struct conf *c =
+	    accepted(*state, "{\"data\":\"/\",\"max_body_bytes\":8000000}");
+
+	assert_int_equal(c->max_event_bytes, 8000000);
+	assert_int_equal(c->max_append_bytes, 8000000);
+	conf_free(&c);
+	c = accepted(
+	    *state, "{\"data\":\"/\",\"max_append_bytes\":1073741824}");
+	assert_int_equal(c->max_body_bytes, 16777216);
+	assert_int_equal(c->max_input_mb, 3072);
 	conf_free(&c);
 }
 
@@ -280,7 +298,8 @@ an_unknown_key_is_refused_with_the_known_ones(void **state)
 	    "is not a key of this file; the keys are data, url, hosts, "
 	    "threads, max_waiting, max_feeds, max_queued, max_unsent_mb, "
 	    "stall_seconds, cache_mb, "
-	    "max_event_bytes, max_body_bytes, durability, scavenge_hours, "
+	    "max_event_bytes, max_body_bytes, max_append_bytes, "
+	    "max_input_mb, durability, scavenge_hours, "
 	    "backup_log_mb, backup_folder, password_cost, "
 	    "trusted_auth, trusted_proxies, sign_in, permissions, "
 	    "stats, tcp_port, secure_tcp_port, "
@@ -472,7 +491,8 @@ what_editors_add_is_read_over(void **state)
 	    "2: \"datum\" is not a key of this file; the keys are data, url, "
 	    "hosts, threads, max_waiting, max_feeds, max_queued, "
 	    "max_unsent_mb, stall_seconds, cache_mb, "
-	    "max_event_bytes, max_body_bytes, durability, scavenge_hours, "
+	    "max_event_bytes, max_body_bytes, max_append_bytes, "
+	    "max_input_mb, durability, scavenge_hours, "
 	    "backup_log_mb, backup_folder, password_cost, trusted_auth, "
 	    "trusted_proxies, sign_in, permissions, "
 	    "stats, tcp_port, secure_tcp_port, cluster");
@@ -599,6 +619,7 @@ main(void)
 	const struct CMUnitTest tests[] = {
 	    TEST(a_file_with_data_alone_gets_the_defaults),
 	    TEST(every_key_is_read),
+	    TEST(sizes_that_are_left_out_fit_those_that_are_set),
 	    TEST(the_ends_of_each_range_are_accepted),
 	    TEST(a_number_out_of_range_or_of_another_type_is_refused),
 	    TEST(a_body_smaller_than_an_event_is_refused),

@@ -9,6 +9,7 @@
 #include <time.h>
 
 #include "store/base/alloc.h"
+#include "store/base/clock.h"
 #include "store/bdb/tbl_counters.h"
 #include "store/node/run.h"
 #include "store/node/store.h"
@@ -23,7 +24,7 @@
 
 /* Of these, beside the one that is being carried out, no more may wait. */
 #define LARGE_BYTES (((size_t)16 << 20) - 4096)
-#define MOST_LARGE  16
+#define MOST_LARGE  20
 
 /* One of the threads that write. */
 struct hand {
@@ -130,7 +131,6 @@ struct holder {
 	struct fixture *f;
 	pthread_t thread;
 	sem_t holds, let_go;
-	sem_t told; /* that the queue is full, somebody was */
 	enum err result;
 };
 
@@ -160,7 +160,6 @@ begin_to_hold(struct holder *h)
 {
 	sem_init(&h->holds, 0, 0);
 	sem_init(&h->let_go, 0, 0);
-	sem_init(&h->told, 0, 0);
 	assert_int_equal(pthread_create(&h->thread, NULL, hold, h), 0);
 	sem_wait(&h->holds);
 }
@@ -173,7 +172,6 @@ let_go(struct holder *h)
 	assert_int_equal(h->result, ERR_OK);
 	sem_destroy(&h->holds);
 	sem_destroy(&h->let_go);
-	sem_destroy(&h->told);
 }
 
 /* An append of LARGE_BYTES while somebody holds the writer. */
@@ -196,19 +194,7 @@ append_large(void *arg)
 	guid_random(&ne.id);
 	l->result =
 	    submit_change(l->holder->f->store, &(struct change){.appends = &a});
-	if (l->result == ERR_BUSY)
-		sem_post(&l->holder->told);
 	return NULL;
-}
-
-static bool
-hear_of_one_who_is_told(struct holder *h)
-{
-	struct timespec until;
-
-	clock_gettime(CLOCK_REALTIME, &until);
-	until.tv_sec += FIXTURE_PATIENCE_MS / 1000;
-	return sem_timedwait(&h->told, &until) == 0;
 }
 
 static int64_t
@@ -222,14 +208,13 @@ count_queued(struct fixture *f)
 
 /* One is being carried out, MOST_LARGE wait. */
 static void
-who_finds_the_queue_full_is_told_at_once(void **state)
+large_appends_wait_their_turn(void **state)
 {
 	struct fixture *f = &((struct node *)*state)->f;
 	struct holder holder = {.f = f};
-	struct large larges[1 + MOST_LARGE + 1];
-	size_t i, refused = 0;
-	int64_t queued;
-	bool is_told;
+	struct large larges[1 + MOST_LARGE];
+	int64_t queued, until = clock_mono_ms() + FIXTURE_PATIENCE_MS;
+	size_t i;
 
 	fixture_post(f, "kept", EXPECT_ANY, "ab");
 	begin_to_hold(&holder);
@@ -239,20 +224,16 @@ who_finds_the_queue_full_is_told_at_once(void **state)
 				     append_large, &larges[i]),
 		    0);
 	}
-	is_told = hear_of_one_who_is_told(&holder);
-	queued = count_queued(f);
+	while (
+	    (queued = count_queued(f)) < MOST_LARGE && clock_mono_ms() < until)
+		clock_sleep_ms(1);
 	assert_string_equal(fixture_ids(f, "kept"), "ab");
 	let_go(&holder);
 	for (i = 0; i < COUNT(larges); i++) {
 		assert_int_equal(pthread_join(larges[i].thread, NULL), 0);
-		if (larges[i].result == ERR_BUSY)
-			refused++;
-		else
-			assert_int_equal(larges[i].result, ERR_WRONG_VERSION);
+		assert_int_equal(larges[i].result, ERR_WRONG_VERSION);
 	}
-	assert_true(is_told);
-	assert_int_equal(queued, MOST_LARGE);
-	assert_int_equal(refused, 1);
+	assert_true(queued >= MOST_LARGE);
 	assert_int_equal(fixture_post(f, "kept", 1, "c").outcome, ERR_OK);
 	assert_string_equal(fixture_ids(f, "kept"), "abc");
 }
@@ -582,7 +563,7 @@ main(void)
 	    WITH_AGENT(a_large_batch_is_written_in_one_piece),
 	    WITH_AGENT(many_threads_write_each_position_once),
 	    WITH_AGENT(who_does_not_fit_in_a_batch_is_in_the_next),
-	    WITH_AGENT(who_finds_the_queue_full_is_told_at_once),
+	    WITH_AGENT(large_appends_wait_their_turn),
 	    WITH_AGENT(of_those_who_expect_the_same_version_one_wins),
 	    WITH_AGENT(refused_appends_do_not_disturb_the_others),
 	    BESIDE(two_processes_write_at_the_same_time),

@@ -481,21 +481,18 @@ characters_are_whole_wherever_the_parser_is_fed(void **state)
 }
 
 static void
-events_of_a_batch_are_bounded(void **state)
+a_batch_has_any_number_of_events(void **state)
 {
 	struct buf xml = {0};
 	struct new_events b;
 
 	(void)state;
 	buf_add_str(&xml, "<Events>");
-	repeat(&xml, EVENT(""), NEW_EVENTS_MAX);
+	repeat(&xml, EVENT(""), 20001);
 	buf_add_str(&xml, "</Events>");
 	assert_int_equal(read_batch(&b, buf_slice(&xml)), ERR_OK);
-	assert_int_equal(b.n, NEW_EVENTS_MAX);
+	assert_int_equal(b.n, 20001);
 	new_events_fini(&b);
-	xml.n -= strlen("</Events>");
-	buf_add_str(&xml, EVENT("") "</Events>");
-	is_too_large(buf_slice(&xml));
 	buf_fini(&xml);
 }
 
@@ -605,7 +602,7 @@ main(void)
 	    cmocka_unit_test(an_event_may_be_as_large_as_allowed),
 	    cmocka_unit_test(an_event_that_is_too_large_is_refused),
 	    cmocka_unit_test(characters_are_whole_wherever_the_parser_is_fed),
-	    cmocka_unit_test(events_of_a_batch_are_bounded),
+	    cmocka_unit_test(a_batch_has_any_number_of_events),
 	    cmocka_unit_test(a_hostile_document_takes_no_time_in_its_square),
 	    cmocka_unit_test(different_names_are_bounded),
 	    cmocka_unit_test(nothing_is_printed),

@@ -1,0 +1,84 @@
+#include "config.h"
+
+#include <malloc.h>
+#include <stdlib.h>
+#define ZLIB_CONST
+#include <zlib.h>
+
+#include "fcgi/grpc/compression.h"
+#include "fcgi/server/intake.h"
+#include "fcgi/server/request.h"
+
+#define STEP_BYTES ((size_t)64 << 10)
+
+/* Added to the window's bits, this has zlib take either header. */
+#define ANY_HEADER 32
+
+/* By the first two bytes, as RFC 1952 and RFC 1950 define them. */
+static bool
+has_known_header(struct slice s)
+{
+	const unsigned char *p = (const unsigned char *)s.p;
+
+	return s.n >= 2 && ((p[0] == 0x1f && p[1] == 0x8b) ||
+			       ((p[0] & 0x0f) == Z_DEFLATED &&
+				   (p[0] << 8 | p[1]) % 31 == 0));
+}
+
+static void *
+allocate_items(void *unused, unsigned int n, unsigned int size)
+{
+	(void)unused;
+	return calloc(n, size);
+}
+
+/* zlib's window has a copy of the message, which may contain a password. */
+static void
+wipe_and_free(void *unused, void *p)
+{
+	(void)unused;
+	explicit_bzero(p, malloc_usable_size(p));
+	free(p);
+}
+
+static enum err
+inflate_all(struct request *r, z_stream *z, size_t max)
+{
+	int result = Z_OK;
+	size_t n;
+
+	while (result == Z_OK && r->body.n <= max) {
+		n = max + 1 - r->body.n;
+		z->avail_out = (uInt)(n < STEP_BYTES ? n : STEP_BYTES);
+		z->next_out = (Bytef *)intake_room(r, z->avail_out);
+		if (z->next_out == NULL)
+			return ERR_NO_MEMORY;
+		result = inflate(z, Z_NO_FLUSH);
+		buf_end(&r->body, (char *)z->next_out);
+	}
+	if (r->body.n > max)
+		return ERR_TOO_LARGE;
+	if (result == Z_MEM_ERROR)
+		return ERR_NO_MEMORY;
+	return result == Z_STREAM_END && z->avail_in == 0 ? ERR_OK
+							  : ERR_INVALID;
+}
+
+enum err
+compression_inflate(struct request *r, struct slice message, size_t max)
+{
+	z_stream z = {.next_in = (const Bytef *)message.p,
+	    .avail_in = (uInt)message.n,
+	    .zalloc = allocate_items,
+	    .zfree = wipe_and_free};
+	enum err e;
+
+	buf_reset(&r->body);
+	if (!has_known_header(message))
+		return ERR_UNSUPPORTED;
+	if (inflateInit2(&z, MAX_WBITS + ANY_HEADER) != Z_OK)
+		return ERR_NO_MEMORY;
+	e = inflate_all(r, &z, max);
+	inflateEnd(&z);
+	return e;
+}
