@@ -77,7 +77,7 @@ APART = {
         "batch": "what runs in the transaction, and may run again",
     },
     "store/streams": {
-        "judge": "the rules of an append, which write nothing",
+        "repeat": "the rules for event ids, of which there are two sets",
     },
     "store/subscriptions": {
         "answering": "one kind of task",
