@@ -36,7 +36,7 @@ const char options_usage[] =
     "                             that of responses; default 256\n"
     "  --silence-timeout SECONDS  how long a new connection can stay silent;\n"
     "                             default 60\n"
-    "  --request-timeout SECONDS  how long to wait for a complete request;\n"
+    "  --request-timeout SECONDS  how long to wait for more of a request;\n"
     "                             default 120\n"
     "  --stall-timeout SECONDS    how long a TCP client that reads nothing\n"
     "                             can keep others waiting; default 20\n"

@@ -21,6 +21,10 @@
  */
 #define COLLECTED ((size_t)32 << 20)
 
+/* A connection that holds this part of --max-unread collects calls in turn. */
+#define SHARE   8
+#define TURN_MS 1000 /* without progress, then another call has its turn */
+
 #define RECORD_HEADS 64 /* bytes that FastCGI adds to a short request */
 
 /* The time that the client gives to a call. */
@@ -138,6 +142,8 @@ call_free(struct call *c)
 	metrics->calls--;
 	metrics->ended[c->outcome]++;
 	LIST_REMOVE(c, link);
+	if (c->session->favoured == c)
+		c->session->favoured = NULL;
 	if (c->is_due)
 		TAILQ_REMOVE(&c->session->due, c, due);
 	request_fini(&c->request);
@@ -331,6 +337,42 @@ is_short(const struct call *c)
 	return c->is_whole && n <= WORKER_READS_AT_ONCE;
 }
 
+/* Whether the client waits for room to send more of a call that is collected.
+ */
+static bool
+is_held_up(const struct call *c)
+{
+	return !c->is_passed_on && !c->is_answered && c->unconsumed > c->ahead;
+}
+
+/* Let the client go on, unless it is another call's turn. */
+static void
+collect_more(struct call *c)
+{
+	struct session *s = c->session;
+
+	if (!is_held_up(c))
+		return;
+	if (s->held > s->gateway->max_unread / SHARE) {
+		if (s->favoured != NULL && s->favoured != c)
+			return;
+		s->favoured = c;
+	}
+	open_window(c, c->unconsumed - c->ahead);
+	c->ahead = c->unconsumed;
+	output_buffer_flush(&s->output);
+}
+
+static void
+end_turn(struct session *s)
+{
+	struct call *c;
+
+	s->favoured = NULL;
+	LIST_FOREACH(c, &s->calls, link)
+	collect_more(c);
+}
+
 static void
 pass_on_request(struct call *c)
 {
@@ -408,13 +450,12 @@ call_take_body(struct call *c, struct slice s)
 		return;
 	hold(c, s.n);
 	c->unconsumed += s.n;
+	if (c->request.is_grpc && s.n > 0)
+		c->since_ms = (int64_t)uv_now(&c->session->gateway->loop);
 	if (c->asker.channel == NULL || c->holds_back) {
 		buf_add_slice(&c->body, s);
 		pass_on_request(c);
-		if (!c->is_passed_on) { /* the client may go on */
-			c->ahead += s.n;
-			open_window(c, s.n);
-		}
+		collect_more(c);
 	} else {
 		fastcgi_add_content(asker_out(&c->asker), FASTCGI_STDIN, s);
 	}
@@ -476,6 +517,8 @@ on_written(void *owner)
 		return;
 	c->unconsumed = c->ahead = 0;
 	let_go(c, n);
+	if (c->session->favoured == c)
+		end_turn(c->session);
 	if (!c->is_whole) {
 		open_window(c, n - ahead);
 		output_buffer_flush(&c->session->output);
@@ -570,6 +613,11 @@ call_check(struct call *c, int64_t now)
 {
 	struct gateway *g = c->session->gateway;
 
+	if (c->session->favoured == c && now - c->since_ms >= TURN_MS)
+		end_turn(c->session);
+	if (is_held_up(c))
+		c->since_ms = now;
+	collect_more(c);
 	if (c->is_whole || c->is_answered || c->request.is_two_way ||
 	    now - c->since_ms < g->options->request_ms)
 		return;

@@ -3,7 +3,8 @@
  *
  * It is a stream of its session.  The request is collected until it has ended,
  * or is long, and then told to a worker, for a worker's time is dear.  The
- * answer goes out as it comes, as fast as the client reads.
+ * answer goes out as it comes, as fast as the client reads.  Large requests of
+ * one connection are collected one after another, so that they fit into memory.
  *
  * A call of two ways is passed on at once.  Its worker is told what the client
  * says as soon as the answer has begun in chunks, and not before: so it can
@@ -35,7 +36,7 @@ struct call {
 	struct session *session;
 	int32_t id; /* of the stream */
 	LIST_ENTRY(call) link;
-	int64_t since_ms;
+	int64_t since_ms; /* when its request began, or last got further */
 
 	struct request request;
 	struct buf body;   /* what no worker has been told */
@@ -80,7 +81,10 @@ void call_take_end(struct call *);
 /* The answer has been sent to its end. */
 void call_sent(struct call *);
 
-/* End the call if its request has not come whole in time; now by uv_now(). */
+/*
+ * Once a second, with now by uv_now(): end the call if its request is overdue,
+ * and let it go on if it has been waiting for one that gets no further.
+ */
 void call_check(struct call *, int64_t now);
 
 /* End it, for the gateway stops. */

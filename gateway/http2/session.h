@@ -19,6 +19,7 @@ struct session {
 	struct output_buffer output;
 	nghttp2_session *h2;
 	size_t held;           /* bytes of requests that all its calls hold */
+	struct call *favoured; /* is collected while the others wait, or NULL */
 	struct buf parameters; /* that all its calls have */
 	int64_t alive_ms;      /* when it last took or said something */
 	int64_t asked_ms;      /* when it was last asked if it is there */

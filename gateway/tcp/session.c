@@ -188,8 +188,7 @@ take_bytes(struct tcp_session *s, struct slice bytes)
 		bytes = buf_slice(&s->in);
 	}
 	rest = take_packages(s, bytes);
-	if (rest.n != s->in.n)
-		s->part_ms = now_ms(s);
+	s->part_ms = now_ms(s);
 	package_keep_rest(&s->in, rest);
 }
 
