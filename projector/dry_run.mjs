@@ -116,7 +116,7 @@ async function handle(engine, lines, links) {
 export async function runDry(node, engine, source, definition, as) {
   const timer = setTimeout(() => engine.stop(new Exhausted(`it took longer than ${MOST_MS / 1000} s`)), MOST_MS);
   try {
-    const feed = feedOf(definition, false);
+    const feed = feedOf(definition, { isDry: true });
     const lines = await readNewest(node, feed, as);
     const links = await readLinks(node, { stream: feed.stream, as }, source, lines);
     return await handle(engine, lines, links);

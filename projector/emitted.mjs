@@ -5,6 +5,7 @@ import { membersOf } from "./links.mjs";
 import { address } from "./node.mjs";
 import { nextOf } from "./part.mjs";
 import { isName } from "./targets.mjs";
+import { resultType } from "./writer.mjs";
 
 /**
  * @typedef {import("./writer.mjs").Batch} Batch
@@ -50,8 +51,8 @@ export class Emitted {
    */
   async without(batch, { options }) {
     const { resultStreamName: all, partitionResultStreamNamePattern: each } = options;
-    const results = batch.results.map(({ partition, metadata }) => ({
-      stream: partition === "" ? all : each?.replaceAll("{0}", () => partition), type: "Result", metadata }));
+    const results = batch.results.map(({ partition, data, metadata }) => ({
+      stream: partition === "" ? all : each?.replaceAll("{0}", () => partition), type: resultType(data), metadata }));
     const streams = [...new Set([...batch.writes, ...results].map(({ stream }) => stream))];
     await this.#open(streams.filter((stream) => isName(stream) && !String(stream).startsWith("$")).map(String));
     const rest = { writes: await this.#left(batch.writes, batch.writes), results: await this.#left(batch.results, results) };
@@ -99,8 +100,8 @@ export class Emitted {
     const before = target.count;
     for (const line of lines) {
       const { eventNumber, eventType, metadata } = JSON.parse(line);
-      const { $v, $causedBy } = membersOf(metadata);
-      if (typeof $v !== "string" || !$causedBy) continue;
+      const { $v, $causedBy, $projection } = membersOf(metadata);
+      if (typeof $v !== "string" || !$causedBy || $projection !== undefined) continue;
       const key = keyOf(eventType, $causedBy);
       const numbers = target.found.get(key);
       if (numbers) numbers.push(eventNumber);

@@ -9,7 +9,7 @@ import { Runner } from "./runner.mjs";
 import { say } from "./say.mjs";
 
 /**
- * @typedef {import("./runner.mjs").Stored & { maker?: string, first?: string, deleteEmitted?: boolean | string }} Stored
+ * @typedef {import("./runner.mjs").Stored & { maker?: string, sourceFault?: string | null, deleteEmitted?: boolean | string }} Stored
  *   maker: for whom it acts, as the node says it; older definitions have runAs, "login; group, group"; first: the run
  *   that it began with, those before were others' of its name; deleteEmitted: for whom
  */
@@ -106,7 +106,7 @@ export class Projections {
     known.runner = null;
     if (this.#isStopped || number !== known.number) return;
     if (stored.deleted) await this.#remove(name, number, stored);
-    else if (stored.enabled) {
+    else if (stored.enabled && !stored.sourceFault) {
       const runAs = await this.#makerOf(name, stored);
       if (number === known.number) known.runner = new Runner(this.#node, name, number, { ...stored, runAs }, this.#turns);
     }

@@ -10,6 +10,7 @@ import { explain } from "./say.mjs";
 import { feedOf } from "./source.mjs";
 
 /** @typedef {import("./engine/engine.mjs").Definition} Definition */
+/** @typedef {import("./engine/engine.mjs").Dialect} Dialect */
 
 const CHECKS = { most: 4, waiting: 28, patience: 20000 }; // at once, and for how many milliseconds others wait
 const TRIES = { most: 2, waiting: 4, patience: 10000 }; // they take longer, and somebody may want to make a projection
@@ -18,13 +19,13 @@ const MOST_BYTES = 8 << 20;
 
 /**
  * Load a source, and answer with what follows.
- * @param {string} source @param {boolean} emits
+ * @param {string} source @param {{ emits: boolean, dialect?: Dialect }} how
  * @param {(engine: Engine, definition: Definition) => object | Promise<object>} next @returns {Promise<object>}
  */
-async function load(source, emits, next) {
+async function load(source, { emits, dialect }, next) {
   const engine = new Engine();
   try {
-    const { definition, fault } = await engine.load(source, { emits, isNew: true, ends: true });
+    const { definition, fault } = await engine.load(source, { emits, dialect, isNew: true, ends: true });
     if (!definition) return { fault: fault ? explain(fault) : "The source cannot be run." };
     return await next(engine, definition);
   } catch (error) {
@@ -34,17 +35,17 @@ async function load(source, emits, next) {
   }
 }
 
-/** @param {string} source */
-function check(source) {
-  return load(source, true, (_, definition) => {
+/** @param {{ check: string, dialect?: Dialect }} question */
+function check(question) {
+  return load(String(question.check), { emits: true, dialect: question.dialect }, (_, definition) => {
     feedOf(definition);
     return { definition };
   });
 }
 
-/** @param {import("./node.mjs").Node} node @param {{ try: string, emits: boolean, as: string | null }} question */
+/** @param {import("./node.mjs").Node} node @param {{ try: string, emits: boolean, dialect?: Dialect, as: string | null }} question */
 function tryOut(node, question) {
-  return load(question.try, question.emits, async (engine, definition) => {
+  return load(question.try, question, async (engine, definition) => {
     // A text in the text: the node passes it on, with numbers as large as they may be.
     return { outcome: JSON.stringify(await runDry(node, engine, question.try, definition, question.as)) };
   });
@@ -103,7 +104,7 @@ async function serve(node, socket) {
     if (text === "") return; // somebody looks whether anybody is here
     beat = setInterval(() => socket.write(" "), BEAT_MS);
     const question = JSON.parse(text);
-    const answer = "try" in question ? await tries(() => tryOut(node, question)) : await checks(() => check(String(question.check)));
+    const answer = "try" in question ? await tries(() => tryOut(node, question)) : await checks(() => check(question));
     socket.end(JSON.stringify(answer));
   } catch {
     socket.destroy();

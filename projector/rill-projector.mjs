@@ -14,6 +14,7 @@ import { answerIn } from "./questions.mjs";
 import { say } from "./say.mjs";
 
 const LOOK_MS = 1000;
+const FIRST_LOOK_MS = 200; // until it serves: clients may be waiting for that
 // For V8: keep the young generation at its first size, and collect before the heap has multiplied.  These work when set
 // after the start, so it does not matter who starts this program.
 const SMALL = ["--semi-space-growth-factor=1", "--heap-growing-percent=30"];
@@ -108,5 +109,5 @@ for (;;) {
     isAnswering = true;
     say(`serves ${options.url ?? config.url}`);
   }
-  await pause(LOOK_MS);
+  await pause(isAnswering ? LOOK_MS : FIRST_LOOK_MS);
 }

@@ -11,15 +11,17 @@ import { pause } from "./node.mjs";
 import { positionOf } from "./part.mjs";
 import { explain, say } from "./say.mjs";
 import { feedOf } from "./source.mjs";
+import { Stamp } from "./stamp.mjs";
 import { Refused, Superseded, Writer } from "./writer.mjs";
 
 /**
  * @typedef {{ mode: string, query: string, enabled: boolean, run: string, former?: string[], runAs: string | null,
  *   config: Record<string, any>, definition: import("./engine/engine.mjs").Definition, deleted?: boolean,
- *   deleteEmitted?: boolean }} Stored a definition as the store has it
+ *   deleteEmitted?: boolean, dialect?: import("./engine/engine.mjs").Dialect, version?: number, epoch?: number,
+ *   first?: string, brought?: number }} Stored a definition as the store has it
  * @typedef {{ definition: number, stream: string, id: number, last: number, at: Record<string, any>, position: string,
  *   progress: number, handled: number, after?: number, fault?: string, completed?: boolean, printed?: number,
- *   emitted?: Record<string, number> }} Progress
+ *   emitted?: Record<string, number>, version?: number, sinceStart?: number, busyMs?: number, cached?: number }} Progress
  *   last: the highest position of an event; after: up to which position events count as handled, since the source had
  *   another feed before; printed: results that have been written in the end; emitted: see Emitted
  */
@@ -72,6 +74,10 @@ export class Runner {
   #kept = NONE_KEPT;
   #hasKept = false; // since it was started
   #written = 0; // when something was, the last time
+  /** @type {number | null} events that had been handled when it was started */
+  #handledBefore = null;
+  #busyMs = 0; // since then
+  #cached = 0;
   /** Resolved when it has ended, for whatever reason. */
   ended;
 
@@ -84,7 +90,7 @@ export class Runner {
     this.#name = name;
     this.#number = number;
     this.#stored = stored;
-    this.#feedOf = feedOf(stored.definition);
+    this.#feedOf = feedOf(stored.definition, { isTransient: stored.mode === "Transient" });
     this.#ends = stored.mode !== "Continuous";
     this.ended = stored.mode === "Transient" ? this.#runInTurn(turns) : this.#run();
   }
@@ -144,12 +150,15 @@ export class Runner {
     const found = await this.#node.newest(`$projected-${run}`, this.#abort.signal);
     this.#progress = found?.data ?? null;
     if (this.#progress?.completed || (this.#progress?.fault && this.#progress.definition === this.#number)) return;
+    this.#handledBefore ??= this.#progress?.handled ?? 0;
     this.#writing = Promise.resolve();
     this.#kept = NONE_KEPT;
     this.#hasKept = false;
-    this.#writer = new Writer(this.#node, { name: this.#name, number: this.#number, run, definition, as: runAs,
+    const stamp = definition.dialect === "kurrentdb" ? new Stamp(this.#name, this.#stored) : null;
+    this.#writer = new Writer(this.#node, { name: this.#name, number: this.#number, run, definition, as: runAs, stamp,
       tracks: config.trackEmittedStreams === true, isTransient: mode === "Transient" }, found?.number ?? -1, this.#abort.signal);
-    if (mode !== "Transient")
+    // After a reset, what another server emitted is replaced like all earlier output.
+    if (mode !== "Transient" && !stamp?.wasReset)
       this.#emitted = new Emitted(this.#node, this.#writer, this.#progress?.emitted ?? {}, this.#abort.signal);
     try {
       await this.#load();
@@ -168,7 +177,8 @@ export class Runner {
   async #load() {
     const isNew = this.#progress === null;
     this.#engine = new Engine();
-    const how = { name: this.#name, emits: this.#stored.config.emitEnabled === true, isNew, ends: this.#ends };
+    const how = { name: this.#name, dialect: this.#stored.dialect, feed: this.#feedOf.stream,
+      emits: this.#stored.config.emitEnabled === true, isNew, ends: this.#ends };
     const { fault } = await this.#engine.load(this.#stored.query, how).catch((error) => {
       throw error instanceof Exhausted ? new Failed(`The source cannot be run: ${error.message}`) : error;
     });
@@ -222,7 +232,7 @@ export class Runner {
   /** @param {string[]} told @param {number[]} ids */
   async #handle(told, ids) {
     const from = { stream: this.#feedOf.stream, as: this.#stored.runAs, signal: this.#abort.signal };
-    const lines = this.#feedOf.isRaw ? await followLinks(this.#node, from, told) : told;
+    const lines = this.#feedOf.isRaw && !this.#stored.definition.allStreams ? await followLinks(this.#node, from, told) : told;
     const links = await readLinks(this.#node, from, this.#stored.query, lines);
     for (let done = 0; done < lines.length; ) {
       const outcome = await this.#ask(lines.slice(done), links.slice(done), this.#mayKeep);
@@ -251,6 +261,7 @@ export class Runner {
     for (const text of outcome.logs) say(`${this.#name}: ${text}`);
     const { handled, id, last } = this.#kept;
     this.#kept = NONE_KEPT;
+    this.#cached = outcome.cached ?? 0;
     if (handled > 0) await this.#write(outcome, { id, last: Math.max(last, this.#progress?.last ?? -1) }, handled);
     this.#written = Date.now();
   }
@@ -265,6 +276,7 @@ export class Runner {
   async #ask(lines, links, mayKeep) {
     const engine = /** @type {Engine} */ (this.#engine);
     this.#hasKept ||= mayKeep;
+    const begun = performance.now();
     try {
       return await engine.handle(lines, async (partitions) => {
         await this.#writing; // it may have newer ones
@@ -273,6 +285,8 @@ export class Runner {
     } catch (error) {
       if (!(error instanceof Exhausted) || this.#careful === 0 || this.#abort.signal.aborted) throw error;
       throw new Failed(`Event ${nameOf(lines[0])}: ${error.message}, or it ran out of memory`);
+    } finally {
+      this.#busyMs += performance.now() - begun;
     }
   }
 
@@ -310,7 +324,9 @@ export class Runner {
     const kept = before ?? { last: -1, handled: 0 };
     this.#progress = {
       ...kept, fault: undefined, definition: this.#number, stream, id, ...(this.#after >= 0 ? { after: this.#after } : {}),
-      ...this.#placeAt(id), progress: await this.#percent(id), handled: kept.handled + handled, ...changed,
+      ...this.#placeAt(id), progress: await this.#percent(id), handled: kept.handled + handled,
+      version: this.#stored.version, sinceStart: kept.handled + handled - (this.#handledBefore ?? 0),
+      busyMs: Math.round(this.#busyMs), cached: this.#cached, ...changed,
     };
     const progress = this.#progress;
     await this.#writing;
@@ -355,15 +371,16 @@ export class Runner {
   /** Write the results of a projection that has read all there was. */
   async #finish() {
     const engine = /** @type {Engine} */ (this.#engine);
-    const { results = [], fault } = this.#stored.definition.options.producesResults ? await engine.results() : {};
+    const { dialect, options } = this.#stored.definition;
+    const hasResults = options.producesResults || dialect === "kurrentdb";
+    const { results = [], fault } = hasResults ? await engine.results() : {};
     if (fault) throw new Failed(explain(fault));
     const eof = { stream: "", type: "$Eof", data: "", metadata: { $cp: true } };
     for (let printed = this.#progress?.printed ?? 0; !this.#progress?.completed; ) {
       const part = results.slice(printed, printed + MOST_RESULTS);
       printed += part.length;
       const completed = printed >= results.length;
-      const isTold = completed && this.#stored.definition.options.producesResults;
-      const writes = isTold ? [{ ...eof, stream: this.#writer?.resultStream ?? "" }] : [];
+      const writes = completed && hasResults ? [{ ...eof, stream: this.#writer?.resultStream ?? "" }] : [];
       await this.#write({ ...NOTHING, results: part, writes }, { printed, completed, progress: 100, position: "Phase: 1 (completed)" });
     }
     await this.#writing;

@@ -33,6 +33,7 @@ const inAll = (name) => (name.startsWith(CATEGORY) ? `${name.slice(CATEGORY.leng
 
 // A line of $all up to its type.  Names are JSON texts.
 const HEAD = /^\{"streamId":("(?:[^"\\]|\\.)*"),"eventNumber":\d+,"number":(\d+),"position":(\d+),"eventType":("(?:[^"\\]|\\.)*")/;
+const ORDINARY = /^"(\$\$)?[^$]/; // a stream that is not the system's, or its metastream
 const HIDES_ALL = /"\$tb"\s*:\s*9223372036854775807/;
 
 /**
@@ -77,6 +78,18 @@ function takesDeletions(definition) {
   };
 }
 
+/**
+ * What fromAll() reads in KurrentDB when no types are named: ordinary streams with their metadata and deletions, also
+ * what they no longer show.
+ * @param {Definition} definition @returns {(line: string) => boolean}
+ */
+function takesOrdinary({ options }) {
+  return (line) => {
+    const [, stream, , , type] = HEAD.exec(line) ?? [];
+    return stream !== undefined && ORDINARY.test(stream) && (type !== '"$>"' || options.$includeLinks === true);
+  };
+}
+
 /** @param {string} stream @param {[string, string | null][]} filters @returns {Part} */
 function part(stream, ...filters) {
   const query = filters.flatMap(([name, listed]) => (listed ? [`${name}=${encodeURIComponent(listed)}`] : [])).join("&");
@@ -100,11 +113,14 @@ function manyParts(names) {
 
 /**
  * What to ask for.
- * @param {Definition} definition @param {boolean} [tellsDeletions] if a handler wants them
+ * @param {Definition} definition @param {{ isDry?: boolean, isTransient?: boolean }} [how] those who start these
+ *   need not have the right to read $all; a dry run does without deletions
  * @returns {Source} Throws what cannot be read.
  */
-export function feedOf(definition, tellsDeletions = true) {
-  if (tellsDeletions && definition.options.handlesDeletedNotifications)
+export function feedOf(definition, { isDry = false, isTransient = false } = {}) {
+  if (definition.dialect === "kurrentdb" && definition.allStreams && definition.allEvents && !isDry && !isTransient)
+    return { ...part("$all"), takes: takesOrdinary(definition), isRaw: true };
+  if (!isDry && definition.options.handlesDeletedNotifications)
     return { ...part("$all"), takes: takesDeletions(definition), isRaw: true };
   const types = definition.events.some((type) => type.endsWith("*")) ? null : list(definition.events);
   if (definition.allStreams) return part("$all", ["stream", "*"], ["type", types]);

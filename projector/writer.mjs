@@ -6,6 +6,7 @@
 import { randomUUID } from "node:crypto";
 
 import { address } from "./node.mjs";
+import { hideEarlierRuns } from "./reset.mjs";
 import { KEPT, StateReader, printStates } from "./states.mjs";
 import { Refusals, baseOf, faultOf } from "./targets.mjs";
 
@@ -16,8 +17,8 @@ import { Refusals, baseOf, faultOf } from "./targets.mjs";
  * @typedef {{ stream: string, expectedVersion?: number, events?: Event[] }} Append
  * @typedef {import("./engine/engine.mjs").Written} Written
  * @typedef {{ name: string, number: number, run: string, tracks: boolean, isTransient: boolean, as?: string | null,
- *   definition: import("./engine/engine.mjs").Definition }} About number: of the definition's event; as: with whose
- *   rights it writes
+ *   definition: import("./engine/engine.mjs").Definition, stamp?: import("./stamp.mjs").Stamp | null }} About
+ *   number: of the definition's event; as: with whose rights it writes; stamp: none in Event Store 4's dialect
  */
 
 const NO_VERSION = Number.MAX_SAFE_INTEGER; // that no stream can have
@@ -40,6 +41,9 @@ const plain = (type, text, metadata) => ({ ...event(type, undefined, metadata), 
 
 /** @param {Written} written @returns {unknown} the id of the event that it comes from */
 const causeOf = (written) => /** @type {any} */ (written.metadata).$causedBy;
+
+/** @param {unknown} data of a result */
+export const resultType = (data) => (data === null ? "ResultRemoved" : "Result");
 
 /** What a step does not write. */
 class Left {
@@ -211,6 +215,9 @@ export class Writer {
     if (unknown.length === 0) return;
     const { versions: found, why } = await this.#askVersions(unknown.flatMap((stream) => [stream, `$$${stream}`]));
     if (!found) throw new Refused(`the node rejected the projection's output: ${why}`);
+    const { stamp } = this.#about;
+    const written = stamp?.wasReset ? unknown.filter((stream) => (found.get(stream) ?? -1) >= 0) : [];
+    if (stamp) await hideEarlierRuns(this.#node, written, { stamp, as: this.#as, signal: this.#signal });
     for (const stream of unknown) {
       const last = found.get(stream) ?? -1;
       this.#known.set(stream, { last, isNew: last < 0 && (found.get(`$$${stream}`) ?? -1) < 0 });
@@ -235,10 +242,16 @@ export class Writer {
     return [one ?? `$projections-${name}-${partition}-result`, all];
   }
 
+  /** The metadata of an event, with who wrote it. @param {string} type @param {object} [metadata] */
+  #mark(type, metadata) {
+    const { name, stamp } = this.#about;
+    return { ...metadata, ...(stamp?.members ?? (type === "$>" ? { $projection: name } : {})) };
+  }
+
   /** @param {Written} written @param {Map<object, Buffer>} copies @returns {Event} */
   #printOne(written, copies) {
     const { type, data, metadata } = written;
-    const marked = type === "$>" ? { ...metadata, $projection: this.#about.name } : metadata;
+    const marked = this.#mark(type, metadata);
     const bytes = copies.get(written);
     return bytes ? plain(type, bytes, marked) : event(type, data, marked);
   }
@@ -286,9 +299,8 @@ export class Writer {
     for (const { partition, data, metadata } of results) {
       const [stream, all] = this.#resultStreams(partition);
       const number = (this.#known.get(stream)?.last ?? -1) + (events.get(stream)?.length ?? 0) + 1;
-      add(stream, event("Result", data, metadata ?? {}));
-      if (all && !left.streams.has(stream))
-        add(all, plain("$>", `${number}@${stream}`, { ...metadata, $projection: this.#about.name }));
+      add(stream, event(resultType(data), data, this.#mark("Result", metadata)));
+      if (all && !left.streams.has(stream)) add(all, plain("$>", `${number}@${stream}`, this.#mark("$>", metadata)));
     }
     for (const written of writes) add(written.stream, this.#printOne(written, copies), left.why(written));
     return { events, refused };

@@ -123,6 +123,9 @@ static const struct grpc_error {
     [ERR_ACCOUNT_EXISTS] = {FAILED_PRECONDITION, .exception = "user-conflict"},
     [ERR_NO_PROJECTION] = {.code = NOT_FOUND},
     [ERR_PROJECTION_EXISTS] = {.code = ALREADY_EXISTS},
+    /* KurrentDB lets the call run into its deadline. */
+    [ERR_NEVER_RAN] = {.code = DEADLINE_EXCEEDED},
+    [ERR_PROJECTION_REFUSED] = {.code = UNKNOWN},
     [ERR_NO_PROJECTOR] = {.code = UNIMPLEMENTED},
     [ERR_CONFLICT] = {.code = FAILED_PRECONDITION},
 };

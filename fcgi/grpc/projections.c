@@ -14,15 +14,27 @@
 #include "store/base/identity.h"
 #include "store/base/json.h"
 #include "store/events/message.h"
+#include "store/events/page.h"
 #include "store/projections/projected.h"
 
 #define MOST_BYTES (PROJECTION_MAX_SOURCE + 4096) /* of a message */
 
+#define NEWEST_ENGINE 2
+
+/* Clients know these refusals only by KurrentDB's words, with UNKNOWN. */
+#define TITLE_OF_CONFLICT \
+	"Envelope callback expected Updated, received OperationFailed instead"
+#define TITLE_OF_OPTIONS "Exception was thrown by handler"
+
 static void
 answer_done(struct request *r, bool is_done)
 {
-	if (is_done)
+	if (is_done) {
 		message_add_nothing(&r->reply.body);
+	} else if (r->failure.err == ERR_CONFLICT) {
+		r->failure.err = ERR_PROJECTION_REFUSED;
+		r->failure.title = TITLE_OF_CONFLICT;
+	}
 }
 
 /* Returns the options; fails with ERR_INVALID if the call has none. */
@@ -34,12 +46,53 @@ check_options(struct request *r, const void *options)
 	return options;
 }
 
+/* KurrentDB takes any source, and tells by the status that it cannot be run. */
+static struct projection_source
+source_of(ProtobufCBinaryData text)
+{
+	return (struct projection_source){.text = message_text(text),
+	    .dialect = PROJECTION_KURRENTDB,
+	    .is_implied = true,
+	    .may_be_faulty = true};
+}
+
+static bool
+print_properties(struct request *r, struct buf *json,
+    Pb__Property *const *properties, size_t n)
+{
+	struct page *room;
+	enum err e;
+
+	if (n == 0)
+		return true;
+	room = page_new();
+	e = value_print_object(json, properties, n, room);
+	page_free(&room);
+	if (e != ERR_OK)
+		return fail_because(
+		    r, e, "The properties are malformed or nested too deeply.");
+	return !buf_failed(json) || fail_with(r, ERR_NO_MEMORY);
+}
+
+/* One engine does the work of both of KurrentDB's. */
+static bool
+check_engine(struct request *r, const struct projection_wanted *w, int engine)
+{
+	if (engine > NEWEST_ENGINE)
+		return fail_because(
+		    r, ERR_INVALID, "The engine version must be 1 or 2.");
+	return !w->tracks_emitted || w->emits ||
+	       fail_titled(r, ERR_PROJECTION_REFUSED, TITLE_OF_OPTIONS,
+		   "Emitted streams can be tracked only if the projection may "
+		   "emit.");
+}
+
 /* A one-time projection comes without a name; it gets a generated one. */
 static struct projection_wanted
 wanted_by(const Pb__NewProjection *o)
 {
 	struct projection_wanted w = {.mode = PROJECTION_ONE_TIME,
-	    .source = message_text(o->source),
+	    .source = source_of(o->source),
 	    .is_enabled = true};
 
 	if (o->mode_case == PB__NEW_PROJECTION__MODE_TRANSIENT) {
@@ -61,15 +114,20 @@ create_projection(struct request *r)
 	    r, &pb__new_projection_request__descriptor, MOST_BYTES);
 	struct projection_wanted w;
 	char text[GUID_TEXT_LEN + 1];
-	bool is_made;
+	struct buf properties = {0};
+	bool is_fit;
 
 	if (m == NULL || check_options(r, m->options) == NULL)
 		return;
 	w = wanted_by(m->options);
-	is_made = projections_may_make(r, w.mode) &&
-		  (w.name = projections_name(r, w.mode, w.name, text)).n > 0 &&
-		  projections_make(r, &w);
-	answer_done(r, is_made);
+	is_fit = projections_may_make(r, w.mode) &&
+		 check_engine(r, &w, m->options->engine) &&
+		 (w.name = projections_name(r, w.mode, w.name, text)).n > 0 &&
+		 print_properties(r, &properties, m->options->properties,
+		     m->options->n_properties);
+	w.source.properties = buf_slice(&properties);
+	answer_done(r, is_fit && projections_make(r, &w));
+	buf_fini(&properties);
 }
 
 static void
@@ -78,20 +136,24 @@ update_projection(struct request *r)
 	const Pb__ProjectionSourceRequest *m = call_message(
 	    r, &pb__projection_source_request__descriptor, MOST_BYTES);
 	const Pb__ProjectionSource *o;
+	struct projection_source source;
+	struct buf properties = {0};
 	struct slice name;
-	bool emits;
+	bool says_emits, emits, is_fit;
 
 	if (m == NULL || (o = check_options(r, m->options)) == NULL)
 		return;
 	name = message_text(o->name);
-	emits = o->emitting_case == PB__PROJECTION_SOURCE__EMITTING_EMITS &&
-		o->emits != 0;
-	answer_done(
-	    r, projections_may_change(r, name) &&
-		   projections_set_source(r, name, message_text(o->source),
-		       o->emitting_case == PB__PROJECTION_SOURCE__EMITTING_EMITS
-			   ? &emits
-			   : NULL));
+	source = source_of(o->source);
+	says_emits = o->emitting_case == PB__PROJECTION_SOURCE__EMITTING_EMITS;
+	emits = says_emits && o->emits != 0;
+	is_fit =
+	    projections_may_change(r, name) &&
+	    print_properties(r, &properties, o->properties, o->n_properties);
+	source.properties = buf_slice(&properties);
+	answer_done(r, is_fit && projections_set_source(r, name, &source,
+				     says_emits ? &emits : NULL));
+	buf_fini(&properties);
 }
 
 /*
@@ -130,7 +192,12 @@ command_projection(struct request *r, enum projection_command c)
 static void
 disable_projection(struct request *r)
 {
-	command_projection(r, PROJECTION_DISABLE);
+	const Pb__ProjectionOptions *o = read_options(r);
+
+	if (o != NULL)
+		answer_done(
+		    r, projections_command(r, message_text(o->name),
+			   o->flag ? PROJECTION_DISABLE : PROJECTION_ABORT));
 }
 
 static void
@@ -201,15 +268,17 @@ add_standing(void *arg, const struct projection_standing *s)
 	Pb__Standing d = PB__STANDING__INIT;
 	struct request *r = arg;
 
+	d.busy_ms = s->busy_ms;
 	d.version = s->version;
-	d.epoch = -1;
+	d.epoch = s->epoch;
+	d.cached = (int32_t)s->cached;
 	d.name = d.effective_name = message_bytes(s->name);
 	d.status = message_bytes(s->status);
 	d.reason = message_bytes(s->reason);
 	d.mode = message_bytes(s->mode);
 	d.position = d.checkpoint = message_bytes(s->position);
 	d.progress = (float)s->progress;
-	d.handled = s->handled;
+	d.handled = s->handled_since;
 	m.standing = &d;
 	message_add(&r->reply.body, &m.base);
 }
@@ -237,14 +306,13 @@ get_statistics(struct request *r)
 		projection_fail(r, e);
 }
 
-/* There is nothing to do: the system restarts rill-projector when needed. */
 static void
 restart_subsystem(struct request *r)
 {
 	if (call_message(r, &pb__nothing__descriptor, MOST_BYTES) == NULL)
 		return;
 	if (identity_is_admin(r->who))
-		message_add_nothing(&r->reply.body);
+		answer_done(r, projections_restart(r));
 	else
 		fail_with(r, ERR_DENIED);
 }
@@ -261,6 +329,6 @@ const struct grpc_method grpc_projections_methods[] = {
     {PROJECTIONS "State", get_state, HANDLER_READS, false},
     {PROJECTIONS "Result", get_result, HANDLER_READS, false},
     {PROJECTIONS "Statistics", get_statistics, HANDLER_READS, false},
-    {PROJECTIONS "RestartSubsystem", restart_subsystem, HANDLER_READS, false},
+    {PROJECTIONS "RestartSubsystem", restart_subsystem, HANDLER_WAITS, true},
     {.path = NULL},
 };

@@ -29,6 +29,7 @@ static const struct status_line statuses[ERR_COUNT] = {
     [ERR_BAD_METHOD] = {405, "Method Not Allowed"},
     [ERR_NOT_ACCEPTABLE] = {406, "Not Acceptable"},
     [ERR_CONFLICT] = {409, "Conflict"},
+    [ERR_NEVER_RAN] = {409, "Conflict"},
     [ERR_GROUP_EXISTS] = {409, "Conflict"},
     [ERR_ACCOUNT_EXISTS] = {409, "Conflict"},
     [ERR_LOGIN_CLASH] = {409, "Conflict"},

@@ -142,6 +142,9 @@ print_members(
 	print_text(b, ",\"eventType\":", ev->type);
 	print_text(b, ",\"eventId\":", slice_str(id));
 	print_text(b, ",\"updated\":", slice_str(updated));
+	if (event_content_type_is_json(ev) != data.is_json)
+		buf_printf(
+		    b, ",\"sentAsJson\":%s", data.is_json ? "false" : "true");
 	if (data.is_json && is_string_or_null(data.text))
 		buf_add_str(b, ",\"isJson\":true");
 	/* Beside bytes, metadata is no JSON unless its bytes are there too. */

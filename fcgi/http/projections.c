@@ -80,13 +80,13 @@ print_standing(void *arg, const struct projection_standing *s)
 	struct json_out *o = p->out;
 
 	json_out_open(o, '{');
-	json_out_int_member(o, "coreProcessingTime", 0);
+	json_out_int_member(o, "coreProcessingTime", s->busy_ms);
 	json_out_int_member(o, "version", s->version);
-	json_out_int_member(o, "epoch", -1);
+	json_out_int_member(o, "epoch", s->epoch);
 	json_out_string_member(o, "effectiveName", s->name);
 	json_out_int_member(o, "writesInProgress", 0);
 	json_out_int_member(o, "readsInProgress", 0);
-	json_out_int_member(o, "partitionsCached", 0);
+	json_out_int_member(o, "partitionsCached", s->cached);
 	json_out_string_member(o, "status", s->status);
 	json_out_string_member(o, "stateReason", s->reason);
 	json_out_string_member(o, "name", s->name);
@@ -240,8 +240,8 @@ print_partitions(
 static void
 print_member(struct json_out *o, const char *name, const json_t *value)
 {
-	char *text = json_dumps(
-	    value, JSON_COMPACT | JSON_ENCODE_ANY | JSON_PRESERVE_ORDER);
+	char *text = json_dumps(value != NULL ? value : json_null(),
+	    JSON_COMPACT | JSON_ENCODE_ANY | JSON_PRESERVE_ORDER);
 
 	json_out_name(o, name);
 	if (text != NULL)
@@ -276,7 +276,8 @@ print_query(
 {
 	const json_t *definition = s->projection.definition,
 		     *config = json_object_get(definition, "config");
-	struct slice source = projection_text(definition, "query");
+	struct slice source = projection_text(definition, "query"),
+		     dialect = projection_text(definition, "dialect");
 
 	if (!slice_is(request_query(r, "config"), "yes")) {
 		/* lighttpd makes text/javascript of it in small letters. */
@@ -289,6 +290,10 @@ print_query(
 	json_out_string_member(o, "query", source);
 	if (json_is_true(json_object_get(config, "emitEnabled")))
 		json_out_bool_member(o, "emitEnabled", true);
+	if (!s->is_own)
+		json_out_string_member(o, "dialect",
+		    dialect.n > 0 ? dialect
+				  : slice_str(PROJECTION_EVENTSTORE4));
 	print_member(
 	    o, "definition", json_object_get(definition, "definition"));
 	print_result_stream(o, s);
@@ -361,20 +366,43 @@ query_says_yes(struct request *r, const char *parameter)
 	return header_is(v, "yes") || header_is(v, "true") || slice_is(v, "1");
 }
 
-/* Read the body, a source.  False: the reply says why not. */
 static bool
-read_text(struct request *r)
+read_dialect(struct request *r, const char **dialect)
 {
-	if (header_trim(request_header(r, HEADER_CONTENT_TYPE)).n > 0)
-		return http_read_body(r, PROJECTION_MAX_SOURCE);
-	return fail_because(r, ERR_UNSUPPORTED,
-	    "Send the source with Content-Type: application/javascript.");
+	static const char *const known[] = {
+	    PROJECTION_KURRENTDB, PROJECTION_EVENTSTORE4, PROJECTION_AUTO};
+	struct slice asked = request_query(r, "dialect");
+	size_t i;
+
+	for (i = 0; i < sizeof(known) / sizeof(known[0]); i++)
+		if (header_is(asked, known[i]))
+			*dialect = known[i];
+	return asked.n == 0 || *dialect != NULL ||
+	       fail_because(r, ERR_INVALID,
+		   "dialect must be kurrentdb, eventstore4 or auto.");
+}
+
+/* Read the body, a source, and its dialect.  False: the request has failed. */
+static bool
+read_source(struct request *r, struct projection_source *s)
+{
+	*s = (struct projection_source){.dialect = NULL};
+	if (header_trim(request_header(r, HEADER_CONTENT_TYPE)).n == 0)
+		return fail_because(r, ERR_UNSUPPORTED,
+		    "Send the source with Content-Type: "
+		    "application/javascript.");
+	if (!read_dialect(r, &s->dialect) ||
+	    !http_read_body(r, PROJECTION_MAX_SOURCE))
+		return false;
+	/* jansson refuses NULL, which a buf has until it is first used. */
+	s->text = r->body.n > 0 ? buf_slice(&r->body) : slice("", 0);
+	return true;
 }
 
 static void
 try_source(struct request *r)
 {
-	struct slice source;
+	struct projection_source s;
 	json_t *outcome;
 
 	if (r->who == NULL) {
@@ -383,13 +411,12 @@ try_source(struct request *r)
 		    "do.");
 		return;
 	}
-	if (!read_text(r))
+	if (!read_source(r, &s))
 		return;
-	/* jansson refuses NULL, which a buf has until it is first used. */
-	source = r->body.n > 0 ? buf_slice(&r->body) : slice("", 0);
 	outcome = projections_ask(r,
-	    json_pack("{s:s%, s:b, s:o}", "try", source.p, source.n, "emits",
-		query_says_yes(r, "emit"), "as", projection_asker(r)),
+	    json_pack("{s:s%, s:s, s:b, s:o}", "try", s.text.p, s.text.n,
+		"dialect", s.dialect != NULL ? s.dialect : PROJECTION_AUTO,
+		"emits", query_says_yes(r, "emit"), "as", projection_asker(r)),
 	    "outcome");
 	if (outcome == NULL)
 		return;
@@ -463,10 +490,8 @@ make_projection(struct request *r)
 	if (!projections_may_make(r, w.mode) || !check_query(r, w.mode))
 		return;
 	w.name = projections_name(r, w.mode, request_query(r, "name"), text);
-	if (w.name.n == 0 || !read_text(r))
-		return;
-	w.source = buf_slice(&r->body);
-	if (projections_make(r, &w))
+	if (w.name.n > 0 && read_source(r, &w.source) &&
+	    projections_make(r, &w))
 		answer_made(r, w.name);
 }
 
@@ -475,10 +500,11 @@ change_query(struct request *r)
 {
 	struct slice name = r->args[0];
 	bool emits = query_says_yes(r, "emit");
+	struct projection_source s;
 
-	if (projections_may_change(r, name) && read_text(r) &&
-	    projections_set_source(r, name, buf_slice(&r->body),
-		request_query(r, "emit").n > 0 ? &emits : NULL))
+	if (projections_may_change(r, name) && read_source(r, &s) &&
+	    projections_set_source(
+		r, name, &s, request_query(r, "emit").n > 0 ? &emits : NULL))
 		answer_name(r, name);
 }
 

@@ -28,6 +28,10 @@ static const struct {
     [ERR_GROUP_FULL] = {.title = "Maximum subscriptions reached"},
     [ERR_NO_PROJECTION] = {NULL, "There is no projection with this name.",
 	false},
+    [ERR_NEVER_RAN] = {NULL,
+	"The projection has no state, since its source cannot be run; its "
+	"status says why.",
+	false},
     [ERR_DELETED] = {"Deleted", "The stream was permanently deleted.", false},
     [ERR_WRONG_VERSION] = {.title = "Wrong expected EventNumber"},
     [ERR_DENIED] = {"Unauthorized",

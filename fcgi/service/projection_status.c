@@ -11,6 +11,7 @@
 #include "fcgi/service/projector.h"
 #include "store/base/conf.h"
 #include "store/node/run.h"
+#include "store/projections/built_in_state.h"
 #include "store/projections/projected.h"
 #include "store/projections/projection.h"
 #include "store/streams/source.h"
@@ -33,7 +34,7 @@ static const struct {
  * Their definition without the source, in the form in which others are stored.
  */
 static const char own_definition[] =
-    "{\"mode\":\"Continuous\",\"enabled\":true,"
+    "{\"mode\":\"Continuous\",\"enabled\":true,\"version\":1,"
     "\"config\":{\"emitEnabled\":true,\"checkpointHandledThreshold\":4000,"
     "\"checkpointUnhandledBytesThreshold\":10000000,"
     "\"pendingEventsThreshold\":5000,\"maxWriteBatchLength\":500},"
@@ -95,7 +96,10 @@ read_own_progress(struct store *st, json_t **progress)
 	return ERR_OK;
 }
 
-/* A fault is forgotten when the projection is enabled again, or changed. */
+/*
+ * The fault of a handler is forgotten when the projection is enabled again, or
+ * changed.
+ */
 static struct slice
 fault_of(const struct projection *p, const json_t *progress)
 {
@@ -103,16 +107,31 @@ fault_of(const struct projection *p, const json_t *progress)
 
 	return json_is_integer(of) && json_integer_value(of) == p->number
 		   ? projection_text(progress, "fault")
-		   : slice("", 0);
+		   : projection_text(p->definition, "sourceFault");
+}
+
+static bool
+says(const json_t *object, const char *member)
+{
+	return json_is_true(json_object_get(object, member));
+}
+
+/* 0 if it is missing. */
+static int64_t
+number_in(const json_t *object, const char *member)
+{
+	return json_integer_value(json_object_get(object, member));
 }
 
 bool
-projection_find_fault(struct request *r, const struct projection *p, bool *has)
+projection_find_end(
+    struct request *r, const struct projection *p, struct projection_end *end)
 {
 	json_t *progress;
 	enum err e = projection_progress(r->server->store, p, &progress);
 
-	*has = fault_of(p, progress).n > 0;
+	end->is_faulted = fault_of(p, progress).n > 0;
+	end->is_completed = says(progress, "completed");
 	json_decref(progress);
 	return e == ERR_OK || projection_fail(r, e);
 }
@@ -120,15 +139,53 @@ projection_find_fault(struct request *r, const struct projection *p, bool *has)
 static const char *
 status_of(const struct projection *p, const json_t *progress, bool runs)
 {
-	bool enabled = json_is_true(json_object_get(p->definition, "enabled"));
+	bool enabled = says(p->definition, "enabled");
 
+	if (projection_text(p->definition, "sourceFault").n > 0)
+		return "Faulted";
 	if (fault_of(p, progress).n > 0)
 		return enabled ? "Faulted (Enabled)" : "Faulted";
-	if (json_is_true(json_object_get(progress, "completed")))
+	if (enabled && says(progress, "completed"))
 		return "Completed/Stopped/Writing results";
 	if (!enabled)
-		return "Stopped";
+		return says(p->definition, "aborted") ? "Aborted/Stopped"
+						      : "Stopped";
 	return runs ? "Running" : "Stopped (Enabled)";
+}
+
+/* Of a built-in one, whose definition learns here whether it is enabled. */
+static enum err
+read_own_status(
+    struct store *st, const struct projection_view *s, json_t **progress)
+{
+	json_t *d = s->projection.definition;
+	enum built_in_state state;
+	enum err e = built_in_read_state(st, s->name, &state);
+
+	json_object_set_new(
+	    d, "enabled", json_boolean(state == BUILT_IN_ENABLED));
+	json_object_set_new(
+	    d, "aborted", json_boolean(state == BUILT_IN_ABORTED));
+	return e == ERR_OK ? read_own_progress(st, progress) : e;
+}
+
+static void
+fill_figures(struct projection_standing *now, const json_t *definition,
+    const json_t *progress)
+{
+	const json_t *epoch = json_object_get(definition, "epoch"),
+		     *reached = json_object_get(progress, "progress");
+
+	now->version = number_in(definition, "version");
+	now->epoch = epoch != NULL ? json_integer_value(epoch) : -1;
+	now->progress = reached != NULL ? json_number_value(reached) : -1;
+	now->handled = number_in(progress, "handled");
+	now->refused = number_in(progress, "refused");
+	if (number_in(progress, "version") != now->version)
+		return;
+	now->handled_since = number_in(progress, "sinceStart");
+	now->busy_ms = number_in(progress, "busyMs");
+	now->cached = number_in(progress, "cached");
 }
 
 enum err
@@ -137,15 +194,11 @@ projection_status(struct request *r, const struct projection_view *s,
 {
 	const struct projection *p = &s->projection;
 	bool runs = s->is_own || projector_is_there(r->server->conf->data);
-	struct projection_standing now = {.name = s->name,
-
-	    .version = s->is_own,
-	    .mode = projection_text(p->definition, "mode"),
-	    .progress = -1};
-	const json_t *reached;
+	struct projection_standing now = {
+	    .name = s->name, .mode = projection_text(p->definition, "mode")};
 	json_t *progress;
 	enum err e = s->is_own
-			 ? read_own_progress(r->server->store, &progress)
+			 ? read_own_status(r->server->store, s, &progress)
 			 : projection_progress(r->server->store, p, &progress);
 
 	if (e != ERR_OK)
@@ -155,10 +208,7 @@ projection_status(struct request *r, const struct projection_view *s,
 			 ? slice_str(PROJECTOR_MISSING)
 			 : fault_of(p, progress);
 	now.position = projection_text(progress, "position");
-	if ((reached = json_object_get(progress, "progress")) != NULL)
-		now.progress = json_number_value(reached);
-	now.handled = json_integer_value(json_object_get(progress, "handled"));
-	now.refused = json_integer_value(json_object_get(progress, "refused"));
+	fill_figures(&now, p->definition, progress);
 	t->tell(t->arg, &now);
 	json_decref(progress);
 	return ERR_OK;
@@ -258,6 +308,13 @@ projection_tell(
 	return e;
 }
 
+static bool
+has_never_run(const json_t *definition)
+{
+	return projection_text(definition, "sourceFault").n > 0 &&
+	       !json_is_object(json_object_get(definition, "definition"));
+}
+
 enum err
 projection_computed(struct request *r, struct slice name,
     struct projected_query *q, struct buf *json)
@@ -266,6 +323,8 @@ projection_computed(struct request *r, struct slice name,
 	enum err e = projection_find(r, name, &s);
 
 	q->run = projection_text(s.projection.definition, "run");
+	if (e == ERR_OK && has_never_run(s.projection.definition))
+		e = ERR_NEVER_RAN;
 	if (e == ERR_OK && !s.is_own)
 		e = projected_state(r->server->store, q, json);
 	projection_fini(&s.projection);

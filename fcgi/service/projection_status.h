@@ -2,8 +2,8 @@
  * projection_status - the status of projections, and what they have computed.
  *
  * rill-projector runs the users' projections and records their progress in the
- * store, so any node can report it.  The built-in ones always run: their output
- * is Rill's indexes.
+ * store, so any node can report it.  The output of the built-in ones is Rill's
+ * indexes.
  */
 #ifndef FCGI_SERVICE_PROJECTION_STATUS_H
 #define FCGI_SERVICE_PROJECTION_STATUS_H
@@ -25,13 +25,18 @@ bool projection_is_own(struct slice name);
 /* The status of a projection. */
 struct projection_standing {
 	struct slice name;
-	int version;
+	int64_t version, epoch;
 	struct slice mode, status;
 	struct slice reason;   /* why it does not run */
 	struct slice position; /* for people; empty: it has not begun */
 	double progress;       /* percent; -1: it has not begun */
 	int64_t handled;       /* events */
 	int64_t refused;       /* writes */
+
+	/* Since it was last started. */
+	int64_t handled_since; /* events */
+	int64_t busy_ms;       /* that handling them took */
+	int64_t cached;        /* partitions whose states are in memory */
 };
 
 struct projection_telling {
@@ -77,14 +82,18 @@ enum err projection_tell(
 
 /*
  * Append a projection's state or result, as projected_state() does; the query's
- * run is filled in here.  Returns as projection_tell().
+ * run is filled in here.  ERR_NEVER_RAN: no source of it could be run.  Else as
+ * projection_tell().
  */
 enum err projection_computed(struct request *, struct slice name,
     struct projected_query *, struct buf *json);
 
-/* Whether a fault has stopped it.  Fails as projection_fail(). */
-bool projection_find_fault(
-    struct request *, const struct projection *, bool *has);
+/* Whether it has stopped by itself.  Fails as projection_fail(). */
+struct projection_end {
+	bool is_faulted, is_completed;
+};
+bool projection_find_end(
+    struct request *, const struct projection *, struct projection_end *);
 
 /* Fail with an error of the above, which may be ERR_NO_PROJECTION; false. */
 bool projection_fail(struct request *, enum err);

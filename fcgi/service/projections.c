@@ -1,6 +1,7 @@
 #include "config.h"
 
 #include <jansson.h>
+#include <string.h>
 
 #include "fcgi/server/request.h"
 #include "fcgi/server/server.h"
@@ -10,6 +11,7 @@
 #include "fcgi/service/projector.h"
 #include "store/base/conf.h"
 #include "store/base/identity.h"
+#include "store/projections/built_in_state.h"
 #include "store/projections/projection.h"
 
 static bool
@@ -64,18 +66,64 @@ projections_ask(struct request *r, json_t *question, const char *wanted)
 	return found;
 }
 
-/* Have rill-projector check a definition's source, and record what it reads. */
+/* Whether a source could be run when it was last checked, if it ever was. */
 static bool
-check_source(struct request *r, json_t *definition)
+is_fit(const json_t *definition)
+{
+	return json_is_object(json_object_get(definition, "definition")) &&
+	       projection_text(definition, "sourceFault").n == 0;
+}
+
+/*
+ * Have rill-projector check a definition's source, and record what it reads,
+ * or why it cannot be run.
+ */
+static bool
+check_source(struct request *r, json_t *definition, bool may_be_faulty)
 {
 	struct slice source = projection_text(definition, "query");
-	json_t *found = projections_ask(
-	    r, json_pack("{s:s%}", "check", source.p, source.n), "definition");
+	json_t *answer = NULL, *found, *fault;
+	enum err e = projector_ask(r->server->conf->data,
+	    json_pack("{s:O, s:O?}", "check",
+		json_object_get(definition, "query"), "dialect",
+		json_object_get(definition, "dialect")),
+	    &answer);
+	bool is_taken;
 
-	if (found == NULL)
-		return false;
-	json_object_set_new(definition, "definition", found);
-	return true;
+	found = json_object_get(answer, "definition");
+	fault = json_object_get(answer, "fault");
+	is_taken =
+	    found != NULL ||
+	    (fault != NULL && (may_be_faulty || slice_trim(source).n == 0));
+	if (is_taken) {
+		json_object_set(definition, "definition", found);
+		json_object_set(definition, "sourceFault",
+		    fault != NULL ? fault : json_null());
+	} else {
+		refuse_source(r, e, answer);
+	}
+	json_decref(answer);
+	return is_taken;
+}
+
+/* Put a source into a definition, and check it. */
+static bool
+take_source(
+    struct request *r, json_t *definition, const struct projection_source *s)
+{
+	json_t *properties =
+	    s->properties.n == 0
+		? json_null()
+		: json_loadb(s->properties.p, s->properties.n,
+		      JSON_ALLOW_NUL | JSON_DECODE_INT_AS_REAL, NULL);
+
+	if (json_object_set_new(definition, "properties", properties) != 0)
+		return fail_because(r, ERR_INVALID,
+		    "The properties are malformed or nested too deeply.");
+	/* jansson refuses NULL, which an empty slice may have. */
+	json_object_set_new(definition, "query",
+	    json_stringn(s->text.n > 0 ? s->text.p : "", s->text.n));
+	return check_source(r, definition, s->may_be_faulty);
 }
 
 bool
@@ -122,7 +170,9 @@ make_definition(struct request *r, const struct projection_wanted *w)
 
 	projection_set_maker(r, d);
 	projection_renew(d);
-	json_object_set_new(d, "query", json_stringn(w->source.p, w->source.n));
+	json_object_set_new(d, "dialect",
+	    json_string(w->source.dialect != NULL ? w->source.dialect
+						  : PROJECTION_AUTO));
 	return d;
 }
 
@@ -143,7 +193,7 @@ projections_make(struct request *r, const struct projection_wanted *w)
 
 	if (d == NULL)
 		fail_with(r, ERR_NO_MEMORY);
-	else if (check_source(r, d))
+	else if (take_source(r, d, &w->source))
 		is_made = check_made(
 		    r, projection_make(r->server->store, w->name, d));
 	json_decref(d);
@@ -158,26 +208,46 @@ struct edit {
 	json_t *settings; /* to set in its "config" */
 	json_t *enabled;  /* to enable it: the definition that was checked */
 	bool resets;      /* see projection_renew() */
+	bool reloads;     /* the change becomes its version */
 	bool must_rest;   /* ERR_INVALID if it is enabled */
 	bool adopts;      /* see projection_renew_maker() */
 };
 
-/*
- * Counting the start makes a new version of the definition, which clears a
- * fault.
- */
+/* Add 1 to a member, which is 0 if it is missing.  Returns the member. */
+static json_t *
+count_up(json_t *definition, const char *member)
+{
+	json_int_t n = json_integer_value(json_object_get(definition, member));
+
+	json_object_set_new(definition, member, json_integer(n + 1));
+	return json_object_get(definition, member);
+}
+
 static void
 enable(json_t *definition, const json_t *seen)
 {
-	json_t *starts = json_object_get(definition, "starts");
-
 	if (json_equal(json_object_get(definition, "query"),
-		json_object_get(seen, "query")))
+		json_object_get(seen, "query")) &&
+	    slice_eq(projection_text(definition, "dialect"),
+		projection_text(seen, "dialect"))) {
 		json_object_set(definition, "definition",
 		    json_object_get(seen, "definition"));
+		json_object_set(definition, "sourceFault",
+		    json_object_get(seen, "sourceFault"));
+	}
 	json_object_set_new(definition, "enabled", json_true());
-	json_object_set_new(
-	    definition, "starts", json_integer(json_integer_value(starts) + 1));
+}
+
+/* As in KurrentDB, a stop is counted, but shows only with the next start. */
+static void
+count_change(json_t *definition, const struct edit *c)
+{
+	json_t *changes = count_up(definition, "changes");
+
+	if (c->reloads)
+		json_object_set(definition, "version", changes);
+	if (c->resets)
+		json_object_set(definition, "epoch", changes);
 }
 
 /* A projection_change_f. */
@@ -196,6 +266,8 @@ make_change(json_t *definition, void *arg)
 		enable(definition, c->enabled);
 	if (c->resets)
 		projection_renew(definition);
+	count_change(definition, c);
+	json_object_del(definition, "aborted");
 	json_object_update(definition, c->members);
 	if (json_is_object(config))
 		json_object_update(config, c->settings);
@@ -264,23 +336,51 @@ projections_may_change(struct request *r, struct slice name)
 	return true;
 }
 
+static const char *
+choose_dialect(const json_t *definition, const struct projection_source *s)
+{
+	const char *before =
+	    json_string_value(json_object_get(definition, "dialect"));
+	bool is_same = slice_eq(projection_text(definition, "query"), s->text);
+
+	if (s->dialect != NULL && !(s->is_implied && is_same))
+		return s->dialect;
+	return before != NULL ? before : PROJECTION_EVENTSTORE4;
+}
+
+static bool
+replace_source(struct edit *c, const struct projection *p,
+    const struct projection_source *s)
+{
+	const char *dialect = choose_dialect(p->definition, s);
+	struct projection_end end;
+
+	if (!projection_find_end(c->request, p, &end))
+		return false;
+	c->resets =
+	    end.is_completed && strcmp(dialect, PROJECTION_EVENTSTORE4) != 0;
+	json_object_set_new(c->members, "dialect", json_string(dialect));
+	return take_source(c->request, c->members, s) && change_projection(c);
+}
+
 bool
 projections_set_source(struct request *r, struct slice name,
-    struct slice source, const bool *emits)
+    const struct projection_source *s, const bool *emits)
 {
-	struct edit c = {.request = r,
-	    .name = name,
-	    .members = json_object(),
-	    .adopts = true};
+	struct edit c = {
+	    .request = r, .name = name, .reloads = true, .adopts = true};
+	struct projection p;
 	bool is_done;
 
-	json_object_set_new(
-	    c.members, "query", json_stringn(source.p, source.n));
+	if (!read_for_change(r, name, &p))
+		return false;
+	c.members = json_object();
 	if (identity_is_admin(r->who) && emits != NULL)
 		c.settings = json_pack("{s:b}", "emitEnabled", *emits);
-	is_done = check_source(r, c.members) && change_projection(&c);
+	is_done = replace_source(&c, &p, s);
 	json_decref(c.members);
 	json_decref(c.settings);
+	projection_fini(&p);
 	return is_done;
 }
 
@@ -302,35 +402,69 @@ projections_configure(struct request *r, struct slice name, json_t *settings)
 	return change_projection(&c);
 }
 
+/* Any new version of the definition clears a fault of a handler. */
+static bool
+start(struct edit *c, const struct projection *p)
+{
+	json_t *d = p->definition;
+	struct projection_end end;
+
+	if (!projection_find_end(c->request, p, &end))
+		return false;
+	if (json_is_true(json_object_get(d, "enabled")) && !end.is_faulted)
+		return true;
+	/* The source of an imported one is not yet checked. */
+	if (!is_fit(d) && !check_source(c->request, d, end.is_faulted))
+		return false;
+	c->enabled = d;
+	c->reloads = c->adopts = true;
+	return change_projection(c);
+}
+
+/* Only what runs can be aborted. */
+static bool
+stop(struct edit *c, const json_t *definition, bool aborts)
+{
+	bool is_aborted = json_is_true(json_object_get(definition, "aborted")),
+	     is_done;
+
+	if (!json_is_true(json_object_get(definition, "enabled")) &&
+	    (aborts || !is_aborted))
+		return true;
+	c->members = json_pack("{s:b, s:b}", "enabled", 0, "aborted", aborts);
+	is_done = change_projection(c);
+	json_decref(c->members);
+	return is_done;
+}
+
 static bool
 carry_out(struct request *r, struct slice name, enum projection_command c,
     const struct projection *p)
 {
-	bool is_enabled =
-	    json_is_true(json_object_get(p->definition, "enabled"));
-	struct edit edit = {
-	    .request = r, .name = name, .resets = c == PROJECTION_RESET};
-	bool has_fault, is_done;
+	struct edit edit = {.request = r, .name = name};
 
-	if (!projection_find_fault(r, p, &has_fault))
-		return false;
-	if (c == PROJECTION_ENABLE ? is_enabled && !has_fault
-				   : c != PROJECTION_RESET && !is_enabled)
-		return true;
-	if (c == PROJECTION_ENABLE) {
-		/* The source of an imported one is not yet checked. */
-		if (!json_is_object(
-			json_object_get(p->definition, "definition")) &&
-		    !check_source(r, p->definition))
-			return false;
-		edit.enabled = p->definition;
-		edit.adopts = true;
-	} else if (c != PROJECTION_RESET) {
-		edit.members = json_pack("{s:b}", "enabled", 0);
-	}
-	is_done = change_projection(&edit);
-	json_decref(edit.members);
-	return is_done;
+	if (c == PROJECTION_ENABLE)
+		return start(&edit, p);
+	if (c != PROJECTION_RESET)
+		return stop(&edit, p->definition, c == PROJECTION_ABORT);
+	edit.resets = edit.reloads = true;
+	return change_projection(&edit);
+}
+
+/* An index is what a reset would make of it. */
+static bool
+switch_own(struct request *r, struct slice name, enum projection_command c)
+{
+	static const enum built_in_state states[] = {
+	    [PROJECTION_ENABLE] = BUILT_IN_ENABLED,
+	    [PROJECTION_DISABLE] = BUILT_IN_DISABLED,
+	    [PROJECTION_ABORT] = BUILT_IN_ABORTED};
+	enum err e =
+	    c == PROJECTION_RESET
+		? ERR_OK
+		: built_in_set_state(r->server->store, name, states[c]);
+
+	return e == ERR_OK || fail_with(r, e);
 }
 
 bool
@@ -346,9 +480,49 @@ projections_command(
 		is_done = fail_because(r, ERR_NO_ROUTE,
 		    "The command must be enable, disable, reset or abort.");
 	else
-		is_done = is_own || carry_out(r, name, c, &p);
+		is_done =
+		    is_own ? switch_own(r, name, c) : carry_out(r, name, c, &p);
 	projection_fini(&p);
 	return is_done;
+}
+
+struct restart {
+	struct store *store;
+	enum err outcome;
+};
+
+/* A projection_change_f.  rill-projector starts one anew at each version. */
+static enum err
+count_start(json_t *definition, void *arg)
+{
+	(void)arg;
+	count_up(definition, "starts");
+	return ERR_OK;
+}
+
+/* A projection_each_f. */
+static void
+restart_one(void *arg, struct slice name, const struct projection *p)
+{
+	struct restart *all = arg;
+	enum err e;
+
+	if (all->outcome != ERR_OK ||
+	    !json_is_true(json_object_get(p->definition, "enabled")))
+		return;
+	e = projection_change(all->store, name, count_start, NULL);
+	all->outcome = e == ERR_NO_STREAM ? ERR_OK : e;
+}
+
+bool
+projections_restart(struct request *r)
+{
+	struct restart all = {.store = r->server->store};
+	enum err e = projection_list(all.store, restart_one, &all);
+
+	if (e == ERR_OK)
+		e = all.outcome;
+	return e == ERR_OK || fail_with(r, e);
 }
 
 bool
@@ -356,7 +530,8 @@ projections_delete(struct request *r, struct slice name, bool with_emitted)
 {
 	struct edit c = {.request = r, .name = name};
 	struct projection p;
-	bool is_stopped, is_done;
+	struct projection_end end;
+	bool is_done;
 
 	if (!check_others(r, name) || !read_for_change(r, name, &p))
 		return false;
@@ -365,8 +540,8 @@ projections_delete(struct request *r, struct slice name, bool with_emitted)
 	if (identity_is_admin(r->who) && with_emitted)
 		json_object_set_new(
 		    c.members, "deleteEmitted", projection_asker(r));
-	is_done = projection_find_fault(r, &p, &is_stopped);
-	c.must_rest = !is_stopped;
+	is_done = projection_find_end(r, &p, &end);
+	c.must_rest = !end.is_faulted;
 	is_done = is_done && change_projection(&c);
 	json_decref(c.members);
 	projection_fini(&p);

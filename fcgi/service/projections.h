@@ -2,8 +2,8 @@
  * projections - making, changing, stopping and deleting projections.
  *
  * That is for members of $admins; of a transient projection, which writes
- * nothing, for everybody who has an account.  The server's own always run, and
- * nobody changes them.
+ * nothing, for everybody who has an account.  The server's own are indexes,
+ * which a command cannot stop: it changes only their status.
  *
  * Where these return false or NULL, the request has failed: with ERR_DENIED,
  * ERR_INVALID, ERR_NO_PROJECTION, ERR_PROJECTION_EXISTS, ERR_CONFLICT,
@@ -28,10 +28,23 @@ enum projection_mode {
 	PROJECTION_TRANSIENT
 };
 
+/* The rules by which a source runs: see docs/projections.md. */
+#define PROJECTION_KURRENTDB   "kurrentdb"
+#define PROJECTION_EVENTSTORE4 "eventstore4"
+#define PROJECTION_AUTO        "auto"
+
+struct projection_source {
+	struct slice text;
+	const char *dialect; /* NULL: as before, or "auto" for a new one */
+	bool is_implied; /* the dialect does not hold for an unchanged text */
+	bool may_be_faulty; /* then it is stored, and the projection Faulted */
+	struct slice properties; /* a JSON object, or empty */
+};
+
 struct projection_wanted {
 	enum projection_mode mode;
 	struct slice name;
-	struct slice source;
+	struct projection_source source;
 	bool is_enabled, emits;
 	bool tracks_emitted; /* it records the streams that it creates */
 };
@@ -56,10 +69,11 @@ bool projections_may_change(struct request *, struct slice name);
 
 /*
  * Replace the source, and unless emits is NULL set whether it may emit.  State
- * and position stay, so old events are not read again.
+ * and position stay, so old events are not read again; but a projection that
+ * has completed begins anew, unless its dialect is "eventstore4".
  */
 bool projections_set_source(struct request *, struct slice name,
-    struct slice source, const bool *emits);
+    const struct projection_source *, const bool *emits);
 
 /* Change the settings that an object names; the others stay. */
 bool projections_may_configure(struct request *, struct slice name);
@@ -75,6 +89,12 @@ enum projection_command {
 };
 bool projections_command(
     struct request *, struct slice name, enum projection_command);
+
+/*
+ * Have all that are enabled start again from where they are, faulted ones
+ * too.  The caller checks the right.
+ */
+bool projections_restart(struct request *);
 
 /*
  * Mark it deleted.  rill-projector then removes its output, and last the

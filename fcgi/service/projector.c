@@ -14,7 +14,8 @@
 #include "store/base/buf.h"
 
 #define PATIENCE_S  15
-#define START_MS    2000 /* for how long one that does not listen may begin */
+#define START_MS    10000 /* for one that has run here, or is announced */
+#define UNKNOWN_MS  2000  /* for one of which there is no sign */
 #define LOOK_MS     50
 #define MOST_ANSWER 1048576 /* bytes */
 
@@ -114,8 +115,8 @@ await_connection(const char *folder)
 	int fd = open_connection(folder);
 	int waited;
 
-	for (waited = 0;
-	     (fd == -ENOENT || fd == -ECONNREFUSED) && waited < START_MS;
+	for (waited = 0; (fd == -ENOENT && waited < UNKNOWN_MS) ||
+			 (fd == -ECONNREFUSED && waited < START_MS);
 	     waited += LOOK_MS) {
 		poll(NULL, 0, LOOK_MS);
 		fd = open_connection(folder);

@@ -2,7 +2,9 @@
  * projector - asking rill-projector, which alone knows JavaScript.
  *
  * DATA/projector.socket is a Unix stream socket that only the node's user can
- * open.  A connection carries one question, a line of JSON,
+ * open.  Whoever is about to start the program for the first time may put an
+ * empty file there, to announce it.  A connection carries one question, a line
+ * of JSON with a "dialect" as in projection.h,
  *
  *   {"check": "fromAll().when(...)"}
  *   {"try": "fromAll().when(...)", "emits": false, "as": "$account;7;ann"}
@@ -37,9 +39,9 @@ struct json_t; /* jansson's */
 bool projector_is_there(const char *folder);
 
 /*
- * Ask it, once it listens: a node that has just started is given two seconds.
- * The question is dropped, *answer is the caller's to drop.  ERR_NO_STREAM: it
- * has never run here.  ERR_UNAVAILABLE: it does not answer.  ERR_INVALID: the
+ * Ask it, once it listens: it is given some seconds to start.  The question
+ * is dropped, *answer is the caller's to drop.  ERR_NO_STREAM: it has never
+ * run here.  ERR_UNAVAILABLE: it does not answer.  ERR_INVALID: the
  * question is NULL, since a text in it was not UTF-8.
  */
 enum err projector_ask(

@@ -6,17 +6,18 @@ import { readFile } from "node:fs/promises";
 import { fileURLToPath } from "node:url";
 
 /**
+ * @typedef {"kurrentdb" | "eventstore4" | "auto"} Dialect
  * @typedef {{ message: string, line: number | null, handler: string, event?: string }} Fault
  * @typedef {{ stream: string, type: string, data: unknown, metadata: object, isBytes?: boolean,
  *   copy?: { streamId: string, number: number } }} Written isBytes: data is no JSON; copy: of which event
- * @typedef {{ partition: string, data: unknown, metadata?: object }} Result
+ * @typedef {{ partition: string, data: unknown, metadata?: object }} Result data: null if the result was removed
  * @typedef {[partition: string, state: unknown, isDeleted?: boolean, result?: unknown]} StoredState
  * @typedef {{ handled: number, fault: Fault | null, logs: string[], states: [string, unknown, unknown?][],
- *   fresh: string[], deleted: string[], writes: Written[], results: Result[], isKept?: boolean }} Outcome
+ *   fresh: string[], deleted: string[], writes: Written[], results: Result[], isKept?: boolean, cached?: number }} Outcome
  *   fresh, deleted: partitions, of those with states, that had none before, and whose stream is deleted; isKept: what
- *   came of the events will be told with the next ones
+ *   came of the events will be told with the next ones; cached: how many states it remembers
  * @typedef {{ allStreams?: boolean, allEvents?: boolean, categories: string[], streams: string[], events: string[],
- *   byStreams?: boolean, byCustomPartitions?: boolean, options: Record<string, any> }} Definition
+ *   byStreams?: boolean, byCustomPartitions?: boolean, options: Record<string, any>, dialect?: "kurrentdb" }} Definition
  */
 
 /** Seconds of the processor's time that one answer may take; and of any time. */
@@ -36,6 +37,15 @@ const KEPT = { handled: 0, isKept: true, fault: null, logs: [], states: [], fres
 
 const PROGRAM = fileURLToPath(new URL("sandbox.mjs", import.meta.url));
 const FOLDER = fileURLToPath(new URL(".", import.meta.url));
+
+/** Members of an event that KurrentDB does not have.  Stored projections depend on this list: it must never change. */
+const ONLY_EVENT_STORE_4 = /\.(streamMetadata|isSoftDeleted)\b/;
+
+/** A definition that names no dialect was stored before there were several.
+ * @param {string} source @param {Dialect | null} [named] @returns {Dialect} */
+function dialectOf(source, named) {
+  return !named || (named === "auto" && ONLY_EVENT_STORE_4.test(source)) ? "eventstore4" : named;
+}
 
 /** The source has used more than it may: nobody knows with which event. */
 export class Exhausted extends Error {}
@@ -169,12 +179,13 @@ export class Engine {
 
   /**
    * Run a source, which says what it wants.  isNew: nothing has been computed before.  ends: results are asked for in
-   * the end, and not told with each event.  name: whose links are left out.
-   * @param {string} source @param {{ name?: string, emits: boolean, isNew: boolean, ends: boolean }} how
+   * the end, and not told with each event.  name: whose links are left out.  feed: the stream that is read.
+   * @param {string} source
+   * @param {{ name?: string, dialect?: Dialect | null, feed?: string, emits: boolean, isNew: boolean, ends: boolean }} how
    * @returns {Promise<{ definition?: Definition, fault?: Fault, logs?: string[] }>}
    */
   async load(source, how) {
-    await this.#ask({ do: "prepare", ...how });
+    await this.#ask({ do: "prepare", ...how, dialect: dialectOf(source, how.dialect) });
     await confine(this.#child.pid ?? 0);
     return this.#ask({ do: "load", source });
   }

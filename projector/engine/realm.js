@@ -1,18 +1,21 @@
 // What runs beside the user's source, in its realm: the functions that it calls,
 // and what calls its handlers.
 //
-// This is a script whose value is one function, text in and text out.  Nothing
-// else goes over the border, in neither direction, so the source never sees an
-// object of the program around it.  It may change whatever is built in, as old
-// sources do; so what is needed here is taken before it runs.
-(function () {
+// This is a script that makes, of the value of events.js, one function: text in
+// and text out.  Nothing else goes over the border, in neither direction, so the
+// source never sees an object of the program around it.  It may change whatever
+// is built in, as old sources do; so what is needed here is taken before it runs.
+//
+// The rules are KurrentDB's, but where isEventStore4 says otherwise: those are
+// what stored projections compute by, and must never change.
+(function (events) {
   "use strict";
 
+  const { deletedBy, deletion, forEventStore4, forKurrentDB, isBroken } = events;
   // Each look at a global name is dear in such a realm.
-  const { Array, Error, Map, Number, Object, Set, String, decodeURIComponent } = globalThis;
+  const { Array, Error, Map, Number, Object, Set, String } = globalThis;
   const { parse, stringify } = JSON;
   const { now } = Date;
-  const { defineProperty } = Object;
 
   // One answer ends early rather than grow beyond these.
   const MOST_MS = 200;
@@ -31,7 +34,8 @@
 
   const sources = { allStreams: false, streams: [], categories: [], options: {} };
   let hasSource = false;
-  let handlers = null; // without any, the last event is the state
+  let handlers = null; // null: when() was not called
+  let types = []; // of the events that are handled; none: all
   let partitionOf = null;
   let isByStream = false;
   let hasOutput = false;
@@ -39,6 +43,9 @@
   let outputs = [null, null]; // streams of results, the second with {0}
 
   let ownName = ""; // the projection's
+  let isEventStore4 = false;
+  let notJson; // the data of an event that is not JSON
+  let feed = null; // the stream that numbers the lines
   let emits = false;
   let ends = false; // results are asked for in the end
   /** @type {Map<string, string | null>} partitions' states as JSON; null: there is none */
@@ -48,13 +55,15 @@
   let deleted = new Set(); // partitions of these whose stream is deleted
   let knowsAll = false; // what is not in it, is not there
   let shared = null; // state of all partitions, as JSON
+  /** What the last handler left, before it became JSON: KurrentDB passes it on while the partition stays the same. */
+  let live = { partition: null, state: null };
 
   /** What has come of events and has not been told: touched has partitions' states and results, fresh those of them
    * that are not stored yet. */
   const nothing = () => ({ writes: [], results: [], logs: [], characters: 0, touched: new Map(), fresh: new Set() });
   let out = nothing();
   let isSharedStored = false;
-  let current = null; // the event in hand
+  let current = null; // the item in hand: see makeItem()
   let working = ""; // which function of the source is at work
 
   /* What the source calls. */
@@ -83,7 +92,7 @@
   const chain = Object.freeze({
     foreachStream() {
       isByStream = true;
-      partitionOf = (event) => event.partition;
+      partitionOf = null;
       return chain;
     },
     partitionBy(choose) {
@@ -92,9 +101,8 @@
       return chain;
     },
     when(given) {
-      if (given === null || typeof given !== "object") throw new Error("when() expects an object of handler functions");
-      for (const name of Object.keys(given)) wantFunction(given[name], `when({${name}: ...})`);
-      handlers = Object.assign(Object.create(null), given);
+      handlers = Object.create(null);
+      for (const name of Object.keys(given ?? {})) if (typeof given[name] === "function") addHandler(name, given[name]);
       return chain;
     },
     outputState() {
@@ -107,7 +115,13 @@
     },
     filterBy(takes) {
       wantFunction(takes, "filterBy");
-      return transform((state) => (takes(state) ? state : null));
+      return transform((state) => {
+        const answer = takes(state);
+        return answer === true || (isEventStore4 && answer) ? state : null;
+      });
+    },
+    $defines_state_transform() {
+      hasOutput = true;
     },
     outputTo(stream, pattern) {
       hasOutput = true;
@@ -115,6 +129,13 @@
       return chain;
     },
   });
+
+  function addHandler(name, handler) {
+    wantFunction(handler, `the handler of ${name}`);
+    handlers ??= Object.create(null);
+    handlers[name] = handler;
+    if (name === "$initShared" && !isEventStore4) sources.options.biState = true;
+  }
 
   function transform(change) {
     hasOutput = true;
@@ -135,15 +156,30 @@
     if (!emits) throw new Error("'emit' is not allowed by the projection/configuration/mode");
     if (current === null) throw new Error("events can only be written from inside a handler");
     // Names often come from events, which anybody may have written: who writes judges them.
-    const text = stringify({ stream: nameFrom(stream), ...event, metadata: { ...event.metadata, ...causes() } });
+    addWrite({ stream: nameFrom(stream), ...event, metadata: withCauses(event.metadata) });
+  }
+
+  function addWrite(written) {
+    const text = toJson(written);
     out.writes.push(text);
     out.characters += text.length;
   }
 
-  /** Where a written event comes from. */
-  function causes() {
-    const correlation = current.metadata?.$correlationId;
-    return { $causedBy: current.eventId, ...(correlation === undefined ? {} : { $correlationId: correlation }) };
+  /** The metadata of a written event, with where it comes from. */
+  function withCauses(given) {
+    const { event, told } = current;
+    const correlation = event?.metadata?.$correlationId;
+    if (isEventStore4)
+      return { ...given, $causedBy: told.eventId, ...(correlation === undefined ? {} : { $correlationId: correlation }) };
+    const metadata = { ...placeOf(current), ...given, $causedBy: told.eventId };
+    if (metadata.$correlationId === undefined && event?.isJson && correlation) metadata.$correlationId = correlation;
+    return metadata;
+  }
+
+  /** Where an event stands in what the projection reads. */
+  function placeOf({ told, position }) {
+    if (feed === null) return {};
+    return feed === "$all" ? { $c: position, $p: position } : { $s: { [feed]: told.number } };
   }
 
   function withoutSystem(metadata) {
@@ -155,15 +191,20 @@
     fromAll: () => begin((s) => (s.allStreams = true)),
     fromStream: (name) => begin((s) => (s.streams = names([name], "fromStream"))),
     fromStreams: (...given) => begin((s) => (s.streams = names(given, "fromStreams"))),
-    fromCategory: (name) => begin((s) => (s.categories = names([name], "fromCategory"))),
+    fromCategory: (...given) =>
+      begin((s) => (s.categories = names(isEventStore4 ? given.slice(0, 1) : given, "fromCategory"))),
     fromCategories: (...given) => begin((s) => (s.categories = names(given, "fromCategories"))),
     fromStreamsMatching: refuse("fromStreamsMatching"),
     fromStreamCatalog: refuse("fromStreamCatalog"),
     options(given) {
-      for (const name of Object.keys(given))
-        if (!OPTIONS.includes(name)) throw new Error(`unknown option ${name}; valid options are ${OPTIONS.join(", ")}`);
-      Object.assign(sources.options, given);
+      for (const name of Object.keys(given ?? {})) {
+        const known = OPTIONS.find((option) => option.toLowerCase() === name.toLowerCase());
+        if (!known) throw new Error(`unknown option ${name}; valid options are ${OPTIONS.join(", ")}`);
+        sources.options[known] = given[name];
+      }
     },
+    on_event: (type, handler) => addHandler(type, handler),
+    on_any: (handler) => addHandler("$any", handler),
     emit(stream, type, data, metadata) {
       write(stream, { type: nameFrom(type), data: data === undefined ? null : data, metadata });
     },
@@ -172,7 +213,7 @@
     },
     copyTo(stream, event, metadata) {
       write(stream, {
-        type: event.eventType, data: event.isJson ? layOut(event.bodyRaw) : event.bodyRaw, isBytes: true,
+        type: event.eventType, data: event.isJson ? layOut(event.bodyRaw) : event.bodyRaw ?? "", isBytes: true,
         ...(event.isJson ? {} : { copy: { streamId: event.streamId, number: Number(event.sequenceNumber) } }),
         metadata: { ...withoutSystem(event.metadata), ...metadata },
       });
@@ -180,28 +221,17 @@
     linkStreamTo(stream, name, metadata) {
       write(stream, { type: "$@", data: String(name), isBytes: true, metadata });
     },
-    log(text) {
-      if (out.logs.length < MOST_LOGGED) out.logs.push(String(text).slice(0, 1000));
+    log(...given) {
+      if (out.logs.length < MOST_LOGGED) out.logs.push(given.map(toLogged).join(" ").slice(0, 1000));
     },
   };
 
-  /* Events. */
-
-  /** Where the value that begins there ends. */
-  function endOfValue(text, start) {
-    let depth = 0;
-    let isQuoted = false;
-    for (let i = start; i < text.length; i++) {
-      const c = text[i];
-      if (isQuoted) {
-        if (c === "\\") i++;
-        else if (c === '"') isQuoted = false;
-      } else if (c === '"') isQuoted = true;
-      else if (depth === 0 && (c === "," || c === "}" || c === "]")) return i;
-      else if (c === "{" || c === "[") depth++;
-      else if (c === "}" || c === "]") depth--;
+  function toLogged(value) {
+    try {
+      return typeof value === "object" && !(value instanceof Error) ? stringify(value) : String(value);
+    } catch {
+      return String(value); // it contains itself
     }
-    return text.length;
   }
 
   /** JSON laid out as the reference does it, with strings and numbers as they are. */
@@ -218,77 +248,7 @@
     return out;
   }
 
-  /** A member's text as it stands there: the first of this name from a place on, where only strings are in between, in
-   * which quotes are escaped. */
-  function rawMember(text, member, from = 0) {
-    const start = text.indexOf(`,"${member}":`, from) + member.length + 4;
-    return text.slice(start, endOfValue(text, start));
-  }
-
-  /** What stands behind the data in a line. */
-  function behindData(line, told) {
-    const member = told.dataBase64 === undefined ? "data" : "dataBase64";
-    return line.slice(endOfValue(line, line.indexOf(`,"${member}":`) + member.length + 4));
-  }
-
-  const BASE64 = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
-  const PARTS = /[\x80-\xbf]|[\xc0-\xdf][\x80-\xbf]?|[\xe0-\xef][\x80-\xbf]{0,2}|[\xf0-\xff][\x80-\xbf]{0,3}/g;
-
-  /** The text that bytes would be, with U+FFFD where they are none. */
-  function toReadable(base64) {
-    let bytes = "";
-    for (let i = 0, bits = 0, n = 0; i < base64.length && base64[i] !== "="; i++) {
-      bits = ((bits << 6) | BASE64.indexOf(base64[i])) & 0xffff;
-      n += 6;
-      if (n >= 8) bytes += String.fromCharCode((bits >> (n -= 8)) & 0xff);
-    }
-    return bytes.replace(PARTS, (part) => {
-      try {
-        return decodeURIComponent(part.replace(/./gs, (c) => `%${c.charCodeAt(0).toString(16)}`));
-      } catch {
-        return "\ufffd";
-      }
-    });
-  }
-
-  /** The stream that an event deletes; null: none.  Both numbers are what 2^63-1 is read as. */
-  function deletedBy({ streamId, eventType, eventNumber, data }) {
-    if (eventType === "$streamDeleted" && eventNumber === 2 ** 63) return streamId;
-    if (eventType === "$metadata" && data?.$tb === 2 ** 63 && streamId.startsWith("$$")) return streamId.slice(2);
-    return null;
-  }
-
-  /** What a handler sees of a deletion. */
-  function makeDeletion(told, streamId) {
-    return {
-      isJson: false, data: null, body: null, bodyRaw: "",
-      eventType: "$deleted", streamId, sequenceNumber: "9223372036854775807",
-      eventId: told.eventId, created: told.updated,
-      metadata: null, metadataRaw: "", linkMetadata: {}, linkMetadataRaw: "", streamMetadata: {},
-      partition: streamId,
-      position: told.position, isSoftDeleted: told.eventType === "$metadata",
-    };
-  }
-
-  /** What a handler sees of a link's metadata. */
-  function describeLink(value, raw) {
-    if (value === null || value === undefined || value === "") return { linkMetadata: {}, linkMetadataRaw: "" };
-    if (typeof value !== "string") return { linkMetadata: value, linkMetadataRaw: raw() };
-    try {
-      return { linkMetadata: parse(value), linkMetadataRaw: value };
-    } catch {
-      return { linkMetadata: {}, linkMetadataRaw: value };
-    }
-  }
-
-  /** The link by which an event came: an index's entry, if that was read, else the link event that its line tells of. */
-  function linkOf(line, told, entry) {
-    if (entry) return describeLink(parse(entry).metadata, () => rawMember(behindData(entry, {}), "metadata"));
-    return describeLink(told.link?.metadata, () => {
-      const rest = behindData(line, told); // the metadata, and the link
-      return rawMember(rest, "metadata", endOfValue(rest, rest.indexOf(":") + 1) + 1);
-    });
-  }
+  /* Events. */
 
   /** The stream in whose state an event counts.  In a category that is the one in which a link lies, whatever the link
    * says: who may write to one stream of it does not change the states of others. */
@@ -303,50 +263,50 @@
     return sources.categories.includes(category) || sources.streams.includes(`$ce-${category}`);
   }
 
-  const isText = (told) => typeof told.data === "string" && told.isJson !== true;
-  const metadataOf = (told) => (typeof told.metadata === "string" ? null : told.metadata ?? null);
+  /** Whether a line is no event for this projection. */
+  function isLeftOut(told) {
+    if (told.link?.metadata?.$projection === ownName && ownName !== "") return true; // that would never end
+    if (told.eventType === "$>" && !told.link) return !showsLinks(); // else it leads nowhere
+    if (isEventStore4) return isIndexedDeletion(told);
+    return isBroken(told) || (deletedBy(told) !== null && !(sources.allStreams && types.length === 0));
+  }
 
-  // All events share these getters.  With getters of its own, each event would be a hash table to V8, and would stay in
-  // memory until a full collection.
-  const ORIGIN = Symbol("origin");
-  const getter = (get) => ({ __proto__: null, get, enumerable: true, configurable: true });
-  const BODY_RAW = getter(function () {
-    const { line, told } = this[ORIGIN];
-    if (isText(told)) return told.data;
-    return told.data === undefined ? toReadable(told.dataBase64) : rawMember(line, "data");
-  });
-  const METADATA_RAW = getter(function () {
-    const { line, told } = this[ORIGIN];
-    if (metadataOf(told) !== null) return rawMember(behindData(line, told), "metadata");
-    return told.metadata ?? toReadable(told.metadataBase64 ?? "");
-  });
+  /** Whether it is the entry by which a category tells of a deletion. */
+  function isIndexedDeletion(told) {
+    return deletedBy(told) !== null && !told.link && !sources.allStreams && !sources.streams.includes(told.streamId);
+  }
 
-  /** An event as handlers see it, from a line of a live feed, and that of the index's entry by which it came; null: it
-   * came by a link that this projection wrote, which would never end. */
-  function makeEvent(line, entry) {
+  function showsLinks() {
+    return !isEventStore4 && sources.allStreams && types.length === 0 && sources.options.$includeLinks === true;
+  }
+
+  /**
+   * What is to be handled of a line of a live feed, and that of the index's entry by which it came; null: nothing.
+   * event is what handlers get; of a deletion in KurrentDB's dialect, null.
+   */
+  function makeItem(line, entry) {
     const told = parse(line);
+    const record = { line, told, entry };
+    const position = told.link?.position ?? told.position;
     const gone = handlers?.$deleted ? deletedBy(told) : null;
-    if (gone !== null) return makeDeletion(told, gone);
-    if (told.link?.metadata?.$projection === ownName && ownName !== "") return null;
-    if (told.eventType === "$>" && !told.link) return null; // it leads nowhere
-    const isJson = told.data !== undefined && !isText(told);
-    const data = isJson ? told.data : null;
-    const { linkMetadata, linkMetadataRaw } = linkOf(line, told, entry);
-    const event = { [ORIGIN]: { line, told }, isJson, data, body: data };
-    defineProperty(event, "bodyRaw", BODY_RAW);
-    event.eventType = told.eventType;
-    event.streamId = told.streamId;
-    event.sequenceNumber = String(told.eventNumber);
-    event.eventId = told.eventId;
-    event.created = told.updated;
-    event.metadata = metadataOf(told);
-    defineProperty(event, "metadataRaw", METADATA_RAW);
-    event.linkMetadata = linkMetadata;
-    event.linkMetadataRaw = linkMetadataRaw;
-    event.streamMetadata = {};
-    event.partition = isByStream ? streamOf(told) : "";
-    event.position = told.link?.position ?? told.position;
-    return event;
+    if (gone !== null) return { told, position, partition: gone, isDeletion: true, event: isEventStore4 ? deletion(record, gone) : null };
+    if (isLeftOut(told)) return null;
+    const partition = isByStream ? streamOf(told) : "";
+    const category = sources.categories.length === 1 ? sources.categories[0] : null;
+    const event = isEventStore4 ? forEventStore4(record, partition) : forKurrentDB(record, partition, category, notJson);
+    return { told, position, partition, isDeletion: false, event };
+  }
+
+  const isPartitioned = () => isByStream || partitionOf !== null;
+  const takesType = (type) => types.length === 0 || types.includes(type);
+
+  /** The partition that partitionBy() chooses; null: the event is skipped. */
+  function choosePartition(event) {
+    if (!isEventStore4 && !takesType(event.eventType)) return null;
+    working = "partitionBy";
+    const chosen = partitionOf(event);
+    if (isEventStore4) return String(chosen ?? "") || null;
+    return typeof chosen === "string" || typeof chosen === "number" ? String(chosen) : null;
   }
 
   /* States. */
@@ -357,7 +317,7 @@
     const before = states.get(partition);
     remembered += (text?.length ?? 0) - (before?.length ?? 0) + (before === undefined ? partition.length + ENTRY : 0);
     states.set(partition, text);
-    if (!hasOutput || ends || transforms.length === 0) return;
+    if (transforms.length === 0) return;
     remembered += (result?.length ?? 0) - (results.get(partition)?.length ?? 0);
     results.set(partition, result ?? null);
   }
@@ -376,10 +336,19 @@
     return remembered > MOST_REMEMBERED && !ends;
   }
 
+  /** JSON, with a BigInt as a string. */
+  function toJson(value) {
+    try {
+      return stringify(value);
+    } catch {
+      return stringify(value, (_, member) => (typeof member === "bigint" ? String(member) : member));
+    }
+  }
+
   function toText(value, what) {
     if (value !== null && typeof value === "object" && typeof value.then === "function")
       throw new Error("handlers cannot be asynchronous");
-    const text = stringify(value === undefined ? null : value);
+    const text = toJson(value === undefined ? null : value);
     if (text === undefined) throw new Error(`${what} cannot be converted to JSON`);
     if (text.length > MOST_CHARACTERS) throw new Error(`${what} has more than ${MOST_CHARACTERS} characters`);
     return text;
@@ -394,44 +363,63 @@
     return handlers?.[name] ? call(name) : {};
   }
 
-  /**
-   * Whether a stream that is deleted was there for this projection: it has a state, if handlers make one, and has not
-   * been deleted before.
-   */
-  function wasThere({ partition }) {
-    return !deleted.has(partition) && ((states.get(partition) ?? null) !== null || !takesEvents());
+  const hasState = (partition) => (states.get(partition) ?? null) !== null;
+  const hasOwnHandler = (type) => handlers?.[type] !== undefined && !SPECIAL.includes(type);
+
+  /** Whether an item changes a state, or may.  A deletion counts once, until the stream is there again. */
+  function isWanted({ told, partition, isDeletion }) {
+    if (isDeletion) return !deleted.has(partition) && (!isEventStore4 || hasState(partition) || !takesEvents());
+    if (!isEventStore4) return takesType(told.eventType);
+    return handlers === null || handlers.$any !== undefined || hasOwnHandler(told.eventType);
   }
 
-  /** The handlers of an event, $any first. */
-  function handlersFor(event) {
-    if (event.isSoftDeleted !== undefined) return wasThere(event) ? ["$deleted"] : [];
-    const type = event.eventType;
-    const found = [];
-    if (handlers.$any) found.push("$any");
-    if (handlers[type] && !SPECIAL.includes(type)) found.push(type);
-    return found;
+  /** The state that an event of a partition starts from; with biState, the pair. */
+  function stateBefore(partition) {
+    if (live.partition === partition && hasState(partition)) return live.state;
+    const own = hasState(partition) ? parse(states.get(partition)) : initial("$init");
+    return sources.options.biState === true ? [own, shared === null ? initial("$initShared") : parse(shared)] : own;
   }
 
-  /** What handlers make of a state: the new one, and the one that all share, as JSON. */
-  function fold(event, wanted) {
-    const old = states.get(event.partition) ?? null;
-    const isPair = sources.options.biState === true;
-    let state = old === null ? initial("$init") : parse(old);
-    if (isPair) state = [state, shared === null ? initial("$initShared") : parse(shared)];
-    const isCreated = old === null && partitionOf && handlers.$created && event.isSoftDeleted === undefined;
-    const names = isCreated ? ["$created", ...wanted] : wanted;
-    for (const name of names) {
-      const next = call(name, state, event);
-      if (next !== undefined) state = next;
+  /** Have a handler change a state, or replace it. */
+  function pass(name, state, event) {
+    const next = call(name, state, event);
+    return next === undefined ? state : next;
+  }
+
+  /** $any runs before the event's own handler, and each handler may return a state. */
+  function foldAsEventStore4({ event, partition, isDeletion }) {
+    if (handlers === null) return sources.options.biState === true ? [event.data, null] : event.data;
+    let state = stateBefore(partition);
+    if (isDeletion) return pass("$deleted", state, event);
+    if (!hasState(partition) && isPartitioned() && handlers.$created) state = pass("$created", state, event);
+    if (handlers.$any) state = pass("$any", state, event);
+    return hasOwnHandler(event.eventType) ? pass(event.eventType, state, event) : state;
+  }
+
+  /** One handler runs, or without any the event's data is the state.  What $created and $deleted return is dropped. */
+  function foldAsKurrentDB({ event, partition, isDeletion }) {
+    const state = stateBefore(partition);
+    if (isDeletion) {
+      call("$deleted", state, null, partition, false);
+      return state;
     }
-    if (!isPair) return [toText(state, "the state"), null];
+    if (!hasState(partition) && handlers?.$created) call("$created", state, event);
+    if (hasOwnHandler(event.eventType)) return pass(event.eventType, state, event);
+    if (handlers?.$any) return pass("$any", state, event);
+    const data = event.isJson ? event.data : event.bodyRaw;
+    return sources.options.biState === true ? [data, state[1]] : data;
+  }
+
+  /** @returns {[string, string | null]} a partition's state, and the one that all share, as JSON */
+  function printState(state) {
+    if (sources.options.biState !== true) return [toText(state, "the state"), null];
     if (!Array.isArray(state)) throw new Error("with biState, a handler must return [own, shared]");
     return [toText(state[0], "the state"), toText(state[1], "the shared state")];
   }
 
-  /** @returns {string | null} the result as JSON; null: there is none */
-  function resultOf(text) {
-    let value = parse(text);
+  /** @returns {string | null} the result of a state as JSON; null: there is none */
+  function resultOf(state) {
+    let value = state;
     for (const change of transforms) {
       working = "transformBy";
       value = change(value);
@@ -440,23 +428,38 @@
     return toText(value, "the result");
   }
 
-  /** @returns {string | null} what has been written of a partition already */
-  function resultBefore({ partition }) {
-    return (transforms.length > 0 ? results : states).get(partition) ?? null;
+  /** What the transforms make of a partition's new state, which is given as it is and as JSON; undefined: there are none. */
+  function transformed(partition, state, text) {
+    if (transforms.length === 0) return undefined;
+    if (isEventStore4) return resultOf(parse(text));
+    return text === (states.get(partition) ?? "null") ? storedResult(partition) : resultOf(state);
   }
 
-  function addResult(event, text) {
-    if (text === "null") return;
-    const whole = `{"partition":${stringify(event.partition)},"data":${text},"metadata":${stringify(causes())}}`;
+  /** @returns {string | null} */
+  function storedResult(partition) {
+    const text = (transforms.length > 0 ? results : states).get(partition) ?? null;
+    return text === "null" ? null : text;
+  }
+
+  /** Write a partition's result if it has changed.  Call it before the new one is remembered. */
+  function addResult(partition, given) {
+    const text = given === "null" ? null : given;
+    if (text === storedResult(partition) || (text === null && isEventStore4)) return;
+    const whole = `{"partition":${stringify(partition)},"data":${text},"metadata":${stringify(withCauses({}))}}`;
     out.results.push(whole);
     out.characters += whole.length;
   }
 
+  /** List a partition that gets its first state. */
+  function addPartition(partition) {
+    if (isEventStore4 || partition === "" || hasState(partition)) return;
+    addWrite({ stream: `$projections-${ownName}-partitions`, type: "$partition", data: partition, isBytes: true, metadata: placeOf(current) });
+  }
+
   /** A stream that was deleted is there again: that is written with its state, whether or not a handler changes it. */
-  function revive({ partition }) {
+  function revive(partition) {
     deleted.delete(partition);
-    const state = states.get(partition) ?? null;
-    touch(partition, state, transforms.length > 0 ? state && resultOf(state) : undefined);
+    touch(partition, states.get(partition) ?? null, transforms.length > 0 ? storedResult(partition) : undefined);
   }
 
   /** Have a state written.  Call it before the new one is remembered. */
@@ -467,21 +470,23 @@
     out.touched.set(partition, [state, result]);
   }
 
-  /** Handle one event. */
-  function apply(event) {
-    const isDeletion = event.isSoftDeleted !== undefined;
-    if (!isDeletion && deleted.has(event.partition)) revive(event);
-    const wanted = handlers === null ? [] : handlersFor(event);
-    if (handlers !== null && wanted.length === 0) return;
-    const [state, all] = handlers === null ? [toText(event.data, "the data"), null] : fold(event, wanted);
-    const result = transforms.length > 0 ? resultOf(state) : undefined;
-    const before = resultBefore(event);
+  /** Handle one item. */
+  function apply(item) {
+    const { partition, isDeletion } = item;
+    if (!isDeletion && deleted.has(partition)) revive(partition);
+    if (!isWanted(item)) return;
+    const state = isEventStore4 ? foldAsEventStore4(item) : foldAsKurrentDB(item);
+    const [text, all] = printState(state);
+    const result = transformed(partition, state, text);
+    if (hasOutput && !ends) {
+      if (text !== "null") addPartition(partition);
+      addResult(partition, result === undefined ? text : result);
+    }
     if (all !== null) shared = all;
-    touch(event.partition, state, result);
-    remember(event.partition, state, result);
-    if (isDeletion) deleted.add(event.partition);
-    const told = (result === undefined ? state : result) ?? "null";
-    if (hasOutput && !ends && told !== before) addResult(event, told);
+    if (!isEventStore4) live = { partition, state };
+    touch(partition, text, result);
+    remember(partition, text, result);
+    if (isDeletion) deleted.add(partition);
   }
 
   /* What the program around asks. */
@@ -509,30 +514,35 @@
     return { message, line, handler: working };
   }
 
-  /** Which types come: all, if somebody wants any. */
+  /** The types that are read; none: all.  In KurrentDB a handler for a type cancels a $any that stands before it. */
   function wantedTypes() {
-    if (handlers === null || handlers.$any) return [];
-    return Object.keys(handlers).filter((name) => !SPECIAL.includes(name));
+    const all = Object.keys(handlers ?? {});
+    const own = all.filter(hasOwnHandler);
+    if (!handlers?.$any) return own;
+    if (isEventStore4 || all.indexOf("$any") > all.indexOf(own.at(-1))) return [];
+    functions.log("$any is never called: to have it handle the other types, put it after their handlers");
+    return own;
   }
 
   function takesEvents() {
-    return handlers === null || handlers.$any !== undefined || wantedTypes().length > 0;
+    return handlers === null || handlers.$any !== undefined || types.length > 0;
   }
 
   function define() {
     if (!hasSource) throw new Error("the projection reads no events: start with fromAll(), fromStream() or another source");
     const { biState, resultStreamName } = sources.options;
-    if (biState === true && !partitionOf) throw new Error("biState needs foreachStream() or partitionBy()");
+    if (biState === true && !isPartitioned()) throw new Error("biState needs foreachStream() or partitionBy()");
     if (resultStreamName !== undefined && typeof resultStreamName !== "string")
       throw new Error("resultStreamName must be a stream name");
     for (const name of [resultStreamName, ...outputs])
       if (name && (typeof name !== "string" || OWN.test(name))) throw new Error(`results cannot be written to ${stringify(name)}`);
     if (handlers?.$deleted && !isByStream) throw new Error("$deleted needs foreachStream()");
-    const events = wantedTypes();
+    types = wantedTypes();
     return {
+      ...(isEventStore4 ? {} : { dialect: "kurrentdb" }),
       ...(sources.allStreams ? { allStreams: true } : {}),
       categories: sources.categories, streams: sources.streams,
-      ...(events.length === 0 ? { allEvents: true } : {}), events,
+      ...(types.length === 0 ? { allEvents: true } : {}), events: types,
       ...(isByStream ? { byStreams: true } : partitionOf ? { byCustomPartitions: true } : {}),
       options: {
         ...sources.options,
@@ -546,8 +556,8 @@
     };
   }
 
-  /** The lines in hand; events: those that had to be looked at before their turn. */
-  let pending = { lines: [], links: [], after: -1, mayKeep: false, events: [] };
+  /** The lines in hand; items: those that had to be looked at before their turn. */
+  let pending = { lines: [], links: [], after: -1, mayKeep: false, items: [] };
 
   /** Whether a state cannot be stored under that name. */
   function isTooLong(partition) {
@@ -557,19 +567,15 @@
     return bytes > MOST_NAME;
   }
 
-  /** The event of a line, with its partition; null: it does not count. */
+  /** The item of a line, with its partition; null: it does not count. */
   function makePending(i) {
-    const event = makeEvent(pending.lines[i], pending.links[i]);
-    if (event === null || event.position <= pending.after) return null;
-    if (!partitionOf) return event;
-    working = "partitionBy";
-    const chosen = partitionOf(event);
-    event.partition = chosen === null || chosen === undefined ? "" : String(chosen);
-    if (isTooLong(event.partition)) {
-      functions.log(`event ${nameOf(pending.lines[i])} was skipped: its partition name is too long`);
-      return null;
-    }
-    return event.partition === "" ? null : event;
+    const item = makeItem(pending.lines[i], pending.links[i]);
+    if (item === null || item.position <= pending.after) return null;
+    if (partitionOf !== null && item.event !== null) item.event.partition = item.partition = choosePartition(item.event);
+    if (item.partition === null || (item.partition === "" && isByStream)) return null;
+    if (!isTooLong(item.partition)) return item;
+    functions.log(`event ${nameOf(pending.lines[i])} was skipped: its partition name is too long`);
+    return null;
   }
 
   /** Partitions of these events whose state has to be asked for.  A fault is told when it is the event's turn. */
@@ -578,10 +584,10 @@
     const found = new Set();
     if (sources.options.biState && shared === null && !states.has("")) found.add("");
     try {
-      while (pending.events.length < pending.lines.length) {
-        const event = makePending(pending.events.length);
-        pending.events.push(event);
-        if (event !== null && !states.has(event.partition)) found.add(event.partition);
+      while (pending.items.length < pending.lines.length) {
+        const item = makePending(pending.items.length);
+        pending.items.push(item);
+        if (item !== null && !states.has(item.partition)) found.add(item.partition);
       }
     } catch {
       // The events before it come first.
@@ -602,9 +608,8 @@
     while (handled < pending.lines.length && (handled === 0 || !(isFull() || now() - started > MOST_MS))) {
       const before = [out.writes.length, out.results.length];
       try {
-        const event = pending.events[handled] === undefined ? makePending(handled) : pending.events[handled];
-        current = event;
-        if (event !== null) apply(event);
+        current = pending.items[handled] === undefined ? makePending(handled) : pending.items[handled];
+        if (current !== null) apply(current);
       } catch (error) {
         fault = { ...describe(error), event: nameOf(pending.lines[handled]) };
         [out.writes.length, out.results.length] = before;
@@ -631,7 +636,7 @@
     }
     const gone = [...touched.keys()].filter((partition) => deleted.has(partition));
     out = nothing();
-    return `{"handled":${handled},"fault":${stringify(fault)},"logs":${stringify(logs)},"states":[${parts.join(",")}],` +
+    return `{"handled":${handled},"cached":${states.size},"fault":${stringify(fault)},"logs":${stringify(logs)},"states":[${parts.join(",")}],` +
       `"fresh":${stringify([...fresh])},"deleted":${stringify(gone)},"writes":[${writes.join(",")}],"results":[${results.join(",")}]}`;
   }
 
@@ -643,6 +648,9 @@
   const commands = {
     prepare(question) {
       ownName = question.name ?? "";
+      isEventStore4 = question.dialect === "eventstore4";
+      notJson = question.dialect === "auto" ? null : undefined;
+      feed = question.feed ?? null;
       emits = question.emits;
       ends = question.ends;
       knowsAll = question.isNew;
@@ -651,7 +659,7 @@
     define: () => stringify({ definition: define(), logs: out.logs }),
     handle(question, lines) {
       if (out.touched.size === 0) forgetSome();
-      pending = { lines, links: question.links, after: question.after, mayKeep: question.mayKeep, events: [] };
+      pending = { lines, links: question.links, after: question.after, mayKeep: question.mayKeep, items: [] };
       return goOn();
     },
     // The states that were asked for, with null for those that are not there.
@@ -662,7 +670,7 @@
           shared = text;
           isSharedStored = text !== null;
         }
-        remember(partition, text, result === undefined ? null : stringify(result));
+        remember(partition, text, result === undefined || result === null ? null : stringify(result));
         if (isDeleted) deleted.add(partition);
       }
       return goOn();
@@ -672,9 +680,10 @@
       const found = [...states.keys()].filter((name) => states.get(name) !== null).sort();
       const printed = [];
       for (const partition of found) {
-        if (partition === "" && partitionOf) continue;
-        const text = transforms.length > 0 ? resultOf(states.get(partition)) : states.get(partition);
-        if (text !== null && text !== "null") printed.push(`{"partition":${stringify(partition)},"data":${text}}`);
+        if (partition === "" && (isEventStore4 ? isPartitioned() : sources.options.biState)) continue;
+        const text = storedResult(partition);
+        // KurrentDB writes all of them to one stream.
+        if (text !== null) printed.push(`{"partition":${stringify(isEventStore4 ? partition : "")},"data":${text}}`);
       }
       return `{"results":[${printed.join(",")}]}`;
     },
@@ -698,4 +707,4 @@
       return stringify({ fault: describe(thrown) });
     }
   };
-})();
+});

@@ -53,9 +53,10 @@ function compile(source) {
 // The source does not get gc().
 setFlagsFromString("--no-expose-gc");
 const realm = vm.createContext(Object.create(null), { codeGeneration: { strings: false, wasm: false } });
-const file = new URL("realm.js", import.meta.url);
+const valueOf = (/** @type {string} */ filename) =>
+  vm.runInContext(readFileSync(new URL(filename, import.meta.url), "utf8"), realm, { filename });
 /** @type {(text: string, error?: unknown) => string} */
-const answer = vm.runInContext(readFileSync(file, "utf8"), realm, { filename: "realm.js" });
+const answer = valueOf("realm.js")(valueOf("events.js"));
 
 /** @param {{ source: string }} question @returns {string} */
 function load({ source }) {

@@ -62,6 +62,8 @@ enum err {
 	ERR_PROJECTION_EXISTS,
 	ERR_NO_PROJECTOR, /* rill-projector has never run on this node */
 	ERR_CONFLICT,     /* the thing's current state does not allow it */
+	ERR_NEVER_RAN,    /* no source of the projection could be run */
+	ERR_PROJECTION_REFUSED, /* gRPC clients know why by the title alone */
 	ERR_COUNT
 };
 

@@ -17,6 +17,10 @@
  *   completed  true: it has read all that it was to read
  *   fault      why it stopped; counts as long as the definition's event is the
  *              one that the member definition numbers
+ *   version    of the definition with which it was last started
+ *   sinceStart events handled since then
+ *   busyMs     milliseconds that handling those took
+ *   cached     partitions whose states are in memory
  *
  * $projected-<run>/<partition>: the newest event is [state], or [state, result]
  * where a result is made of the state; null is none.  Without partitions there

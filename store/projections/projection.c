@@ -124,6 +124,9 @@ print_copy(const json_t *definition)
 	    "sourceDefinition", json_object_get(definition, "definition"),
 	    "runAs", "name", json_object_get(definition, "login"));
 
+	json_object_set(
+	    copy, "version", json_object_get(definition, "changes"));
+	json_object_set(copy, "epoch", json_object_get(definition, "epoch"));
 	if (json_is_object(config))
 		json_object_update_missing(copy, (json_t *)(uintptr_t)config);
 	return copy;
@@ -134,11 +137,13 @@ struct version {
 	struct append append;
 };
 
-/* Make an event of a JSON document, which is dropped. */
+/* Make an event of a JSON document, which is dropped; metadata may be NULL. */
 static enum err
-make_version(struct version *v, struct slice stream, json_t *document)
+make_version(struct version *v, struct slice stream, json_t *document,
+    const json_t *metadata)
 {
-	char *data = json_dumps(document, JSON_COMPACT);
+	char *data = json_dumps(document, JSON_COMPACT),
+	     *more = json_dumps(metadata, JSON_COMPACT);
 	struct event ev = {.type = slice_str("$ProjectionUpdated"),
 	    .flags = EVENT_DATA_IS_JSON};
 	enum err e = ERR_NO_MEMORY;
@@ -149,25 +154,31 @@ make_version(struct version *v, struct slice stream, json_t *document)
 	    .who = identity_server(),
 	    .events = &v->event,
 	    .n = 1};
+	if (more != NULL) {
+		ev.metadata = slice_str(more);
+		ev.flags |= EVENT_METADATA_IS_JSON;
+	}
 	if (data != NULL) {
 		ev.data = slice_str(data);
 		guid_random(&ev.id);
 		e = new_event_init(&v->event, &ev);
 	}
 	free(data);
+	free(more);
 	json_decref(document);
 	return e;
 }
 
 /* Write both or neither; but no copy where its stream was deleted for good. */
 static enum err
-write_with_copy(
-    struct store *st, struct version *v, struct slice name, json_t *copy)
+write_with_copy(struct store *st, struct version *v, struct slice name,
+    const json_t *definition)
 {
 	char stream[STREAM_MAX_NAME];
 	struct version second;
-	enum err e = make_version(
-	    &second, stream_of(stream, PROJECTION_OUTPUT, name), copy);
+	enum err e = make_version(&second,
+	    stream_of(stream, PROJECTION_OUTPUT, name), print_copy(definition),
+	    json_object_get(definition, "properties"));
 
 	if (e != ERR_OK)
 		return e;
@@ -188,7 +199,7 @@ write_definition(
 	struct version v;
 	enum err e =
 	    make_version(&v, stream_of(stream, PROJECTION_STREAM, name),
-		json_incref(definition));
+		json_incref(definition), NULL);
 
 	if (e != ERR_OK)
 		return e;
@@ -196,7 +207,7 @@ write_definition(
 	if (slice_is(projection_text(definition, "mode"), "Transient"))
 		e = submit_change(st, &(struct change){.appends = &v.append});
 	else
-		e = write_with_copy(st, &v, name, print_copy(definition));
+		e = write_with_copy(st, &v, name, definition);
 	new_event_fini(&v.event);
 	return e;
 }

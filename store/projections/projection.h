@@ -9,7 +9,16 @@
  *
  *   mode       "Continuous", "OneTime" or "Transient"
  *   query      its JavaScript
+ *   dialect    by which rules that runs: "kurrentdb", "eventstore4" or "auto";
+ *              without the member, "eventstore4"
+ *   sourceFault
+ *              why the query cannot be run, if so
+ *   properties an object that the client gave with the query
  *   enabled    whether it is to run
+ *   aborted    true: it was disabled by an abort
+ *   changes    how often it has been changed; 0 if missing
+ *   version    the change with which it was last started; likewise
+ *   epoch      the change that last reset it; -1 if missing
  *   config     an object, see docs/projections.md
  *   definition what it reads, as its source says
  *   run        a GUID, another after each reset: what is computed stands in
@@ -25,10 +34,12 @@
  *              who asked to remove the streams that it made, too; as maker
  *
  * One that was moved here from another server has no maker, and null for its
- * definition, until it is enabled.
+ * definition, until it is enabled.  Nor has one a definition whose query has
+ * never been fit to run.
  *
  * $projections-<name> gets a copy of each version, unless the projection is
- * transient, with the reference's names for its members.  Nothing reads it.
+ * transient, with the reference's names for its members, and the properties as
+ * metadata.  Nothing reads it.
  */
 #ifndef STORE_PROJECTIONS_PROJECTION_H
 #define STORE_PROJECTIONS_PROJECTION_H

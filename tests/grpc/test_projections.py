@@ -7,7 +7,7 @@ from calls import NOTHING, Client, events_of, pb
 from events import ADMIN, new_name
 from node import wait_until
 from projection_calls import call, command, computed, create, statistics, update
-from projections import COUNT, SECONDS, status
+from projections import COUNT, SECONDS, await_fault, quote, status
 
 CODE = grpc.StatusCode
 
@@ -30,6 +30,11 @@ def refused(do, *arguments, **more):
     with pytest.raises(grpc.RpcError) as caught:
         do(*arguments, **more)
     return caught.value
+
+
+def told_of(client, name):
+    (told,) = statistics(client, name=name)
+    return told
 
 
 def await_computed(client, name, wanted, **more):
@@ -101,7 +106,9 @@ def test_a_projection_is_deleted_once_it_has_stopped(client, stream):
     name = new_name()
     create(client, name, f"fromStream('{stream}')" + COUNT)
     error = refused(command, client, "Delete", name)
-    assert (error.code(), error.details()) == (CODE.FAILED_PRECONDITION, "The projection is running: disable it first.")
+    assert (error.code(), error.details()) == (
+        CODE.UNKNOWN, "Envelope callback expected Updated, received OperationFailed instead. "
+        "The projection is running: disable it first.")
     command(client, "Disable", name)
     command(client, "Delete", name)
     wait_until(lambda: name not in {each.name.decode() for each in statistics(client, all=1)},
@@ -147,10 +154,27 @@ def test_a_projection_that_is_not_there_is_not_found(client, do):
     assert refused(do, client, new_name()).code() == CODE.NOT_FOUND
 
 
-def test_a_source_that_cannot_be_run_is_refused_with_its_line(client):
-    error = refused(create, client, new_name(), "fromAll()\n.when({ a: 1 + })")
-    assert error.code() == CODE.INVALID_ARGUMENT
-    assert "Line 2: SyntaxError" in error.details()
+@pytest.mark.parametrize("source,why", [
+    ("fromAll()\n.when({ a: 1 + })", b"Line 2: SyntaxError"), ("", b"reads no events")])
+def test_a_source_that_cannot_be_run_is_faulted_until_it_is_replaced(client, stream, source, why):
+    name = new_name()
+    create(client, name, source)
+    for method in ("Disable", "Enable", "Reset"):
+        command(client, method, name)
+        told = told_of(client, name)
+        assert (told.status, why in told.reason) == (b"Faulted", True)
+    assert refused(computed, client, name).code() == CODE.DEADLINE_EXCEEDED
+    update(client, name, f"fromStream('{stream}')" + COUNT)
+    await_computed(client, name, {"n": 3})
+
+
+def test_a_faulty_update_keeps_the_state_and_allows_a_deletion(client, stream):
+    name = new_name()
+    create(client, name, f"fromStream('{stream}')" + COUNT)
+    await_computed(client, name, {"n": 3})
+    update(client, name, "(")
+    assert (told_of(client, name).status, computed(client, name)) == (b"Faulted", {"n": 3})
+    command(client, "Delete", name)
 
 
 def test_only_administrators_change_projections(client):
@@ -162,8 +186,93 @@ def test_only_administrators_change_projections(client):
 
 def test_the_servers_own_can_be_enabled_and_not_deleted(client):
     command(client, "Enable", "$by_category")
-    assert refused(command, client, "Delete", "$by_category").code() == CODE.FAILED_PRECONDITION
+    assert refused(command, client, "Delete", "$by_category").code() == CODE.UNKNOWN
 
 
-def test_there_is_nothing_to_restart(client):
-    assert call(client, "RestartSubsystem", NOTHING) == pb.Nothing()
+@pytest.mark.parametrize("name", ["$streams", "$by_event_type"])
+def test_a_built_in_one_shows_whether_it_is_disabled_and_its_index_goes_on(projecting, client, name):
+    kind = new_name()
+    command(client, "Disable", name, flag=name == "$streams")
+    assert told_of(client, name).status == (b"Stopped" if name == "$streams" else b"Aborted/Stopped")
+    projecting.append(new_name(), {}, event_type=kind)
+    assert len(events_of(client.read(f"$et-{kind}"))) == 1
+    command(client, "Enable", name)
+    command(client, "Reset", name)
+    assert told_of(client, name).status == b"Running"
+
+
+def test_a_restart_has_a_faulted_one_try_again(projecting, client, stream):
+    name = new_name()
+    create(client, name, f"fromStream('{stream}').when({{$any() {{ throw Math.random() }} }})")
+    first = await_fault(projecting, name)
+    call(client, "RestartSubsystem", NOTHING)
+    assert await_fault(projecting, name) != first
+
+
+def test_an_abort_shows_in_the_status_until_the_next_command(client):
+    name = new_name()
+    create(client, name, f"fromStream('{new_name()}').when()")
+    seen = []
+    for method, flag in (("Disable", False), ("Disable", True), ("Disable", False), ("Enable", False)):
+        command(client, method, name, flag)
+        seen.append(told_of(client, name).status)
+    assert seen == [b"Aborted/Stopped", b"Stopped", b"Stopped", b"Running"]
+
+
+def test_version_and_epoch_count_the_changes(client):
+    name, source = new_name(), f"fromStream('{new_name()}')"
+    seen = []
+    for change in (lambda: create(client, name, source), lambda: update(client, name, source),
+                   lambda: command(client, "Disable", name, True), lambda: command(client, "Enable", name),
+                   lambda: command(client, "Reset", name), lambda: update(client, name, source)):
+        change()
+        told = told_of(client, name)
+        seen.append((told.version, told.epoch))
+    assert seen == [(0, -1), (1, -1), (1, -1), (3, -1), (4, 4), (5, 4)]
+
+
+def test_statistics_count_from_the_last_start(projecting, client, stream):
+    name = new_name()
+    create(client, name, f"fromStream('{stream}').partitionBy(e => e.data.n)" + COUNT)
+    await_computed(client, name, {"n": 1}, partition="2")
+    told = told_of(client, name)
+    assert (told.handled, told.cached, told.busy_ms > 0) == (3, 3, True)
+    command(client, "Disable", name, True)
+    command(client, "Enable", name)
+    assert told_of(client, name).handled == 0
+    projecting.append(stream, {"n": 2})
+    await_computed(client, name, {"n": 2}, partition="2")
+    assert told_of(client, name).handled == 1
+
+
+def test_a_completed_one_runs_again_with_a_new_source(projecting, client, stream):
+    name = new_name()
+    create(client, name, f"fromStream('{stream}')" + COUNT, kind="transient")
+    wait_until(lambda: told_of(client, name).status.startswith(b"Completed"), SECONDS, "it has ended")
+    update(client, name, f"fromStream('{stream}').when({{$any: (s, e) => e.sequenceNumber}})")
+    await_computed(client, name, 2)
+
+
+def test_only_one_that_may_emit_tracks_its_streams(client):
+    error = refused(create, client, new_name(), "fromAll()", tracks_emitted=True)
+    assert error.code() == CODE.UNKNOWN
+    assert error.details().startswith("Exception was thrown by handler. Emitted streams")
+
+
+def create_with(client, name, **options):
+    call(client, "Create", pb.NewProjectionRequest(options=pb.NewProjection(
+        continuous=pb.NamedProjection(name=name.encode()), source=b"fromStream('none')", **options)))
+
+
+def test_both_engine_versions_are_taken_and_no_other(client):
+    create_with(client, new_name(), engine=2)
+    assert refused(create_with, client, new_name(), engine=3).code() == CODE.INVALID_ARGUMENT
+
+
+def test_properties_are_the_metadata_of_the_definition(projecting, client):
+    name = new_name()
+    create_with(client, name, properties=[
+        pb.Property(name=b"team", value=pb.Value(text=b"billing").SerializeToString())])
+    copy = projecting.request("GET", f"/streams/{quote('$projections-' + name)}/0", headers={
+        "Accept": "application/vnd.eventstore.event+json", **ADMIN}).json()
+    assert copy["metadata"] == {"team": "billing"}

@@ -68,7 +68,7 @@ def test_what_no_request_has_room_for_is_left_out(projecting):
     for data in ({"copies": 1, "type": "a"}, {"copies": 6, "type": "b", "text": "x" * 3_500_000},
                  {"copies": 1, "type": "x" * 1001}, {"copies": 1, "type": "c"}):
         projecting.append(stream, data)
-    await_state(projecting, name, {"at": "3"})
+    await_state(projecting, name, {"at": 3})
     assert [data["type"] for data in data_of(projecting, f"{name}-0")] == ["a", "c"]
     assert status(projecting, name)["writesRefused"] == 7
 

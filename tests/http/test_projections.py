@@ -60,7 +60,7 @@ def test_it_goes_on_behind_a_fault_once_the_source_is_right(projecting):
     projecting.append(stream, {})
     projecting.append(stream, {})
     make(projecting, name, source.replace(
-        "s.n++", "s.n++; if (e.sequenceNumber === '1') null.x"))
+        "s.n++", "s.n++; if (e.sequenceNumber === 1) null.x"))
     await_fault(projecting, name)
     answer = projecting.request(
         "PUT", f"/projection/{name}/query", source,
@@ -323,7 +323,8 @@ def test_the_state_of_a_deleted_stream_can_be_dropped(projecting):
     category = new_name().replace("-", "")
     name, stream = new_name(), f"{category}-1"
     make(projecting, name, f"fromCategory('{category}').foreachStream()"
-         ".when({$init: () => ({n: 0}), $any(s) { s.n++ }, $deleted: () => null})")
+         ".when({$init: () => ({n: 0}), $any(s) { s.n++ }, $deleted: () => null})",
+         dialect="eventstore4")
     projecting.append(stream, {})
     await_state(projecting, name, {"n": 1}, partition=stream)
     delete(projecting, stream)

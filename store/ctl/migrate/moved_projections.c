@@ -65,6 +65,9 @@ make_definition(const json_t *there)
 		if ((value = json_object_get(there, settings[i])) != NULL)
 			json_object_set(config, settings[i], value);
 	json_object_set_new(d, "config", config);
+	/* Event Store 4 and 5 do not have this member. */
+	if (json_object_get(there, "projectionSubsystemVersion") != NULL)
+		json_object_set_new(d, "dialect", json_string("kurrentdb"));
 	json_object_set_new(d, "runAs", make_maker(there));
 	return d;
 }

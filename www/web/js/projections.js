@@ -24,7 +24,7 @@ const KINDS = { Continuous: "continuous", OneTime: "one-time", Transient: "trans
 /** @param {Projection} projection */
 export const kind = ({ mode }) => KINDS[mode] ?? mode;
 
-/** In a word: running, stopped, faulted or completed. @param {Projection} projection */
+/** In a word: running, stopped, aborted, faulted or completed. @param {Projection} projection */
 export const word = ({ status }) => (/^\w+/.exec(status)?.[0] ?? status).toLowerCase();
 
 /**
@@ -42,7 +42,7 @@ export function progress(projection) {
 
 /** @param {Projection} projection */
 export function tag(projection) {
-  return h("span", { class: projection.stateReason !== "" ? "tag warn" : word(projection) === "stopped" ? "tag idle" : "tag" }, word(projection));
+  return h("span", { class: projection.stateReason !== "" ? "tag warn" : ["stopped", "aborted"].includes(word(projection)) ? "tag idle" : "tag" }, word(projection));
 }
 
 /** @type {import("./table.js").Column<Projection>[]} */
