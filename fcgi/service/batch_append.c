@@ -157,7 +157,7 @@ leave_append(struct batch_call *b, struct batch_append *a)
  */
 static void
 await_appends(struct batch_call *b, struct batch_append *first,
-    bool (*is_due)(struct batch_append *))
+    bool (*is_due)(struct batch_append *), bool waits)
 {
 	struct append *due[BATCH_MOST_APPENDS] = {NULL};
 	struct batch_append *a;
@@ -166,7 +166,7 @@ await_appends(struct batch_call *b, struct batch_append *first,
 	for (a = first; a != NULL; a = a->next)
 		if (is_due(a))
 			due[n++] = &a->append;
-	submit_appends(store_of(b), due, n);
+	submit_appends(store_of(b), due, n, waits);
 	for (a = first; i < n; a = a->next)
 		if (&a->append == due[i])
 			a->result = due[i++]->outcome;
@@ -187,27 +187,25 @@ is_lone(const struct batch_call *b)
 }
 
 /*
- * Whether the complete appends are to wait here for a master, where their
- * deadlines can pass.  When the store's patience is over, they fail.
+ * Whether the first complete append has found no master, and is to be tried
+ * again with those behind it.  They wait here, where their deadlines can pass,
+ * until the store's patience is over.
  */
 static bool
 await_master(struct batch_call *b)
 {
-	struct batch_append *a;
+	struct batch_append *a = b->ready.first;
 
-	if (submit_has_master(store_of(b))) {
-		b->masterless_ms = 0;
+	if (a->result != ERR_NO_MASTER)
 		return false;
-	}
 	if (b->masterless_ms == 0)
 		b->masterless_ms = store_deadline(store_of(b));
-	if (clock_mono_ms() < b->masterless_ms)
-		return true;
-	b->masterless_ms = 0;
-	for (a = b->ready.first; a != NULL; a = a->next)
-		if (a->result == ERR_OK)
-			a->result = ERR_NO_MASTER;
-	return false;
+	if (clock_mono_ms() >= b->masterless_ms)
+		return false;
+	for (; a != NULL; a = a->next)
+		if (a->result == ERR_NO_MASTER)
+			a->result = ERR_OK;
+	return true;
 }
 
 /*
@@ -220,15 +218,15 @@ submit_ready(struct batch_call *b)
 	struct batch_append *a = b->ready.first;
 	bool may_leave;
 
-	if (a == NULL || await_master(b))
+	if (a == NULL)
 		return;
 	may_leave = submit_may_leave(store_of(b)) && !is_lone(b);
 	/* Earlier appends may need a retry, and must be written first. */
 	if (!may_leave && b->submitted > 0)
 		return;
 	if (!may_leave)
-		await_appends(b, a, begin_try);
-	while ((a = b->ready.first) != NULL) {
+		await_appends(b, a, begin_try, false);
+	while ((a = b->ready.first) != NULL && !await_master(b)) {
 		batch_list_remove(&b->ready, a);
 		b->submitted++;
 		if (may_leave)
@@ -236,6 +234,8 @@ submit_ready(struct batch_call *b)
 		else
 			on_done(a, a->result);
 	}
+	if (a == NULL)
+		b->masterless_ms = 0;
 }
 
 /*
@@ -295,7 +295,7 @@ answer_done(struct batch_call *b)
 {
 	struct batch_append *a = take_done(b), *next;
 
-	await_appends(b, a, begin_retry);
+	await_appends(b, a, begin_retry, true);
 	for (; a != NULL; a = next) {
 		next = a->next;
 		if (!a->is_answered)
@@ -343,7 +343,7 @@ patience_ms(const struct batch_call *b)
 {
 	int64_t ms = b->due_ms - clock_mono_ms();
 
-	if (b->ready.first != NULL && ms > LOOK_MS)
+	if (b->masterless_ms != 0 && ms > LOOK_MS)
 		return LOOK_MS;
 	return ms < 0 ? 0 : ms < INT_MAX ? (int)ms : -1;
 }

@@ -302,10 +302,11 @@ count_settled(struct append *const *appends, size_t n)
 
 /*
  * As write_in_cluster().  To keep their order, all are tried again from the
- * first that has to be.
+ * first that has to be.  One whose outcome is unknown is always waited for.
  */
 static void
-write_in_order(struct store *st, struct append *const *appends, size_t n)
+write_in_order(
+    struct store *st, struct append *const *appends, size_t n, bool waits)
 {
 	int64_t deadline = store_deadline(st);
 	size_t tried, settled, i;
@@ -323,7 +324,8 @@ write_in_order(struct store *st, struct append *const *appends, size_t n)
 		n -= settled;
 		if (settled > 0)
 			deadline = store_deadline(st);
-		else if (clock_mono_ms() < deadline)
+		else if (clock_mono_ms() < deadline &&
+			 (waits || outage == ERR_NOT_ACKED))
 			clock_sleep_ms(LOOK_AGAIN_MS);
 		else
 			break;
@@ -332,15 +334,17 @@ write_in_order(struct store *st, struct append *const *appends, size_t n)
 }
 
 void
-submit_appends(struct store *st, struct append *const *appends, size_t n)
+submit_appends(
+    struct store *st, struct append *const *appends, size_t n, bool waits)
 {
 	struct append **valid;
+	bool is_lone = n == 1 && !role_has_peers(store_role(st));
 	size_t i, nvalid = 0;
 
-	if (n == 1) /* this thread may write it: see writer.h */
+	if (is_lone) /* this thread may write it: see writer.h */
 		appends[0]->outcome =
 		    submit_change(st, &(struct change){.appends = appends[0]});
-	if (n <= 1)
+	if (is_lone || n == 0)
 		return;
 	valid = xcalloc(n, sizeof(struct append *));
 	for (i = 0; i < n; i++)
@@ -348,7 +352,7 @@ submit_appends(struct store *st, struct append *const *appends, size_t n)
 			valid[nvalid++] = appends[i];
 		else
 			appends[i]->outcome = ERR_INVALID;
-	write_in_order(st, valid, nvalid);
+	write_in_order(st, valid, nvalid, waits);
 	free(valid);
 }
 
@@ -357,17 +361,6 @@ submit_would_wait(struct store *st)
 {
 	return !role_has_peers(store_role(st)) &&
 	       writer_is_busy(store_writer(st));
-}
-
-bool
-submit_has_master(struct store *st)
-{
-	struct role_view view;
-
-	if (!role_has_peers(store_role(st)))
-		return true;
-	role_look(store_role(st), &view);
-	return view.kind != ROLE_NONE;
 }
 
 bool

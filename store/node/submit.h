@@ -34,15 +34,14 @@ enum err submit_change(struct store *, const struct change *);
  * all.  They share commits, and a replica's messages to the master.  Each one's
  * outcome is what submit_change() would return for it; but after a failover
  * was_there may be set for events that this very call wrote.  If there is no
- * master, they all wait for one at the same time.
+ * master, they all wait for one at the same time; or, unless it waits, those
+ * that no master has seen are ERR_NO_MASTER at once.
  */
-void submit_appends(struct store *, struct append *const *, size_t n);
+void submit_appends(
+    struct store *, struct append *const *, size_t n, bool waits);
 
 /* For a node that is alone: whether a change would have to wait for others. */
 bool submit_would_wait(struct store *);
-
-/* Whether this node is alone, is the master, or knows which node is. */
-bool submit_has_master(struct store *);
 
 /*
  * Whether a change may be submitted without waiting: not on a replica.  Then

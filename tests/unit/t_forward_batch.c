@@ -248,7 +248,7 @@ a_node_that_writes_them_itself_has_the_same_outcomes(void **state)
 	struct new_event twice[2];
 	struct sample *s = sample_with_faults(twice);
 
-	submit_appends(n->f.store, s->batch, s->n);
+	submit_appends(n->f.store, s->batch, s->n, true);
 	expect_outcomes(&n->f, s);
 	sample_free(s);
 }
