@@ -112,6 +112,11 @@ export class Feed {
 
   /** @param {string} part */
   #take(part) {
+    // Searching a large event again for each of its parts would take quadratic time.
+    if (!part.includes("\n")) {
+      this.#rest += part;
+      return;
+    }
     const text = this.#rest + part;
     let start = 0;
     for (let end = text.indexOf("\n\n"); end >= 0; end = text.indexOf("\n\n", start)) {

@@ -429,6 +429,29 @@ pass_over(struct taking *t)
 		s->next = task->passed_to;
 }
 
+/*
+ * Read on.  If the events are too large to be read together, one is read; or
+ * none, if there are messages on the page to hand out first.
+ */
+static enum err
+read_new(struct taking *t, struct origin_walk *w)
+{
+	size_t before = page_count(t->page);
+	enum err e = origin_read(&t->h->origin, w, t->page);
+
+	if (e != ERR_TOO_LARGE)
+		return e;
+	if (before > 0) {
+		page_drop_last(t->page, page_count(t->page) - before);
+		w->next = w->from;
+		t->walks = MOST_WALKS;
+		return ERR_OK;
+	}
+	page_reset(t->page);
+	w->n = 1;
+	return origin_read(&t->h->origin, w, t->page);
+}
+
 static enum err
 take_new(struct taking *t)
 {
@@ -447,7 +470,7 @@ take_new(struct taking *t)
 		    .most_hidden = is_filtered ? FILTERED_HIDDEN : 0};
 		if (w.n > AT_ONCE || t->left > 0)
 			w.n = AT_ONCE;
-		if ((e = origin_read(&t->h->origin, &w, t->page)) != ERR_OK)
+		if ((e = read_new(t, &w)) != ERR_OK)
 			return e;
 		s->next = w.next;
 		t->walks += is_filtered && page_count(t->page) < before + w.n

@@ -9,9 +9,9 @@ import pytest
 import tcp
 from batches import Batch, error_of, part
 from calls import STREAMS, Client, event, events_of, kinds, pb, trailers
-from events import new_name
+from events import new_name, started
+from groups import MESSAGES, group, make
 from node import Node
-from events import started
 from record_calls import append_records, record
 
 MIB = 1 << 20
@@ -64,11 +64,14 @@ def test_an_event_beyond_16_mib_is_refused_with_the_limit(usual, name):
     assert "max_event_bytes" in caught.value.details()
 
 
-def test_an_append_of_256_mib_is_written(usual, name):
-    """Each type counts one byte."""
+def test_an_append_of_256_mib_is_written_and_consumed(usual, name):
+    """Each type counts one byte.  The events do not fit into one page of a group."""
     with connected(usual) as client:
         answer = client.append(name, *(binary(16 * MIB - 1) for _ in range(16)))
         assert answer.appended.number == 15
+    make(usual, name)
+    answer = usual.request("GET", group(name, 20), headers={"Accept": MESSAGES})
+    assert [each["title"] for each in answer.json()["entries"]] == [f"0@{name}"]
 
 
 def test_an_append_has_any_number_of_events(usual, name):

@@ -9,9 +9,8 @@ import pytest
 
 from batches import Batch, error_of, part
 from calls import STREAMS, Client, event, pb
-from events import ADMIN, new_id, new_name
+from events import ADMIN, new_id, new_name, started
 from node import Node
-from events import started
 from record_calls import append_records, record
 
 MIB = 1 << 20

@@ -16,7 +16,8 @@ struct ctl_call;
 struct ctl_http;
 struct ctl_source;
 
-#define CTL_SOURCE_MOST              ((size_t)64 << 20) /* bytes by HTTP */
+/* Bytes by HTTP; escaping can make an event of 16 MiB six times as long. */
+#define CTL_SOURCE_MOST              ((size_t)128 << 20)
 #define CTL_SOURCE_FIRST_PATIENCE_MS 10000
 #define CTL_SOURCE_PATIENCE_MS       (30 * 60 * 1000)
 #define CTL_SOURCE_CONNECTIONS       8 /* for data that did not come along */
