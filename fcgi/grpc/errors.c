@@ -80,6 +80,7 @@ static const struct grpc_error {
     [ERR_NO_MEMORY] = {.code = UNAVAILABLE},
 
     [ERR_NO_STREAM] = {NOT_FOUND, .exception = "stream-not-found"},
+    [ERR_NO_INDEX] = {NOT_FOUND, .exception = "index-not-found"},
     [ERR_NO_EVENT] = {.code = NOT_FOUND},
     [ERR_PAST_END] = {.code = OUT_OF_RANGE},
     [ERR_DELETED] = {FAILED_PRECONDITION, "stream-deleted",
@@ -173,7 +174,8 @@ add_facts(struct request *r, struct buf *b)
 	const struct failure *f = &r->failure;
 	struct host_port leader;
 
-	add_trailer(b, "stream-name", f->stream);
+	add_trailer(b, f->err == ERR_NO_INDEX ? "index-name" : "stream-name",
+	    f->stream);
 	add_trailer(b, "group-name", f->group);
 	add_trailer(b, "login-name", f->login);
 	add_trailer(b, "event-id", f->event_id);

@@ -9,6 +9,8 @@
 #include "store/base/clock.h"
 #include "store/base/json.h"
 #include "store/events/expression.h"
+#include "store/events/filter.h"
+#include "store/events/filter_json.h"
 #include "store/events/message.h"
 #include "store/subscriptions/task.h"
 
@@ -192,6 +194,23 @@ read_settings(const Pb__GroupOptions *o, struct subscription_settings *s,
 		   why, "The request does not specify where the group starts.");
 }
 
+/* A group would wait for ever for what $all cannot have. */
+static bool
+check_filter(struct request *r, const struct subscription_settings *s)
+{
+	char unused[PATTERN_WHY_SIZE];
+	const char *why;
+	struct filter f;
+	enum err e;
+
+	if (s->filter_len == 0 ||
+	    !filter_json_read(&f, subscription_settings_filter(s), unused))
+		return true;
+	e = filter_check_indexes(&f, &why);
+	filter_fini(&f);
+	return e == ERR_OK || fail_because(r, ERR_INVALID, why);
+}
+
 bool
 group_settings_read(
     struct request *r, const Pb__GroupOptions *o, struct task *t)
@@ -209,5 +228,6 @@ group_settings_read(
 	t->settings.strategy = n < sizeof(by_number) / sizeof(by_number[0])
 				   ? by_number[n]
 				   : SUBSCRIPTION_STRATEGIES;
-	return groups_check_settings(r, t, message_text(o->settings->strategy));
+	return check_filter(r, &t->settings) &&
+	       groups_check_settings(r, t, message_text(o->settings->strategy));
 }

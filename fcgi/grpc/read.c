@@ -292,7 +292,8 @@ begin_call(struct request *r)
 	    .print = print_subscription};
 	/* With flags, $all includes the accounts, which it otherwise hides. */
 	return (!c->tells_flags || export_check_admin(r)) &&
-	       read_check_name(r, c->stream);
+	       read_check_name(r, c->stream) &&
+	       read_check_filter(r, &c->filter);
 }
 
 static void

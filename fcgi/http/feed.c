@@ -477,10 +477,16 @@ serve_filtered(struct feed_page *p, const struct feed_places *places)
 void
 feed_serve_page(struct feed_page *p, const struct feed_places *places)
 {
+	const char *why;
+	enum err e;
+
 	if (!(p->query.by_expression ? filtering_read_expression
 				     : filtering_read)(p->request, &p->filter))
 		return;
-	serve_filtered(p, places);
+	if ((e = filter_check_indexes(&p->filter, &why)) == ERR_OK)
+		serve_filtered(p, places);
+	else
+		fail_because(p->request, e, why);
 	filter_fini(&p->filter);
 }
 

@@ -2,6 +2,7 @@
 
 #include "fcgi/http/etag.h"
 #include "fcgi/http/filtering.h"
+#include "fcgi/http/options.h"
 #include "fcgi/server/header.h"
 #include "fcgi/server/request.h"
 #include "fcgi/server/uri.h"
@@ -62,7 +63,9 @@ filtering_read(struct request *r, struct filter *f)
 	f->type_pattern = f->stream_pattern = NULL;
 	f->with_system = false;
 	return read_list(r, "type", &f->types) &&
-	       read_list(r, "stream", &f->streams) && read_since(r, &f->since);
+	       read_list(r, "stream", &f->streams) &&
+	       read_since(r, &f->since) &&
+	       options_read_rules(r, &f->keeps_links);
 }
 
 /* Add names or prefixes that have commas between them. */
@@ -182,6 +185,10 @@ filtering_print(struct buf *b, const struct filter *f, char mark)
 
 	mark = print_list(b, "type", &f->types, mark);
 	mark = print_list(b, "stream", &f->streams, mark);
+	if (f->keeps_links) {
+		buf_printf(b, "%crules=" OPTIONS_KURRENTDB_RULES, mark);
+		mark = '&';
+	}
 	if (f->since == 0)
 		return;
 	clock_print(since, f->since);
@@ -210,4 +217,6 @@ filtering_mix(struct etag *tag, const struct filter *f)
 	}
 	if (f->since != 0)
 		etag_mix(tag, f->since);
+	if (f->keeps_links)
+		etag_mix(tag, -1);
 }

@@ -219,13 +219,13 @@ options_is_conditional(const struct request *r)
 	       request_has(r, HEADER_IF_NONE_MATCH);
 }
 
-static bool
-read_rules(struct request *r, struct write_options *o)
+bool
+options_read_rules(struct request *r, bool *as_kurrentdb)
 {
 	struct slice rules = request_query(r, "rules");
 
-	o->as_kurrentdb = slice_is(rules, OPTIONS_KURRENTDB_RULES);
-	return o->as_kurrentdb || rules.n == 0 ||
+	*as_kurrentdb = slice_is(rules, OPTIONS_KURRENTDB_RULES);
+	return *as_kurrentdb || rules.n == 0 ||
 	       fail_because(r, ERR_INVALID,
 		   "rules can only be " OPTIONS_KURRENTDB_RULES ".");
 }
@@ -237,7 +237,8 @@ options_for_write(struct request *r, struct write_options *o)
 
 	*o = (struct write_options){.expected = EXPECT_ANY};
 	return read_expected(r, o) && read_conditions(r, o) &&
-	       read_rules(r, o) && check_master(r, &required);
+	       options_read_rules(r, &o->as_kurrentdb) &&
+	       check_master(r, &required);
 }
 
 bool

@@ -52,4 +52,7 @@ bool options_is_conditional(const struct request *);
 bool options_for_all(struct request *, struct read_options *);
 bool options_for_all_poll(struct request *, struct read_options *);
 
+/* Whether the query has rules=kurrentdb.  Fails with ERR_INVALID. */
+bool options_read_rules(struct request *, bool *as_kurrentdb);
+
 #endif

@@ -9,25 +9,18 @@
 #include "fcgi/service/projection_owner.h"
 #include "fcgi/service/projection_status.h"
 #include "fcgi/service/projector.h"
+#include "store/base/buf.h"
 #include "store/base/conf.h"
 #include "store/node/run.h"
+#include "store/projections/built_in.h"
 #include "store/projections/built_in_state.h"
 #include "store/projections/projected.h"
 #include "store/projections/projection.h"
 #include "store/streams/source.h"
 
-/*
- * The built-in projections, with the sources that Event Store shows for them.
- */
-static const struct {
-	const char *name, *source;
-} own[] = {
-    {"$streams", ""},
-    {"$stream_by_category", "first\r\n-"},
-    {"$by_category", "first\r\n-"},
-    {"$by_event_type", ""},
-    {"$by_correlation_id", "{\"correlationIdProperty\":\"$correlationId\"}"},
-};
+/* The built-in projections, in the order in which they are listed. */
+static const enum index_kind own[] = {INDEX_STREAMS, INDEX_CATEGORY_STREAMS,
+    INDEX_CATEGORY, INDEX_TYPE, INDEX_CORRELATION};
 #define OWN (sizeof(own) / sizeof(own[0]))
 
 /*
@@ -42,31 +35,30 @@ static const char own_definition[] =
     "\"categories\":[],\"events\":[],\"streams\":[],"
     "\"options\":{\"definesFold\":true,\"includeLinks\":true}}}";
 
-static size_t
-find_own(struct slice name)
-{
-	size_t i;
-
-	for (i = 0; i < OWN && !slice_is(name, own[i].name); i++)
-		continue;
-	return i;
-}
-
 bool
 projection_is_own(struct slice name)
 {
-	return find_own(name) < OWN;
+	enum index_kind kind;
+
+	return index_rule_kind(name, &kind);
 }
 
-static void
-make_own(struct projection_view *s, size_t i)
+static enum err
+make_own(struct request *r, struct projection_view *s, enum index_kind kind)
 {
 	json_t *definition = json_loads(own_definition, 0, NULL);
+	struct buf query = {0};
+	enum err e = built_in_query(r->server->store, kind, &query);
 
-	json_object_set_new(definition, "query", json_string(own[i].source));
-	*s = (struct projection_view){.name = slice_str(own[i].name),
+	if (!buf_failed(&query))
+		json_object_set_new(definition, "query",
+		    json_stringn(query.n > 0 ? query.p : "", query.n));
+	buf_fini(&query);
+	*s = (struct projection_view){
+	    .name = slice_str(index_rule_projection(kind)),
 	    .is_own = true,
 	    .projection.definition = definition};
+	return e;
 }
 
 bool
@@ -82,7 +74,7 @@ read_own_progress(struct store *st, json_t **progress)
 	struct index_reach reach;
 	char position[64];
 	double percent = 100;
-	enum err e = run_read(st, source_reach, &reach);
+	enum err e = run_read(st, source_progress, &reach);
 
 	*progress = NULL;
 	if (e != ERR_OK)
@@ -243,8 +235,8 @@ add_own(struct request *r, const struct projection_telling *t)
 	size_t i;
 
 	for (i = 0; i < OWN && e == ERR_OK; i++) {
-		make_own(&s, i);
-		e = projection_status(r, &s, t);
+		if ((e = make_own(r, &s, own[i])) == ERR_OK)
+			e = projection_status(r, &s, t);
 		projection_fini(&s.projection);
 	}
 	return e;
@@ -282,11 +274,12 @@ enum err
 projection_find(struct request *r, struct slice name, struct projection_view *s)
 {
 	struct projection *p = &s->projection;
-	enum err e = ERR_OK;
+	enum index_kind kind;
+	enum err e;
 
 	*s = (struct projection_view){.name = name};
-	if (projection_is_own(name))
-		make_own(s, find_own(name));
+	if (index_rule_kind(name, &kind))
+		e = make_own(r, s, kind);
 	else
 		e = projection_read(r->server->store, name, p);
 	/* A client that may not see it is not told that it exists. */

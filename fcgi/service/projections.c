@@ -11,8 +11,12 @@
 #include "fcgi/service/projector.h"
 #include "store/base/conf.h"
 #include "store/base/identity.h"
+#include "store/projections/built_in.h"
 #include "store/projections/built_in_state.h"
 #include "store/projections/projection.h"
+
+/* How long a change of a built-in projection waits for its indexes. */
+#define REBUILD_MS 2000
 
 static bool
 refuse_right(struct request *r)
@@ -306,9 +310,9 @@ static bool
 check_others(struct request *r, struct slice name)
 {
 	return !projection_is_own(name) ||
-	       (check_admin(r) &&
-		   fail_because(r, ERR_CONFLICT,
-		       "Built-in projections cannot be changed or deleted."));
+	       (check_admin(r) && fail_because(r, ERR_CONFLICT,
+				      "Built-in projections cannot be "
+				      "configured or deleted."));
 }
 
 /* On success the caller frees the projection. */
@@ -330,7 +334,9 @@ projections_may_change(struct request *r, struct slice name)
 {
 	struct projection p;
 
-	if (!check_others(r, name) || !read_for_change(r, name, &p))
+	if (projection_is_own(name))
+		return check_admin(r);
+	if (!read_for_change(r, name, &p))
 		return false;
 	projection_fini(&p);
 	return true;
@@ -363,6 +369,21 @@ replace_source(struct edit *c, const struct projection *p,
 	return take_source(c->request, c->members, s) && change_projection(c);
 }
 
+/* A program that sets this as it starts reads the indexes right afterwards. */
+static bool
+set_own_source(struct request *r, enum index_kind kind, struct slice source)
+{
+	struct built_in_change c = {.kind = kind, .query = source};
+	struct index_rule rule;
+	enum err e = built_in_set_query(r->server->store, &c);
+
+	if (e == ERR_INVALID)
+		return fail_because(r, ERR_INVALID, c.why);
+	if (c.is_changed)
+		built_in_await(r->server->store, kind, REBUILD_MS, &rule);
+	return e == ERR_OK || fail_with(r, e);
+}
+
 bool
 projections_set_source(struct request *r, struct slice name,
     const struct projection_source *s, const bool *emits)
@@ -370,8 +391,11 @@ projections_set_source(struct request *r, struct slice name,
 	struct edit c = {
 	    .request = r, .name = name, .reloads = true, .adopts = true};
 	struct projection p;
+	enum index_kind kind;
 	bool is_done;
 
+	if (index_rule_kind(name, &kind))
+		return check_admin(r) && set_own_source(r, kind, s->text);
 	if (!read_for_change(r, name, &p))
 		return false;
 	c.members = json_object();

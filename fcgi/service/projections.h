@@ -3,7 +3,8 @@
  *
  * That is for members of $admins; of a transient projection, which writes
  * nothing, for everybody who has an account.  The server's own are indexes,
- * which a command cannot stop: it changes only their status.
+ * which a command cannot stop: it changes only their status.  Their source says
+ * how events are indexed.
  *
  * Where these return false or NULL, the request has failed: with ERR_DENIED,
  * ERR_INVALID, ERR_NO_PROJECTION, ERR_PROJECTION_EXISTS, ERR_CONFLICT,

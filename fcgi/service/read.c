@@ -7,6 +7,7 @@
 #include "fcgi/server/server.h"
 #include "fcgi/service/master.h"
 #include "fcgi/service/read.h"
+#include "store/events/filter.h"
 #include "store/node/role.h"
 #include "store/node/store.h"
 #include "store/node/submit.h"
@@ -24,6 +25,17 @@ read_check_name(struct request *r, struct slice stream)
 
 	return name_check(stream, &why) ||
 	       fail_titled(r, ERR_INVALID, "Invalid stream name", why);
+}
+
+bool
+read_check_filter(struct request *r, const struct filter *f)
+{
+	const char *why;
+	enum err e = filter_check_indexes(f, &why);
+
+	if (e == ERR_NO_INDEX)
+		r->failure.stream = filter_secondary_index(f);
+	return e == ERR_OK || fail_because(r, e, why);
 }
 
 /* False: the request waits, or has failed. */
@@ -92,7 +104,7 @@ read_fail(struct request *r, enum err e)
 	struct index_reach reach;
 
 	if (e == ERR_BEHIND)
-		e = run_read(r->server->store, source_reach, &reach);
+		e = run_read(r->server->store, source_progress, &reach);
 	if (e != ERR_OK)
 		return fail_with(r, e);
 	return fail_format(r, ERR_BEHIND,

@@ -10,6 +10,7 @@
 #include "store/node/run.h"
 #include "store/streams/stream.h"
 
+struct filter;
 struct request;
 struct source;
 
@@ -30,6 +31,9 @@ struct consistent_read {
 
 /* Whether a stream can have this name.  Fails with ERR_INVALID. */
 bool read_check_name(struct request *, struct slice stream);
+
+/* Fails as filter_check_indexes() says; the filter must outlive the request. */
+bool read_check_filter(struct request *, const struct filter *);
 
 /*
  * Run the transaction once the node has reached the minimum position.  If the

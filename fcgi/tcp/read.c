@@ -40,6 +40,7 @@ tcp_read_filter(const Pb__TcpFilter *m, struct filter *f, struct page *pg,
 {
 	static const struct expression everything = {.regex = {"^", 1}};
 	struct expression x = {.is_of_type = m != NULL && m->is_of_type};
+	const char *sentence;
 	struct slice *texts;
 	void *room;
 	size_t i;
@@ -57,7 +58,13 @@ tcp_read_filter(const Pb__TcpFilter *m, struct filter *f, struct page *pg,
 	x.nprefixes = m->has_prefixes ? m->n_texts : 1;
 	if (!m->has_prefixes)
 		x.regex = texts[0];
-	return expression_to_filter(&x, f, why);
+	if (!expression_to_filter(&x, f, why))
+		return false;
+	if (filter_check_indexes(f, &sentence) == ERR_OK)
+		return true;
+	snprintf(why, PATTERN_WHY_SIZE, "%s", sentence);
+	filter_fini(f);
+	return false;
 }
 
 static void

@@ -58,6 +58,7 @@ enum err {
 	ERR_NO_ACCOUNT,
 	ERR_ACCOUNT_EXISTS,
 	ERR_LOGIN_CLASH, /* another login differs only in case */
+	ERR_NO_INDEX,    /* no secondary index has this name */
 	ERR_NO_PROJECTION,
 	ERR_PROJECTION_EXISTS,
 	ERR_NO_PROJECTOR, /* rill-projector has never run on this node */

@@ -4,38 +4,77 @@
 #include <nettle/sha2.h>
 #include <string.h>
 
+#include "store/base/be.h"
 #include "store/bdb/tbl.h"
 #include "store/bdb/tbl_indexes.h"
+#include "store/bdb/tbl_mark.h"
 
 #define HASHED      255 /* in place of the length */
+#define HAS_RULE    128 /* added to the kind */
 #define DIGEST_SIZE 16
 #define KEY_MOST    (sizeof(((struct index_key *)0)->raw) + VARINT_MOST)
+
+/* Write what stands before the length; returns how many bytes that is. */
+static size_t
+put_prefix(unsigned char *raw, enum index_kind kind, uint64_t rule)
+{
+	raw[0] = (unsigned char)kind;
+	if (rule == 0)
+		return 1;
+	raw[0] += HAS_RULE;
+	be_put64(raw + 1, rule);
+	return INDEX_PREFIX_MOST;
+}
+
+static size_t
+prefix_size(unsigned char first)
+{
+	return first >= HAS_RULE ? INDEX_PREFIX_MOST : 1;
+}
 
 void
 index_key_make(struct index_key *k, const struct index_name *name)
 {
+	size_t at = put_prefix(k->raw, name->kind, name->rule);
 	struct sha256_ctx sha;
 
-	k->raw[0] = (unsigned char)name->kind;
 	if (name->of.n <= INDEX_NAME_MOST) {
-		k->raw[1] = (unsigned char)name->of.n;
+		k->raw[at++] = (unsigned char)name->of.n;
 		if (name->of.n > 0)
-			memcpy(k->raw + 2, name->of.p, name->of.n);
-		k->n = 2 + name->of.n;
+			memcpy(k->raw + at, name->of.p, name->of.n);
+		k->n = at + name->of.n;
 		return;
 	}
-	k->raw[1] = HASHED;
+	k->raw[at++] = HASHED;
 	sha256_init(&sha);
 	sha256_update(&sha, name->of.n, (const uint8_t *)name->of.p);
-	sha256_digest(&sha, DIGEST_SIZE, k->raw + 2);
-	k->n = 2 + DIGEST_SIZE;
+	sha256_digest(&sha, DIGEST_SIZE, k->raw + at);
+	k->n = at + DIGEST_SIZE;
+}
+
+bool
+tbl_indexes_key_has_kind(const struct index_key *k)
+{
+	return k->raw[0] % HAS_RULE > 0 && k->raw[0] % HAS_RULE < INDEX_KINDS;
+}
+
+bool
+tbl_indexes_key_has_rule(
+    const struct index_key *k, const struct index_rule *rule)
+{
+	unsigned char prefix[INDEX_PREFIX_MOST];
+
+	return slice_begins(slice(k->raw, k->n),
+	    slice(prefix, put_prefix(prefix, rule->kind, rule->id)));
 }
 
 bool
 tbl_indexes_key_name(const struct index_key *k, struct slice *name)
 {
-	*name = slice(k->raw + 2, k->n - 2);
-	return k->raw[1] != HASHED;
+	size_t at = prefix_size(k->raw[0]);
+
+	*name = slice_from(slice(k->raw, k->n), at + 1);
+	return k->raw[at] != HASHED;
 }
 
 void
@@ -107,13 +146,15 @@ make_key(
 static enum err
 read_key(struct slice raw, struct index_key *k, uint64_t *number)
 {
-	if (raw.n == 1 && raw.p[0] == '\0')
+	unsigned char length;
+	size_t at;
+
+	if (raw.n > 0 && raw.p[0] == '\0')
 		return ERR_NO_EVENT;
-	if (raw.n < 2)
+	if (raw.n == 0 || raw.n <= (at = prefix_size((unsigned char)raw.p[0])))
 		return ERR_CORRUPT;
-	k->n = 2 + (size_t)((unsigned char)raw.p[1] == HASHED
-				? DIGEST_SIZE
-				: (unsigned char)raw.p[1]);
+	length = (unsigned char)raw.p[at];
+	k->n = at + 1 + (length == HASHED ? DIGEST_SIZE : (size_t)length);
 	if (k->n > sizeof(k->raw) || k->n >= raw.n)
 		return ERR_CORRUPT;
 	memcpy(k->raw, raw.p, k->n);
@@ -143,6 +184,43 @@ tbl_indexes_put(
 
 	return tbl_put(tx, TABLE_INDEXES, make_key(key, k, b->number),
 	    slice(b->raw, b->len));
+}
+
+static struct slice
+make_mark_key(
+    unsigned char raw[1 + INDEX_PREFIX_MOST], const struct index_rule *rule)
+{
+	raw[0] = '\0';
+	return slice(raw, 1 + put_prefix(raw + 1, rule->kind, rule->id));
+}
+
+enum err
+tbl_indexes_get_mark(
+    struct txn *tx, const struct index_rule *rule, uint64_t *position)
+{
+	unsigned char key[1 + INDEX_PREFIX_MOST], raw[VARINT_MOST];
+	struct tbl_value v = {.value = raw, .size = sizeof(raw)};
+	enum err e;
+
+	if (rule->id == 0)
+		return tbl_mark_get(tx, TABLE_INDEXES, position);
+	*position = 0;
+	e = tbl_get(tx, TABLE_INDEXES, make_mark_key(key, rule), &v);
+	if (e != ERR_OK)
+		return e == ERR_NO_EVENT ? ERR_OK : e;
+	return tbl_number_read(slice(raw, v.n), position);
+}
+
+enum err
+tbl_indexes_put_mark(
+    struct txn *tx, const struct index_rule *rule, uint64_t position)
+{
+	unsigned char key[1 + INDEX_PREFIX_MOST], raw[VARINT_MOST];
+
+	if (rule->id == 0)
+		return tbl_mark_put(tx, TABLE_INDEXES, position);
+	return tbl_put(tx, TABLE_INDEXES, make_mark_key(key, rule),
+	    tbl_number(raw, position));
 }
 
 /* What the cursor stands on; its value is read to the block. */
@@ -195,26 +273,29 @@ tbl_indexes_last(
 
 /* Behind all blocks of an index stands the next one. */
 enum err
-tbl_indexes_next(struct txn *tx, enum index_kind kind, struct index_key *k)
+tbl_indexes_next(
+    struct txn *tx, const struct index_rule *rule, struct index_key *k)
 {
-	unsigned char key[KEY_MOST] = {(unsigned char)kind};
+	unsigned char key[KEY_MOST];
 	struct index_block b;
 	struct tbl_cursor c;
 	enum err e;
 
 	c.value = tbl_dbt(b.raw, sizeof(b.raw));
 	e = tbl_cursor_begin(&c, tx, TABLE_INDEXES,
-	    k->n > 0 ? make_key(key, k, UINT64_MAX) : slice(key, 1));
+	    k->n > 0 ? make_key(key, k, UINT64_MAX)
+		     : slice(key, put_prefix(key, rule->kind, rule->id)));
 	if (e == ERR_OK)
 		e = take_block(&c, k, &b);
 	tbl_cursor_close(&c);
-	return e == ERR_OK && k->raw[0] != kind ? ERR_NO_EVENT : e;
+	return e == ERR_OK && !tbl_indexes_key_has_rule(k, rule) ? ERR_NO_EVENT
+								 : e;
 }
 
 enum err
 tbl_indexes_each(struct txn *tx, const struct tbl_indexes_walk *w)
 {
-	unsigned char key[KEY_MOST] = {1}; /* behind the mark */
+	unsigned char key[KEY_MOST] = {1}; /* behind the marks */
 	struct index_block b;
 	struct index_key k;
 	struct tbl_cursor c;

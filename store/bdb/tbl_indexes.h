@@ -11,7 +11,12 @@
  * Blocks are full but for the last, which grows in place: so an append changes
  * one row of each of its indexes, and most entries cost 4 to 6 bytes.
  *
- * The table came after layout 2: see tbl_mark.h.
+ * The table came after layout 2: see tbl_mark.h.  Its mark is that of the
+ * default rules.  Under another rule (index_rule.h) the keys begin with
+ *
+ *   128 + kind 1 | rule 8
+ *
+ * in place of the kind, and the rule's own mark has that behind a NUL as key.
  */
 #ifndef STORE_BDB_TBL_INDEXES_H
 #define STORE_BDB_TBL_INDEXES_H
@@ -20,14 +25,15 @@
 
 #include "store/base/varint.h"
 #include "store/bdb/txn.h"
-#include "store/events/index_name.h"
+#include "store/events/index_rule.h"
 
 #define INDEX_BLOCK       64 /* entries */
 #define INDEX_BLOCK_BYTES (INDEX_BLOCK * 3 * VARINT_MOST)
 #define INDEX_NAME_MOST   31
+#define INDEX_PREFIX_MOST 9 /* bytes of a key before the length */
 
 struct index_key {
-	unsigned char raw[2 + INDEX_NAME_MOST];
+	unsigned char raw[INDEX_PREFIX_MOST + 1 + INDEX_NAME_MOST];
 	size_t n;
 };
 
@@ -46,6 +52,13 @@ struct index_block {
 };
 
 void index_key_make(struct index_key *, const struct index_name *);
+
+/* False: the key is damaged, or a later version has written it. */
+bool tbl_indexes_key_has_kind(const struct index_key *);
+
+/* Whether the index is one of this rule, and so of its kind. */
+bool tbl_indexes_key_has_rule(
+    const struct index_key *, const struct index_rule *);
 
 /* What the index is of, which points into the key.  False: it was too long. */
 bool tbl_indexes_key_name(const struct index_key *, struct slice *name);
@@ -69,11 +82,18 @@ enum err tbl_indexes_get(struct txn *, const struct index_key *,
 enum err tbl_indexes_put(
     struct txn *, const struct index_key *, const struct index_block *);
 
+/* The mark of a rule, as tbl_mark.h says. */
+enum err tbl_indexes_get_mark(
+    struct txn *, const struct index_rule *, uint64_t *position);
+enum err tbl_indexes_put_mark(
+    struct txn *, const struct index_rule *, uint64_t position);
+
 /*
- * Go to the next index of a kind, in the order of keys; from one without length
+ * Go to the next index of a rule, in the order of keys; from one without length
  * to the first.  ERR_NO_EVENT: there are no more.
  */
-enum err tbl_indexes_next(struct txn *, enum index_kind, struct index_key *);
+enum err tbl_indexes_next(
+    struct txn *, const struct index_rule *, struct index_key *);
 
 /*
  * Walk the blocks of all indexes in the order of keys, from behind that of key

@@ -42,7 +42,7 @@ struct buf;
 /* flags */
 #define EVENT_DATA_IS_JSON     1u
 #define EVENT_METADATA_IS_JSON 2u
-#define EVENT_LINK_COUNTS      4u /* a link that stands in its category */
+#define EVENT_LINK_COUNTS      4u /* is indexed: see index_entry.h */
 
 /*
  * The content type that a gRPC or TCP client gave, if it is not what

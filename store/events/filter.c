@@ -7,6 +7,7 @@
 #include "store/base/pattern.h"
 #include "store/events/event.h"
 #include "store/events/filter.h"
+#include "store/events/secondary_index.h"
 
 struct slice
 filter_list_text(const struct filter_list *l)
@@ -172,15 +173,62 @@ judge(const struct filter_list *l, struct pattern *p, struct slice name,
 	return p == NULL ? ERR_OK : pattern_match(p, name, cost);
 }
 
+struct slice
+filter_secondary_index(const struct filter *f)
+{
+	struct slice rest = filter_list_text(&f->streams);
+	struct filter_name name;
+
+	if (f->with_system && slice_starts(rest, SECONDARY_INDEX_PREFIX) &&
+	    filter_next(&rest, &name) && name.is_prefix && rest.n == 0)
+		return name.text;
+	return slice("", 0);
+}
+
+enum err
+filter_check_indexes(const struct filter *f, const char **why)
+{
+	struct slice rest = filter_list_text(&f->streams);
+	struct slice index = filter_secondary_index(f);
+	struct filter_name name;
+
+	*why = "The only secondary indexes are $idx-all, $idx-ce-CATEGORY and "
+	       "$idx-et-TYPE.";
+	if (index.n > 0)
+		return secondary_index_exists(index) ? ERR_OK : ERR_NO_INDEX;
+	while (f->with_system && filter_next(&rest, &name)) {
+		*why = "The name of a secondary index must be the only prefix "
+		       "of the filter.";
+		if (name.is_prefix &&
+		    slice_starts(name.text, SECONDARY_INDEX_PREFIX))
+			return ERR_INVALID;
+		*why = "The links of $ce-, $et-, $bc-, $category- and $streams "
+		       "are not in $all. Read that stream itself, or filter "
+		       "by $idx-ce-CATEGORY or $idx-et-TYPE.";
+		if (index_name_begins(name.text))
+			return ERR_INVALID;
+	}
+	return ERR_OK;
+}
+
 enum err
 filter_takes_event(const struct filter *f, const struct event *ev, size_t *cost)
 {
+	struct slice index = filter_secondary_index(f);
+
+	if (index.n > 0 && !secondary_index_takes_type(index, ev->type))
+		return ERR_NO_EVENT;
 	return judge(&f->types, f->type_pattern, ev->type, cost);
 }
 
 enum err
 filter_takes_stream(const struct filter *f, struct slice name, size_t *cost)
 {
+	struct slice index = filter_secondary_index(f);
+
+	if (index.n > 0)
+		return secondary_index_takes_stream(index, name) ? ERR_OK
+								 : ERR_NO_EVENT;
 	return judge(&f->streams, f->stream_pattern, name, cost);
 }
 

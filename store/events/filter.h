@@ -37,6 +37,7 @@ struct filter {
 	struct pattern *type_pattern, *stream_pattern; /* NULL: there is none */
 	int64_t since;    /* ticks: nothing from before; 0: all */
 	bool with_system; /* it is an expression: see expression.h */
+	bool keeps_links; /* of an index: see struct source */
 };
 
 /*
@@ -69,6 +70,19 @@ enum err filter_takes_event(
     const struct filter *, const struct event *, size_t *cost);
 enum err filter_takes_stream(
     const struct filter *, struct slice name, size_t *cost);
+
+/*
+ * The name of the secondary index that an expression asks for, which then takes
+ * its place: see secondary_index.h.  Empty: it asks for none.
+ */
+struct slice filter_secondary_index(const struct filter *);
+
+/*
+ * Whether $all can have what an expression asks for.  ERR_NO_INDEX: it names an
+ * unknown secondary index.  ERR_INVALID: it names one among other streams, or
+ * the links of an index.  Then *why is a sentence for the user.
+ */
+enum err filter_check_indexes(const struct filter *, const char **why);
 
 /* Whether a list takes a name. */
 bool filter_takes(const struct filter_list *, struct slice name);

@@ -10,6 +10,7 @@
 #include "store/events/name.h"
 #include "store/events/page.h"
 #include "store/streams/catalog.h"
+#include "store/streams/index_settings.h"
 #include "store/streams/sealed.h"
 #include "store/streams/source.h"
 
@@ -23,6 +24,7 @@ struct walk {
 	struct catalog *asked;
 	struct page *page;
 	struct page *scratch; /* for what is not part of the answer */
+	struct index_rule rule;
 	struct index_key key; /* of the index that is looked at */
 };
 
@@ -100,6 +102,7 @@ static enum err
 read_name(struct walk *w, const struct index_entry *entry, struct slice *name)
 {
 	char raw[STREAM_MAX_META_NAME];
+	struct slice stream;
 	struct all_row row;
 	size_t n;
 	enum err e;
@@ -111,7 +114,10 @@ read_name(struct walk *w, const struct index_entry *entry, struct slice *name)
 		e = tbl_streams_name(w->tx, row.stream_id, raw, &n);
 	if (e != ERR_OK)
 		return e;
-	return page_copy(w->page, name_category(slice(raw, n)), name);
+	stream = slice(raw, n);
+	if (name_is_meta(stream))
+		stream = name_base(stream);
+	return page_copy(w->page, index_rule_category(&w->rule, stream), name);
 }
 
 /* A key has a long name no more, but the events do. */
@@ -226,7 +232,7 @@ walk_on(struct walk *w)
 
 	for (looks = 0; looks < CATALOG_MOST_LOOKS && asked->nitems < asked->n;
 	     looks++) {
-		e = tbl_indexes_next(w->tx, asked->kind, &w->key);
+		e = tbl_indexes_next(w->tx, &w->rule, &w->key);
 		if (e != ERR_OK)
 			return e == ERR_NO_EVENT ? ERR_OK : e;
 		e = may_begin_so(w) ? fill(w, &asked->items[asked->nitems])
@@ -244,14 +250,12 @@ static enum err
 read_all(struct walk *w)
 {
 	struct catalog *asked = w->asked;
-	struct index_reach reach;
 	void *items;
 	enum err e;
 
-	if ((e = source_reach(w->tx, &reach)) != ERR_OK)
+	if ((e = index_settings_complete(w->tx, asked->kind, &w->rule)) !=
+	    ERR_OK)
 		return e;
-	if (reach.position < reach.end)
-		return ERR_BEHIND;
 	e = page_alloc(w->page, asked->n * sizeof(*asked->items), &items);
 	if (e != ERR_OK)
 		return e;

@@ -22,7 +22,7 @@ struct txn;
 #define CATALOG_MOST_LOOKS 5000
 
 /* A place in the catalog, as text, with its NUL. */
-#define CATALOG_PLACE_SIZE 104
+#define CATALOG_PLACE_SIZE 120
 
 struct catalog_item {
 	struct slice name;  /* the category or type */

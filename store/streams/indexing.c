@@ -8,13 +8,12 @@
 #include "store/bdb/tbl_all.h"
 #include "store/bdb/tbl_events.h"
 #include "store/bdb/tbl_indexes.h"
-#include "store/bdb/tbl_mark.h"
 #include "store/bdb/tbl_streams.h"
 #include "store/events/event.h"
 #include "store/events/name.h"
 #include "store/events/page.h"
+#include "store/streams/index_settings.h"
 #include "store/streams/indexing.h"
-#include "store/streams/link.h"
 
 #define CHAINS 1024 /* a power of two */
 
@@ -37,8 +36,10 @@ struct indexing {
 	struct txn *tx;
 	bool is_on;        /* the table was complete when it began */
 	bool is_confirmed; /* the heads are those at position */
+	bool is_stale;     /* the rules must be read again */
 	uint64_t position;
-	uint64_t opening; /* of the tables that they were read from */
+	uint64_t opening;         /* of the tables that they were read from */
+	struct index_rules rules; /* those whose indexes get entries */
 	struct buf text;
 };
 
@@ -76,10 +77,24 @@ indexing_free(struct indexing **ixp)
 	*ixp = NULL;
 }
 
+/* The agent may complete the others at any time. */
+static void
+keep_complete_rules(struct indexing *ix)
+{
+	struct index_rules *all = &ix->rules;
+	size_t i, n = INDEX_DEFAULT_RULES;
+
+	for (i = n; i < all->n; i++)
+		if (all->marks[i] == ix->position)
+			all->rules[n++] = all->rules[i];
+	ix->is_stale = n < all->n;
+	all->n = n;
+}
+
 enum err
 indexing_begin(struct indexing *ix, struct txn *tx, uint64_t position)
 {
-	uint64_t opening = env_opening(tx->env), mark;
+	uint64_t opening = env_opening(tx->env);
 	enum err e;
 
 	ix->tx = tx;
@@ -90,8 +105,9 @@ indexing_begin(struct indexing *ix, struct txn *tx, uint64_t position)
 	ix->is_confirmed = false;
 	ix->opening = opening;
 	ix->position = position;
-	e = tbl_mark_get(tx, TABLE_INDEXES, &mark);
-	ix->is_on = e == ERR_OK && mark == position;
+	e = index_settings_read(tx, &ix->rules);
+	ix->is_on = e == ERR_OK && ix->rules.marks[0] == position;
+	keep_complete_rules(ix);
 	return e == ERR_UNAVAILABLE || e == ERR_CORRUPT ? ERR_OK : e;
 }
 
@@ -164,68 +180,99 @@ add_entry(struct indexing *ix, struct head *h, const struct index_entry *entry)
 	return e;
 }
 
-enum err
-indexing_entry(struct txn *tx, const struct indexing_event *ie,
-    enum index_kind kind, struct index_entry *entry)
+static enum err
+add_by_rule(struct indexing *ix, const struct index_rule *rule,
+    const struct indexing_event *ie)
 {
-	const struct event *ev = ie->event;
-	struct stream_record target;
-	struct slice name;
-	enum err e;
+	struct index_placing p = {.text = &ix->text};
+	struct head *h;
+	enum err e = index_entry_find(ix->tx, rule, ie, &p);
 
-	*entry = (struct index_entry){ev->position, ie->stream_id, ev->number};
-	if (kind != INDEX_CATEGORY || !link_parse(ev, &entry->number, &name) ||
-	    slice_eq(name, ie->stream))
-		return ERR_OK;
-	e = tbl_streams_get(tx, name, &target);
-	entry->stream_id = target.id;
-	return e;
+	if (e != ERR_OK)
+		return e == ERR_NO_EVENT ? ERR_OK : e;
+	e = find_head(ix, &p.key, &h);
+	return e == ERR_OK ? add_entry(ix, h, &p.entry) : e;
 }
 
 enum err
 indexing_add(struct indexing *ix, const struct indexing_event *ie)
 {
-	struct index_entry entry;
-	struct index_names names;
-	struct index_key key;
-	struct head *h;
 	size_t i;
 	enum err e = ERR_OK;
 
 	if (!ix->is_on)
 		return ERR_OK;
 	ix->is_confirmed = false;
-	index_names_of(&names, ie->stream, ie->event, &ix->text);
-	for (i = 0; i < names.n && e == ERR_OK; i++) {
-		e = indexing_entry(ix->tx, ie, names.names[i].kind, &entry);
-		if (e == ERR_NO_STREAM) {
-			e = ERR_OK;
-			continue;
-		}
-		index_key_make(&key, &names.names[i]);
-		if (e == ERR_OK)
-			e = find_head(ix, &key, &h);
-		if (e == ERR_OK)
-			e = add_entry(ix, h, &entry);
-	}
+	if (index_settings_are_in(ie->stream))
+		ix->is_stale = true;
+	for (i = 0; i < ix->rules.n && e == ERR_OK; i++)
+		e = add_by_rule(ix, &ix->rules.rules[i], ie);
 	if (e == ERR_CORRUPT)
 		ix->is_on = false;
 	return e == ERR_CORRUPT ? ERR_OK : e;
 }
 
-enum err
-indexing_last(struct indexing *ix, const struct index_name *name, int64_t *last)
+/* Give a name the rule that is set.  ERR_BEHIND: that is not complete. */
+static enum err
+find_rule(struct indexing *ix, struct index_name *name)
 {
-	struct index_key key;
-	struct head *h;
+	struct index_rule rule;
+	size_t i;
+	enum err e = index_settings_rule(ix->tx, name->kind, &rule);
+
+	if (e != ERR_OK)
+		return e;
+	name->rule = rule.id;
+	for (i = 0; i < ix->rules.n && ix->is_on; i++)
+		if (ix->rules.rules[i].kind == rule.kind &&
+		    ix->rules.rules[i].id == rule.id)
+			return ERR_OK;
+	return ERR_BEHIND;
+}
+
+/* Move *number down past notices, but not below the least one. */
+static enum err
+pass_notices(
+    struct txn *tx, const struct head *h, int64_t least, int64_t *number)
+{
+	struct index_entry entries[INDEX_BLOCK];
+	struct index_block b = h->block;
 	enum err e;
 
-	if (!ix->is_on)
-		return ERR_BEHIND;
-	index_key_make(&key, name);
-	if ((e = find_head(ix, &key, &h)) == ERR_OK)
-		*last =
-		    (int64_t)(h->block.number * INDEX_BLOCK + h->block.n) - 1;
+	index_block_read(&b, entries);
+	for (; *number > least && *number >= 0; (*number)--) {
+		if ((uint64_t)*number / INDEX_BLOCK != b.number) {
+			e = tbl_indexes_get(tx, &h->key, b.number - 1, &b);
+			if (e != ERR_OK || b.n < INDEX_BLOCK)
+				return e == ERR_OK ? ERR_CORRUPT : e;
+			index_block_read(&b, entries);
+		}
+		if (!index_entry_is_notice(&entries[*number % INDEX_BLOCK]))
+			break;
+	}
+	return ERR_OK;
+}
+
+enum err
+indexing_last(struct indexing *ix, const struct index_name *asked,
+    int64_t expected, int64_t *last)
+{
+	struct index_name name = *asked;
+	struct index_key key;
+	struct head *h;
+	int64_t number;
+	enum err e;
+
+	if ((e = find_rule(ix, &name)) != ERR_OK)
+		return e;
+	index_key_make(&key, &name);
+	if ((e = find_head(ix, &key, &h)) != ERR_OK)
+		return e;
+	*last = (int64_t)(h->block.number * INDEX_BLOCK + h->block.n) - 1;
+	number = *last;
+	e = pass_notices(ix->tx, h, expected, &number);
+	if (number == expected)
+		*last = expected;
 	return e;
 }
 
@@ -246,15 +293,18 @@ write_heads(struct indexing *ix)
 enum err
 indexing_end(struct indexing *ix, uint64_t position)
 {
+	size_t i;
 	enum err e;
 
 	ix->is_confirmed = false;
 	if (!ix->is_on)
 		return ERR_OK;
 	ix->position = position;
-	if ((e = write_heads(ix)) != ERR_OK)
-		return e;
-	return tbl_mark_put(ix->tx, TABLE_INDEXES, position);
+	e = write_heads(ix);
+	/* The default rules share one mark. */
+	for (i = INDEX_DEFAULT_RULES - 1; i < ix->rules.n && e == ERR_OK; i++)
+		e = tbl_indexes_put_mark(ix->tx, &ix->rules.rules[i], position);
+	return e;
 }
 
 void
@@ -262,7 +312,7 @@ indexing_confirm(struct indexing *ix)
 {
 	if (ix->nheads > MOST_HEADS)
 		forget(ix);
-	ix->is_confirmed = ix->is_on;
+	ix->is_confirmed = ix->is_on && !ix->is_stale;
 }
 
 /* An event that is damaged is left out: verifying tells of it. */
@@ -277,7 +327,7 @@ catch_up_with(struct indexing *ix, const struct all_row *row, struct page *pg)
 
 	page_reset(pg);
 	e = tbl_streams_name(ix->tx, row->stream_id, name, &n);
-	if (e == ERR_OK && name_is_system(slice(name, n)))
+	if (e == ERR_OK && !index_entry_may_be_of(slice(name, n)))
 		return ERR_OK;
 	if (e == ERR_OK)
 		e = tbl_events_get(ix->tx, pg, row->stream_id, &ev);
@@ -291,8 +341,9 @@ catch_up_with(struct indexing *ix, const struct all_row *row, struct page *pg)
 	return e == ERR_OK && !ix->is_on ? ERR_CORRUPT : e;
 }
 
-enum err
-indexing_catch_up(struct txn *tx, const struct all_row *rows, size_t n)
+static enum err
+add_rows(struct txn *tx, const struct index_rules *rules,
+    const struct all_row *rows, size_t n)
 {
 	struct indexing *ix = indexing_new();
 	struct page *pg = page_new();
@@ -301,11 +352,71 @@ indexing_catch_up(struct txn *tx, const struct all_row *rows, size_t n)
 
 	ix->tx = tx;
 	ix->is_on = true;
+	ix->rules = *rules;
 	for (i = 0; i < n && e == ERR_OK; i++)
 		e = catch_up_with(ix, &rows[i], pg);
 	if (e == ERR_OK)
 		e = write_heads(ix);
 	page_free(&pg);
 	indexing_free(&ix);
+	return e;
+}
+
+enum err
+indexing_catch_up(struct txn *tx, const struct all_row *rows, size_t n)
+{
+	struct index_rules rules;
+
+	index_settings_default(&rules);
+	return add_rows(tx, &rules, rows, n);
+}
+
+/* The rules that have been set, and whose marks lie below a position. */
+static enum err
+read_rules_below(struct txn *tx, uint64_t position, struct index_rules *all)
+{
+	size_t i, n = 0;
+	enum err e = index_settings_read(tx, all);
+
+	for (i = INDEX_DEFAULT_RULES; i < all->n; i++)
+		if (all->marks[i] < position) {
+			all->marks[n] = all->marks[i];
+			all->rules[n++] = all->rules[i];
+		}
+	all->n = n;
+	return e;
+}
+
+enum err
+indexing_rebuild(struct txn *tx, const struct all_row *rows, size_t n)
+{
+	struct index_rules behind;
+	enum err e = read_rules_below(tx, rows[n - 1].position + 1, &behind);
+
+	return e == ERR_OK ? add_rows(tx, &behind, rows, n) : e;
+}
+
+enum err
+indexing_get_rebuilt(struct txn *tx, uint64_t *position)
+{
+	struct index_rules behind;
+	size_t i;
+	enum err e = read_rules_below(tx, *position, &behind);
+
+	for (i = 0; i < behind.n && e == ERR_OK; i++)
+		if (behind.marks[i] < *position)
+			*position = behind.marks[i];
+	return e;
+}
+
+enum err
+indexing_put_rebuilt(struct txn *tx, uint64_t position)
+{
+	struct index_rules behind;
+	size_t i;
+	enum err e = read_rules_below(tx, position, &behind);
+
+	for (i = 0; i < behind.n && e == ERR_OK; i++)
+		e = tbl_indexes_put_mark(tx, &behind.rules[i], position);
 	return e;
 }

@@ -9,7 +9,7 @@
  *
  * Where the table is behind (see tbl_mark.h), or damaged, events are written
  * without it, and the agent catches up: no append fails for an index's sake
- * alone.
+ * alone.  The same holds for each rule that has been set (index_settings.h).
  */
 #ifndef STORE_STREAMS_INDEXING_H
 #define STORE_STREAMS_INDEXING_H
@@ -19,9 +19,8 @@
 
 #include "store/base/err.h"
 #include "store/base/slice.h"
-#include "store/events/index_name.h"
+#include "store/streams/index_entry.h"
 
-struct event;
 struct indexing;
 struct txn;
 
@@ -34,38 +33,30 @@ void indexing_free(struct indexing **);
  * was added, up to the next position.  What txn.h names.
  */
 enum err indexing_begin(struct indexing *, struct txn *, uint64_t position);
-struct indexing_event {
-	struct slice stream;
-	uint64_t stream_id;
-	const struct event *event;
-};
 enum err indexing_add(struct indexing *, const struct indexing_event *);
 enum err indexing_end(struct indexing *, uint64_t position);
 
 /*
- * The entry that an event has in an index of this kind.  A link's entry in its
- * category has the link's position, and names the event that the link leads to:
- * so versions that know nothing of such entries show the right one.
- * ERR_NO_STREAM: that event's stream was never there.
- */
-struct index_entry;
-enum err indexing_entry(struct txn *, const struct indexing_event *,
-    enum index_kind, struct index_entry *);
-
-/*
  * The number of an index's newest entry, one that this transaction adds
- * included; EVENT_NUMBER_NONE: it has none.  ERR_BEHIND: the table is not
- * complete.
+ * included; EVENT_NUMBER_NONE: it has none.  But if only notices follow the
+ * expected one, it is that: not every reader is shown them.  ERR_BEHIND: the
+ * index is not complete.
  */
-enum err indexing_last(
-    struct indexing *, const struct index_name *, int64_t *last);
+enum err indexing_last(struct indexing *, const struct index_name *,
+    int64_t expected, int64_t *last);
 
 /* The transaction is committed: what is remembered holds. */
 void indexing_confirm(struct indexing *);
 
 struct all_row;
 
-/* An upgrade step, see upgrade.h. */
+/* The upgrade step for the default rules, see upgrade.h. */
 enum err indexing_catch_up(struct txn *, const struct all_row *, size_t n);
+
+/* The step for the rules that have been set; its mark is the least of theirs.
+ */
+enum err indexing_rebuild(struct txn *, const struct all_row *, size_t n);
+enum err indexing_get_rebuilt(struct txn *, uint64_t *position);
+enum err indexing_put_rebuilt(struct txn *, uint64_t position);
 
 #endif

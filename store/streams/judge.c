@@ -207,9 +207,9 @@ ask_for_index(struct work *w, const struct access_subject *s,
 	if (w->a->kind != APPEND_CONDITION ||
 	    access_check(w->tx, s, w->a->who, ACCESS_READ) != ERR_OK)
 		return ERR_DENIED;
-	return indexing == NULL
-		   ? ERR_BEHIND
-		   : indexing_last(indexing, name, &w->stream.record.last);
+	return indexing == NULL ? ERR_BEHIND
+				: indexing_last(indexing, name, w->a->expected,
+				      &w->stream.record.last);
 }
 
 /*

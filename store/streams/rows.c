@@ -118,8 +118,8 @@ leads_to_event(
 }
 
 /*
- * Find what the indexes need to know of the event.  A link is marked if it
- * counts, so that whoever looks at it later comes to the same indexes.
+ * Find what the indexes need to know of the event.  It is marked if it counts
+ * (index_entry.h), so that whoever looks at it later comes to the same indexes.
  */
 static enum err
 describe(struct rows *rs, const struct target *t, const struct rows_event *re,
@@ -130,8 +130,11 @@ describe(struct rows *rs, const struct target *t, const struct rows_event *re,
 	enum err e = event_decode(ev, slice(ne->record, ne->record_len));
 
 	ev->number = re->number;
-	if (e != ERR_OK || !slice_is(ev->type, LINK_TYPE) || re->is_apart ||
-	    (e = leads_to_event(rs, t, ev, &counts)) != ERR_OK)
+	if (e != ERR_OK || re->is_apart || !index_entry_may_be_of(t->name))
+		return e;
+	if (!slice_is(ev->type, LINK_TYPE))
+		counts = index_entry_needs_flag(t->name, ev);
+	else if ((e = leads_to_event(rs, t, ev, &counts)) != ERR_OK)
 		return e;
 	new_event_flag(ne, EVENT_LINK_COUNTS, counts);
 	return event_decode(ev, slice(ne->record, ne->record_len));
@@ -143,7 +146,7 @@ rows_add(struct rows *rs, struct target *t, const struct rows_event *re)
 	struct stream_record *r = &t->record;
 	struct all_row row = {
 	    .position = rs->next.position, .number = re->number};
-	bool is_indexed = rs->indexing != NULL && !name_is_system(t->name);
+	bool is_indexed = rs->indexing != NULL;
 	struct event ev;
 	enum err e = ERR_OK;
 

@@ -55,6 +55,11 @@ struct source {
 				 is_public: so far, everybody would have been
 				 shown the same */
 	struct index_name index;
+	/*
+	 * An index shows notices (index_entry.h), and the links to events that
+	 * are hidden or gone: if it follows any link, or the filter says so.
+	 */
+	bool keeps_links;
 	enum view_scope scope; /* of $all through a filter */
 	bool is_deleted;       /* a live reader's stream has a tombstone */
 	int64_t beyond;        /* the place behind them */
@@ -124,5 +129,8 @@ struct index_reach {
 	uint64_t position, end;
 };
 enum err source_reach(struct txn *, void *reach); /* a run_body_f */
+
+/* The same for those of the rules that are set, too: see index_settings.h. */
+enum err source_progress(struct txn *, void *reach);
 
 #endif

@@ -1,8 +1,10 @@
 #include "config.h"
 
 #include "store/bdb/tbl_all.h"
+#include "store/bdb/tbl_streams.h"
 #include "store/events/filter.h"
 #include "store/events/page.h"
+#include "store/events/secondary_index.h"
 #include "store/streams/access.h"
 #include "store/streams/index_merge.h"
 #include "store/streams/link.h"
@@ -128,6 +130,20 @@ choose_categories(struct index_merge *m, const struct filter_list *streams)
 	return m->n > 0;
 }
 
+/* No category has the stream that is named like it, so that must not exist. */
+static enum err
+choose_for_secondary(struct walk *w, const struct index_name *index)
+{
+	struct stream_record unused;
+	enum err e = index->kind == INDEX_CATEGORY
+			 ? tbl_streams_get(w->view.tx, index->of, &unused)
+			 : ERR_NO_STREAM;
+
+	index_key_make(&w->indexes.keys[0], index);
+	w->indexes.n = e == ERR_NO_STREAM;
+	return e == ERR_NO_STREAM ? ERR_OK : e;
+}
+
 /*
  * Indexes are of no use if they do not reach to the end, or if the reader wants
  * what they lack: system streams, tombstones and links.
@@ -137,9 +153,14 @@ choose_indexes(struct walk *w)
 {
 	const struct filter *filter = w->source->filter;
 	struct index_reach reach;
+	struct index_name index;
 	enum err e = source_reach(w->view.tx, &reach);
 
-	if (e != ERR_OK || w->with_system || reach.position < reach.end ||
+	if (e != ERR_OK || reach.position < reach.end)
+		return e;
+	if (secondary_index_source(filter_secondary_index(filter), &index))
+		return choose_for_secondary(w, &index);
+	if (w->with_system ||
 	    !(choose_types(&w->indexes, &filter->types) ||
 		choose_categories(&w->indexes, &filter->streams)))
 		w->indexes.n = 0;

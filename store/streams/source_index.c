@@ -4,13 +4,17 @@
 #include "store/base/clock.h"
 #include "store/base/json.h"
 #include "store/bdb/tbl_all.h"
+#include "store/bdb/tbl_events.h"
 #include "store/bdb/tbl_indexes.h"
 #include "store/bdb/tbl_mark.h"
 #include "store/bdb/tbl_streams.h"
 #include "store/events/filter.h"
 #include "store/events/page.h"
 #include "store/streams/access.h"
+#include "store/streams/index_entry.h"
 #include "store/streams/index_merge.h"
+#include "store/streams/index_settings.h"
+#include "store/streams/indexing.h"
 #include "store/streams/link.h"
 #include "store/streams/source_kind.h"
 #include "store/streams/view.h"
@@ -46,7 +50,29 @@ source_reach(struct txn *tx, void *reach)
 	return e == ERR_UNAVAILABLE ? ERR_OK : e;
 }
 
-/* The number of the last entry that may be shown; -1: there is none. */
+enum err
+source_progress(struct txn *tx, void *reach)
+{
+	struct index_reach *r = reach;
+	enum err e = source_reach(tx, r);
+
+	return e == ERR_OK && r->position > 0
+		   ? indexing_get_rebuilt(tx, &r->position)
+		   : e;
+}
+
+static bool
+has_only_notices(const struct index_entry *entries, unsigned int n)
+{
+	while (n > 0 && index_entry_is_notice(&entries[n - 1]))
+		n--;
+	return n == 0;
+}
+
+/*
+ * The number of the last entry that may be shown; -1: there is none.  A few
+ * notices alone make no index for a reader who is not shown them.
+ */
 static enum err
 find_last(struct txn *tx, struct source *s)
 {
@@ -66,7 +92,8 @@ find_last(struct txn *tx, struct source *s)
 			break;
 		e = tbl_indexes_get(tx, &key, b.number - 1, &b);
 	}
-	if (e == ERR_OK && b.n > 0)
+	if (e == ERR_OK && b.n > 0 &&
+	    (s->keeps_links || b.number > 0 || !has_only_notices(entries, b.n)))
 		s->stream.last = (int64_t)(b.number * INDEX_BLOCK + b.n) - 1;
 	return e == ERR_NO_EVENT ? ERR_OK : e;
 }
@@ -110,17 +137,17 @@ static enum err
 open_index(struct txn *tx, struct source *s, enum err found)
 {
 	struct stream *st = &s->stream;
-	struct index_reach reach;
+	struct index_rule rule;
 	enum err e;
 
 	(void)found; /* nobody has written to a stream of that name */
 	s->is_all = s->is_own = false;
+	s->keeps_links = s->follows_any_link || s->filter->keeps_links;
 	if ((e = access_read(tx, s->who, st)) != ERR_OK ||
-	    (e = source_reach(tx, &reach)) != ERR_OK)
+	    (e = stream_end(tx, &s->end)) != ERR_OK ||
+	    (e = index_settings_complete(tx, s->index.kind, &rule)) != ERR_OK)
 		return e;
-	if (reach.position < reach.end)
-		return ERR_BEHIND;
-	s->end = reach.end;
+	s->index.rule = rule.id;
 	if ((e = find_last(tx, s)) != ERR_OK)
 		return e;
 	find_limits(st);
@@ -145,6 +172,8 @@ struct found {
 	struct event event;
 	struct slice via_stream; /* empty: none did */
 	struct event via;
+	bool is_unread;   /* only numbers, positions and times are known */
+	bool is_deletion; /* of the stream, or of a metastream's base */
 };
 
 /* The event by which it came into the index. */
@@ -154,29 +183,60 @@ written(const struct found *f)
 	return f->via_stream.n > 0 ? &f->via : &f->event;
 }
 
+/* The stream that was written to, or deleted. */
+static struct slice
+origin_of(const struct found *f)
+{
+	if (f->via_stream.n > 0)
+		return f->via_stream;
+	if (f->is_deletion && name_is_meta(f->stream))
+		return name_base(f->stream);
+	return f->stream;
+}
+
+static void
+describe_cause(struct buf *b, const struct event *ev)
+{
+	static const struct index_rule rule = {.kind = INDEX_CORRELATION};
+	char id[GUID_TEXT_LEN + 1];
+	struct buf correlation = {0};
+
+	guid_print(id, &ev->id);
+	buf_printf(b, "\"$causedBy\":\"%s\",", id);
+	index_rule_correlation(&rule, ev->metadata, &correlation);
+	if (correlation.n > 0) {
+		buf_add_str(b, "\"$correlationId\":");
+		json_quote(b, buf_slice(&correlation));
+		buf_add_char(b, ',');
+	}
+	buf_fini_part(&correlation, b);
+}
+
 /* As the reference describes its links, but for places in a log. */
 static enum err
 describe(struct walk *w, const struct found *f, struct slice *metadata)
 {
-	char id[GUID_TEXT_LEN + 1];
-	struct buf *b = &w->text, correlation = {0};
+	enum index_kind kind = w->source->index.kind;
+	char time[CLOCK_TEXT_SIZE];
+	struct buf *b = &w->text;
 
-	guid_print(id, &f->event.id);
-	index_correlation(&correlation, f->event.metadata);
 	buf_reset(b);
 	buf_add_char(b, '{');
-	if (w->source->index.kind == INDEX_CATEGORY) {
+	if (kind == INDEX_CATEGORY) {
 		buf_add_str(b, "\"$o\":");
-		json_quote(b, f->via_stream.n > 0 ? f->via_stream : f->stream);
+		json_quote(b, origin_of(f));
 		buf_add_char(b, ',');
 	}
-	buf_printf(b, "\"$causedBy\":\"%s\"", id);
-	if (correlation.n > 0) {
-		buf_add_str(b, ",\"$correlationId\":");
-		json_quote(b, buf_slice(&correlation));
+	if (f->is_deletion)
+		buf_add_str(b, "\"$deleted\":-1,");
+	if (kind == INDEX_CORRELATION && w->source->keeps_links) {
+		clock_print_whole(time, f->event.created);
+		buf_printf(b, "\"$eventTimestamp\":\"%s\",", time);
 	}
+	if (!f->is_unread)
+		describe_cause(b, &f->event);
+	b->n -= b->n > 1; /* the last comma */
 	buf_add_char(b, '}');
-	buf_fini_part(&correlation, b);
 	return keep_text(w, metadata);
 }
 
@@ -216,7 +276,7 @@ add_entry(struct walk *w, int64_t number, const struct found *f)
 		return e;
 	entry->stream = w->source->name;
 	entry->event = ev;
-	if (is_name)
+	if (is_name || f->is_unread)
 		return ERR_OK;
 	entry->link = LINK_RESOLVED;
 	entry->target_stream = f->stream;
@@ -259,7 +319,8 @@ find_event(struct walk *w, const struct index_entry *entry, struct found *f)
 
 	if (e != ERR_OK)
 		return e;
-	if (index_lists_streams(kind) && number < s->first)
+	if (index_lists_streams(kind) && !w->source->keeps_links &&
+	    number < s->first)
 		number = s->first;
 	f->stream = s->name;
 	e = view_event(&w->view, s, number, &f->event);
@@ -270,15 +331,98 @@ find_event(struct walk *w, const struct index_entry *entry, struct found *f)
 }
 
 /*
- * Show an entry, unless its event has gone.  Of a stream that is listed the
- * first event is taken that is there.
+ * A stream's name, in the page's memory.  ERR_NO_EVENT: the reader may not read
+ * the stream, or a metastream's base, and so is not told of it.
+ */
+static enum err
+find_name(struct walk *w, uint64_t stream_id, struct slice *name)
+{
+	char raw[STREAM_MAX_META_NAME];
+	struct stream s = {.is_public = false};
+	size_t n;
+	enum err e = tbl_streams_name(w->view.tx, stream_id, raw, &n);
+
+	if (e != ERR_OK)
+		return e;
+	*name = slice(raw, n);
+	e = access_lookup(w->view.tx, w->view.who,
+	    name_is_meta(*name) ? name_base(*name) : *name, &s);
+	w->view.not_for_all = w->view.not_for_all || !s.is_public;
+	if (e == ERR_OK || e == ERR_NO_STREAM || e == ERR_DELETED)
+		return page_copy(w->view.page, slice(raw, n), name);
+	*name = slice("", 0);
+	return e == ERR_DENIED ? ERR_NO_EVENT : e;
+}
+
+/*
+ * Find when an entry was written, and by which stored link.  If scavenging has
+ * removed that event, the time of the next one stands in.
+ */
+static enum err
+find_written(struct walk *w, const struct index_entry *entry, struct found *f)
+{
+	struct all_row row;
+	size_t n = 1;
+	enum err e = tbl_all_read(w->view.tx, entry->position, &row, &n);
+
+	f->event.position = entry->position;
+	f->event.created = clock_now_ticks();
+	if (e == ERR_OK && n > 0)
+		e = tbl_events_created(
+		    w->view.tx, row.stream_id, row.number, &f->event.created);
+	f->via = f->event;
+	if (e != ERR_OK && e != ERR_NO_EVENT)
+		return e;
+	if (n == 0 || row.position != entry->position ||
+	    row.stream_id == entry->stream_id)
+		return ERR_OK;
+	return find_name(w, row.stream_id, &f->via_stream);
+}
+
+/*
+ * Make do with what the entry itself says; the link is followed later, like a
+ * stored one.  KurrentDB's links to metadata in $et- name the base stream.
+ */
+static enum err
+find_unread(struct walk *w, const struct index_entry *entry, struct found *f)
+{
+	const struct index_name *index = &w->source->index;
+	bool is_notice = index_entry_is_notice(entry);
+	enum err e;
+
+	*f = (struct found){.event.number = entry->number, .is_unread = true};
+	if ((e = find_name(w, entry->stream_id, &f->stream)) != ERR_OK)
+		return e;
+	if (is_notice && entry->number != EVENT_NUMBER_TOMB)
+		f->event.number -= INDEX_ENTRY_NOTICE;
+	if (is_notice && index->kind == INDEX_TYPE) {
+		f->is_deletion = slice_is(index->of, INDEX_TYPE_DELETED);
+		if (name_is_meta(f->stream))
+			f->stream = name_base(f->stream);
+	} else {
+		f->is_deletion = is_notice && index->kind == INDEX_CATEGORY;
+	}
+	return find_written(w, entry, f);
+}
+
+/*
+ * Show an entry, unless its event has gone, or it is a notice.  Of a stream
+ * that is listed the first event is taken that is there.  Neither holds for a
+ * reader that keeps links.
  */
 static enum err
 show_entry(struct walk *w, int64_t number, const struct index_entry *entry)
 {
 	struct found f = {.via_stream = slice("", 0)};
-	enum err e = find_event(w, entry, &f);
+	enum err e = ERR_NO_EVENT;
 
+	if (index_entry_is_notice(entry))
+		w->view.passed++;
+	else
+		e = find_event(w, entry, &f);
+	if (e == ERR_NO_EVENT && w->source->keeps_links &&
+	    !filter_chooses(w->source->filter))
+		e = find_unread(w, entry, &f);
 	if (e != ERR_OK)
 		return e == ERR_NO_EVENT ? ERR_OK : e;
 	if (written(&f)->created >= w->source->stream.oldest)

@@ -14,8 +14,8 @@
  *   "metadataIsJson"
  *   "sentAsJson"      the content type for gRPC and TCP: true or false; only
  *                     there if the data and the flags suggest the other
- *   "inCategory"      true, of a link that has an entry in its category; else
- *                     it is not there
+ *   "inCategory"      true, of an event that has EVENT_LINK_COUNTS, such as a
+ *                     link with an entry in its category; else it is not there
  *   "metadata"        not there if it has no bytes
  *   "data"            likewise
  *

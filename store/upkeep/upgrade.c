@@ -35,6 +35,8 @@ add_rows(struct work *w, struct txn *tx)
 		return e;
 	u->position =
 	    w->n < EVENTS_AT_ONCE ? u->end : w->rows[w->n - 1].position + 1;
+	if (w->step->put_mark != NULL)
+		return w->step->put_mark(tx, u->position);
 	return tbl_mark_put(tx, w->step->table, u->position);
 }
 
@@ -50,8 +52,11 @@ advance(struct txn *tx, void *arg)
 	if ((e = rows_begin(&rows, tx)) != ERR_OK)
 		return e;
 	w->begun = clock_mono_ms();
-	u->end = rows.next.position;
-	if ((e = tbl_mark_get(tx, w->step->table, &u->position)) != ERR_OK)
+	u->position = u->end = rows.next.position;
+	e = w->step->get_mark != NULL
+		? w->step->get_mark(tx, &u->position)
+		: tbl_mark_get(tx, w->step->table, &u->position);
+	if (e != ERR_OK)
 		return e;
 	if (u->position > u->end)
 		return ERR_CORRUPT;

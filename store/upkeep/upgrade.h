@@ -32,6 +32,12 @@ struct upgrade_step {
 	enum table table;
 	/* Add what the table has of these events, in the order of $all. */
 	enum err (*add)(struct txn *, const struct all_row *, size_t n);
+	/*
+	 * For rows that have another mark than their table; else NULL.
+	 * get_mark finds the end of $all in *position.
+	 */
+	enum err (*get_mark)(struct txn *, uint64_t *position);
+	enum err (*put_mark)(struct txn *, uint64_t position);
 };
 
 /* Ends with a step that has no function. */

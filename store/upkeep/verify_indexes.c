@@ -9,16 +9,14 @@
 #include "store/bdb/tbl_counters.h"
 #include "store/bdb/tbl_events.h"
 #include "store/bdb/tbl_indexes.h"
-#include "store/bdb/tbl_mark.h"
 #include "store/bdb/tbl_streams.h"
 #include "store/events/page.h"
-#include "store/streams/indexing.h"
+#include "store/streams/index_entry.h"
+#include "store/streams/index_settings.h"
 #include "store/upkeep/verify_rows.h"
 
 #define ROWS_AT_ONCE   2000
 #define BLOCKS_AT_ONCE 200
-
-#define KINDS (INDEX_STREAMS + 1)
 
 /* How many entries, and a sum over them that does not depend on their order. */
 struct sum {
@@ -28,9 +26,10 @@ struct sum {
 struct check {
 	struct verify *v;
 	struct txn *tx;
-	uint64_t end; /* the indexes reach there */
+	struct index_rules rules;
+	uint64_t end; /* the greatest of their marks */
 	uint64_t removed;
-	struct sum wanted[KINDS], found[KINDS];
+	struct sum wanted[INDEX_MOST_RULES], found[INDEX_MOST_RULES];
 
 	/* Events. */
 	uint64_t from;
@@ -67,15 +66,17 @@ find_end(struct txn *tx, void *arg)
 {
 	struct check *c = arg;
 	struct counters counters;
+	size_t i;
 	enum err e;
 
 	if ((e = tbl_counters_get(tx, &counters)) != ERR_OK)
 		return e;
-	e = tbl_mark_get(tx, TABLE_INDEXES, &c->end);
-	if (e == ERR_UNAVAILABLE) {
-		c->end = 0; /* the agent has not made the table yet */
-		e = ERR_OK;
-	}
+	if ((e = index_settings_read(tx, &c->rules)) == ERR_UNAVAILABLE)
+		e = ERR_OK; /* the agent has not made the table yet */
+	c->end = 0;
+	for (i = 0; i < c->rules.n && e == ERR_OK; i++)
+		if (c->rules.marks[i] > c->end)
+			c->end = c->rules.marks[i];
 	if (e == ERR_OK && c->v->is_alone && c->end > counters.position)
 		verify_fault(c->v,
 		    "The indexes extend to position %" PRIu64
@@ -90,21 +91,20 @@ find_end(struct txn *tx, void *arg)
 static enum err
 want_entries(struct check *c, const struct indexing_event *ie)
 {
-	struct index_names names;
-	struct index_entry entry;
-	struct index_key key;
-	enum err e = ERR_OK;
+	struct index_placing p = {.text = &c->text};
 	size_t i;
+	enum err e;
 
-	index_names_of(&names, ie->stream, ie->event, &c->text);
-	for (i = 0; i < names.n && e == ERR_OK; i++) {
-		e = indexing_entry(c->tx, ie, names.names[i].kind, &entry);
-		if (e != ERR_OK)
-			break;
-		index_key_make(&key, &names.names[i]);
-		add_to_sum(&c->wanted[names.names[i].kind], &key, &entry);
+	for (i = 0; i < c->rules.n; i++) {
+		if (ie->event->position >= c->rules.marks[i])
+			continue;
+		e = index_entry_find(c->tx, &c->rules.rules[i], ie, &p);
+		if (e == ERR_OK)
+			add_to_sum(&c->wanted[i], &p.key, &p.entry);
+		else if (e != ERR_NO_EVENT)
+			return e;
 	}
-	return e == ERR_NO_STREAM ? ERR_OK : e;
+	return ERR_OK;
 }
 
 /* Damaged events are told of elsewhere. */
@@ -133,7 +133,7 @@ want_events(struct txn *tx, void *arg)
 {
 	struct check *c = arg;
 	struct all_row *rows = xmalloc(ROWS_AT_ONCE * sizeof(*rows));
-	struct sum before[KINDS];
+	struct sum before[INDEX_MOST_RULES];
 	size_t i, n = ROWS_AT_ONCE;
 	enum err e;
 
@@ -167,19 +167,27 @@ check_order(struct check *c, const struct index_key *k, uint64_t number)
 		    k->raw[0], number);
 }
 
-/* Entries whose events were removed stay, and count for nothing. */
+/*
+ * Entries whose events were removed stay, and count for nothing.  Nor do those
+ * of a rule that has been replaced.
+ */
 static enum err
 count_entry(
     struct check *c, const struct index_key *k, const struct index_entry *entry)
 {
 	struct all_row row;
+	size_t i = 0;
 	enum err e;
 
-	if (entry->position >= c->end)
+	while (
+	    i < c->rules.n && !tbl_indexes_key_has_rule(k, &c->rules.rules[i]))
+		i++;
+	if (i == c->rules.n || entry->position >= c->rules.marks[i] ||
+	    entry->position >= c->end)
 		return ERR_OK;
 	e = tbl_all_get(c->tx, entry->position, &row);
 	if (e == ERR_OK)
-		add_to_sum(&c->found[k->raw[0]], k, entry);
+		add_to_sum(&c->found[i], k, entry);
 	return e == ERR_NO_EVENT ? ERR_OK : e;
 }
 
@@ -192,7 +200,7 @@ look_at_block(void *arg, const struct index_key *k, const struct index_block *b)
 	unsigned int i;
 	enum err e = ERR_OK;
 
-	if (k->raw[0] == 0 || k->raw[0] >= KINDS)
+	if (!tbl_indexes_key_has_kind(k))
 		return ERR_CORRUPT;
 	check_order(c, k, b->number);
 	index_block_read(b, entries);
@@ -230,7 +238,8 @@ look_at_blocks(struct txn *tx, void *arg)
 static void
 compare_sums(struct check *c)
 {
-	static const char *const names[KINDS] = {[INDEX_CATEGORY] = "$ce-",
+	static const char *const names[INDEX_KINDS] = {
+	    [INDEX_CATEGORY] = "$ce-",
 	    [INDEX_TYPE] = "$et-",
 	    [INDEX_CORRELATION] = "$bc-",
 	    [INDEX_CATEGORY_STREAMS] = "$category-",
@@ -238,7 +247,7 @@ compare_sums(struct check *c)
 	const struct sum *wanted, *found;
 	size_t i;
 
-	for (i = 1; i < KINDS; i++) {
+	for (i = 0; i < c->rules.n; i++) {
 		wanted = &c->wanted[i];
 		found = &c->found[i];
 		if (wanted->n == found->n && wanted->hash == found->hash)
@@ -246,7 +255,7 @@ compare_sums(struct check *c)
 		verify_fault(c->v,
 		    "The %s indexes have %" PRIu64
 		    " entries for existing events, but %s %" PRIu64 ".",
-		    names[i], found->n,
+		    names[c->rules.rules[i].kind], found->n,
 		    wanted->n == found->n ? "they are not the expected"
 					  : "there should be",
 		    wanted->n);

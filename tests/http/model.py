@@ -131,12 +131,25 @@ def compact(document):
     return json.dumps(document, separators=(",", ":"), ensure_ascii=False)
 
 
+def is_notice(event):
+    """Such entries take a number, but HTTP does not show them unasked."""
+    return is_meta(event.stream) or event.number == TOMBSTONE
+
+
 def stands_in(index, event):
     """Whether an index has an entry for the event."""
-    if event.stream.startswith("$") or event.number == TOMBSTONE:
+    base = event.stream.removeprefix("$$")
+    if base.startswith("$"):
         return False
     kind, _, of = index.partition("-")
-    category = event.stream.partition("-")[0]
+    category = base.partition("-")[0]
+    if is_notice(event):
+        if event.number == TOMBSTONE or settings_of(event).get("$tb") == GONE:
+            if (kind, of) in (("$ce", category), ("$et", "$deleted")):
+                return True
+        elif (kind, of) == ("$et", event.type):
+            return True
+        return kind == "$streams" and event.number == 0
     if kind in ("$streams", "$category"):
         return event.number == 0 and of in ("", category)
     if event.type == LINK:
@@ -545,7 +558,7 @@ class Model:
         entries = enumerate(e for e in self.written if stands_in(index, e))
         return [(number, index.startswith("$ce-") and event.leads_to or event)
                 for number, event in entries
-                if self.shows(index, event, is_admin)]
+                if not is_notice(event) and self.shows(index, event, is_admin)]
 
     def shows(self, index, event, is_admin):
         if not (index == "$streams" or index.startswith("$category-")):

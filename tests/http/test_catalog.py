@@ -82,6 +82,6 @@ def test_a_category_that_is_shut_is_not_told_of(node, category):
 
 @pytest.mark.parametrize("query,why", [
     ("count=0", "positive"), ("after=xy", "next link"), ("after=0", "next link"),
-    ("after=" + "0" * 80, "next link"), ("prefix=" + "a" * 1001, "1000 bytes")])
+    ("after=" + "0" * 90, "next link"), ("prefix=" + "a" * 1001, "1000 bytes")])
 def test_what_cannot_be_asked_for_is_refused(node, query, why):
     assert_refused(get(node, f"/indexes/types?{query}"), 400, why)

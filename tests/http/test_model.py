@@ -273,7 +273,8 @@ class Requests(RuleBasedStateMachine):
 
     def end_of(self, index):
         """The number of its next entry."""
-        answer = self.ask("GET", path(index, "head", 1), None, {"Accept": ATOM})
+        answer = self.ask("GET", path(index, "head", 1) + "?rules=kurrentdb", None,
+                          {"Accept": ATOM})
         if answer.status == 404:
             return 0
         return int(answer.headers["etag"].strip('"').partition(";")[0]) + 1

@@ -226,8 +226,8 @@ def test_refusals_are_among_the_answers(node, path):
                 (None, {"Accept": "image/png", **ADMIN}),
                 (None, basic("admin", "wrong")),
                 ("a,b", {"Content-Type": "text/csv", **ADMIN}),
-                ("{", {"Content-Type": "application/json",
-                       "ES-EventType": "t", **ADMIN})]:
+                ("{{", {"Content-Type": "application/json",
+                        "ES-EventType": "t", **ADMIN})]:
             answer = node.request(method.upper(), where, body, headers)
             assert str(answer.status) in {*operation["responses"], "401"}, (
                 method, headers, answer.body)

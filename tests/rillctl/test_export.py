@@ -405,7 +405,7 @@ def test_an_administrator_reads_the_same_lines_over_http(source):
     for where in ("/admin/export/streams", "/admin/export/0",
                   "/admin/export/groups"):
         while where:
-            answer = ask(where)
+            answer = ask(where + ("&" if "?" in where else "?") + "links=marked")
             assert answer.status == 200, answer.body
             lines += answer.body
             end = answer.headers.get("es-position", end)

@@ -120,6 +120,35 @@ def test_projections_come_along_disabled(node, old):
     assert 'copied, but disabled: "sums"\n' in migrate(node, old)
 
 
+def split_categories(old, number, query):
+    old.append(**event("$projections-$by_category", number, "$ProjectionUpdated", {
+        "handlerType": "native:CategorizeEventsByStreamPath", "query": query}))
+
+
+def category_query(node):
+    return node.request("GET", "/projection/%24by_category/query", headers=ADMIN).body
+
+
+def test_categories_end_where_they_did_there(node, old):
+    split_categories(old, 0, "first\r\n-")
+    split_categories(old, 1, "last\r\n-")
+    old.append(**event("bank-account-17", 0, "opened", {}))
+    assert "$by_category now has the source's query" in migrate(node, old, "--verify")
+    wait_until(lambda: status_of(node, "/streams/%24ce-bank-account") == 200, 30,
+               "the category is built")
+    split_categories(old, 2, "first\r\n_")
+    migrate(node, old)
+    assert category_query(node) == b"first\r\n_"
+
+
+def test_a_query_that_was_set_here_stays(node, old):
+    assert node.request("PUT", "/projection/%24by_category/query", ".",
+                        {"Content-Type": "application/json", **ADMIN}).status == 200
+    split_categories(old, 0, "last\r\n-")
+    migrate(node, old)
+    assert category_query(node) == b"."
+
+
 def test_a_page_may_end_within_a_transaction(node, old):
     old.most = 7
     old.append_transaction([event("bulk", n, "t", {"n": n}) for n in range(20)])

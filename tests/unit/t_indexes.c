@@ -101,7 +101,7 @@ an_event_stands_in_its_indexes_at_once(void **state)
 }
 
 static void
-what_belongs_to_the_server_stands_in_none(void **state)
+what_belongs_to_the_server_is_not_shown(void **state)
 {
 	struct fixture *f = *state;
 
@@ -115,7 +115,7 @@ what_belongs_to_the_server_stands_in_none(void **state)
 	fixture_put_type(f, "order-2", "t");
 	expect(f, "$et-t", "1:0@order-2");
 	expect(f, "$et-$metadata", NULL);
-	expect(f, "$ce-order", "1:0@order-2");
+	expect(f, "$ce-order", "2:0@order-2"); /* behind the deletion */
 	assert_int_equal(fixture_faults(f), 0);
 }
 
@@ -362,7 +362,7 @@ static enum err
 write_entry(struct txn *tx, void *arg)
 {
 	const struct index_entry *entry = arg;
-	struct index_name name = {INDEX_CATEGORY, slice_str("c")};
+	struct index_name name = {INDEX_CATEGORY, slice_str("c"), 0};
 	struct index_block b = {.number = 0};
 	struct index_key key;
 
@@ -393,7 +393,7 @@ main(void)
 {
 	const struct CMUnitTest tests[] = {
 	    FIXTURE_TEST(an_event_stands_in_its_indexes_at_once),
-	    FIXTURE_TEST(what_belongs_to_the_server_stands_in_none),
+	    FIXTURE_TEST(what_belongs_to_the_server_is_not_shown),
 	    FIXTURE_TEST(correlation_is_what_the_metadata_says),
 	    FIXTURE_TEST(any_type_is_taken),
 	    FIXTURE_TEST(a_long_index_is_read_in_pages),

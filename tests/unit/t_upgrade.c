@@ -55,7 +55,7 @@ add_events(struct txn *tx, const struct all_row *rows, size_t n)
 
 /* In place of the product's. */
 const struct upgrade_step upgrade_steps[] = {
-    {TABLE_NEW, add_events}, {.add = NULL}};
+    {.table = TABLE_NEW, .add = add_events}, {.add = NULL}};
 
 static bool
 go_on(void *arg, const struct upgrade *so_far)

@@ -247,8 +247,7 @@ take_page(struct migration *m, struct ctl_part *page)
 {
 	enum err e = ERR_OK;
 
-	/* A Rill's are ordinary events. */
-	if (m->store != NULL && m->args->nstreams == 0 && !page->is_rills)
+	if (m->store != NULL && m->args->nstreams == 0)
 		e = ctl_moved_projections_take(m->store, page);
 	m->left += ctl_choice_take_out(&m->choice, page);
 	if (e == ERR_OK && (e = ctl_source_fill(m->source)) == ERR_OK)

@@ -14,6 +14,7 @@
 #include "store/ctl/migrate/part.h"
 #include "store/ctl/text.h"
 #include "store/node/run.h"
+#include "store/projections/built_in.h"
 #include "store/projections/projection.h"
 
 #define THERE  "$projections-"
@@ -152,6 +153,27 @@ is_as_it_came(const json_t *definition, int64_t number)
 	       json_integer_value(brought) == number;
 }
 
+/* Of a built-in projection.  Drops what is there, and tells the user. */
+static enum err
+take_query(struct store *st, enum index_kind kind, json_t *there)
+{
+	struct built_in_change c = {.kind = kind,
+	    .query = slice_str(ctl_text_of(there, "query")),
+	    .is_copied = true};
+	const char *name = index_rule_projection(kind);
+	char quoted[LOG_QUOTE_SIZE];
+	enum err e = c.query.n == 0 ? ERR_OK : built_in_set_query(st, &c);
+
+	log_quote(quoted, c.query);
+	json_decref(there);
+	if (c.is_changed)
+		printf("%s now has the source's query: %s\n", name, quoted);
+	if (e != ERR_OK)
+		ctl_text_fail(0, "the query %s of %s is not copied: %s", quoted,
+		    name, e == ERR_INVALID ? c.why : err_text(e));
+	return e == ERR_INVALID ? ERR_OK : e;
+}
+
 /* Drops what is there.  The user has been told why it failed. */
 static enum err
 take_definition(struct store *st, struct slice name, json_t *there)
@@ -160,9 +182,12 @@ take_definition(struct store *st, struct slice name, json_t *there)
 	struct taking t = {.name = name};
 	char quoted[LOG_QUOTE_SIZE];
 	struct projection p;
+	enum index_kind kind;
 	const char *why;
 	enum err e;
 
+	if (index_rule_kind(name, &kind))
+		return take_query(st, kind, there);
 	if (projection_name_check(name, &why) && is_of_use(there))
 		t.made = is_gone ? json_pack("{s:b}", "deleted", 1)
 				 : make_definition(there);
@@ -195,7 +220,8 @@ ctl_moved_projections_take(struct store *st, const struct ctl_part *page)
 
 	for (i = 0; i < page->n && e == ERR_OK; i++) {
 		l = &page->events[i].line;
-		if (slice_starts(l->stream, THERE) &&
+		if (slice_starts(
+			l->stream, page->is_rills ? THERE "$" : THERE) &&
 		    slice_is(l->event.type, "$ProjectionUpdated"))
 			e = take_definition(st,
 			    slice_from(l->stream, strlen(THERE)),

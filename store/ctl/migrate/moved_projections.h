@@ -3,7 +3,7 @@
  *
  * Event Store keeps each in $projections-NAME. They come disabled: while they
  * run there, what they emit comes over as well.  One that somebody has changed
- * or deleted here stays so.
+ * or deleted here stays so.  Of the built-in ones only the query comes.
  */
 #ifndef STORE_CTL_MIGRATE_MOVED_PROJECTIONS_H
 #define STORE_CTL_MIGRATE_MOVED_PROJECTIONS_H
@@ -16,7 +16,8 @@ struct ctl_part;
 struct store;
 
 /*
- * Take over the definitions among the events of a page.  Returns what
+ * Take over the definitions among the events of a page; of a Rill's only the
+ * built-in ones, since its others are ordinary events.  Returns what
  * projection_make() does; the user has been told why.
  */
 enum err ctl_moved_projections_take(struct store *, const struct ctl_part *);

@@ -11,11 +11,13 @@
 #include "store/ctl/text.h"
 #include "store/events/index_name.h"
 #include "store/node/run.h"
+#include "store/projections/built_in.h"
 #include "store/streams/index_merge.h"
 #include "store/streams/link.h"
 #include "store/streams/stream.h"
 
-#define MOST_ASKED 1000 /* places, one after the other */
+#define MOST_ASKED 1000  /* places, one after the other */
+#define INDEX_MS   60000 /* to wait for an index that is being built */
 #define ALL        "$all/"
 
 struct search {
@@ -133,6 +135,7 @@ ctl_readers_find(
     const struct ctl_readers *r, const char *place, int64_t *number)
 {
 	struct search s = {.number = -1};
+	struct index_rule rule;
 	enum err e;
 
 	if (slice_starts(slice_str(place), ALL))
@@ -142,6 +145,12 @@ ctl_readers_find(
 				 "number, such as '$ce-order/1234'");
 		return ERR_INVALID;
 	}
+	e = built_in_await(r->store, s.index.kind, INDEX_MS, &rule);
+	if (e != ERR_OK) {
+		ctl_text_fail(0, "the index cannot be read: %s", err_text(e));
+		return e;
+	}
+	s.index.rule = rule.id;
 	e = go_back(&s, r);
 	*number = s.number;
 	buf_fini(&s.target);

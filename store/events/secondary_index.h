@@ -1,0 +1,32 @@
+/*
+ * secondary_index - KurrentDB's $idx-all, $idx-ce-CATEGORY and $idx-et-TYPE.
+ *
+ * A client reads one as $all, with its name as the only prefix of a filter on
+ * streams.  It has the events whose stream and type do not begin with $.  Its
+ * categories end at the first dash whatever $by_category says, and a name
+ * without a dash is its own category.
+ */
+#ifndef STORE_EVENTS_SECONDARY_INDEX_H
+#define STORE_EVENTS_SECONDARY_INDEX_H
+
+#include <stdbool.h>
+
+#include "store/base/slice.h"
+#include "store/events/index_name.h"
+
+#define SECONDARY_INDEX_PREFIX "$idx-"
+
+/* Whether there is one of this name. */
+bool secondary_index_exists(struct slice name);
+
+/* Whether the one of this name takes events of a stream, or of a type. */
+bool secondary_index_takes_stream(struct slice name, struct slice stream);
+bool secondary_index_takes_type(struct slice name, struct slice type);
+
+/*
+ * The index that has all its events, but for those of a stream that is named
+ * like the category; it borrows from the name.  False: there is none.
+ */
+bool secondary_index_source(struct slice name, struct index_name *);
+
+#endif

@@ -1,0 +1,105 @@
+#include "config.h"
+
+#include "store/accounts/own_event.h"
+#include "store/base/buf.h"
+#include "store/base/clock.h"
+#include "store/base/json_string.h"
+#include "store/node/run.h"
+#include "store/projections/built_in.h"
+#include "store/streams/append.h"
+#include "store/streams/index_settings.h"
+
+#define COPIED  "copied" /* a member of the event */
+#define LOOK_MS 20
+
+struct query {
+	enum index_kind kind;
+	struct buf *text;
+};
+
+static enum err
+read_query(struct txn *tx, void *arg)
+{
+	const struct query *q = arg;
+
+	return index_settings_query(tx, q->kind, q->text);
+}
+
+enum err
+built_in_query(struct store *st, enum index_kind kind, struct buf *text)
+{
+	return run_read(st, read_query, &(struct query){kind, text});
+}
+
+static enum err
+read_rule(struct txn *tx, void *arg)
+{
+	struct index_rule *rule = arg;
+
+	return index_settings_rule(tx, rule->kind, rule);
+}
+
+/* ERR_TAKEN: the newest query of the stream was set on this server. */
+static enum err
+check_copied(struct store *st, struct slice stream)
+{
+	struct json_value all;
+	struct buf data = {0};
+	enum err e = own_event_read(st, stream, &data, NULL);
+
+	if (e == ERR_OK && !buf_failed(&data) &&
+	    json_parse(&all, buf_slice(&data), NULL) &&
+	    json_member(all, COPIED).kind == JSON_NULL)
+		e = ERR_TAKEN;
+	buf_fini(&data);
+	return e == ERR_NO_STREAM ? ERR_OK : e;
+}
+
+enum err
+built_in_set_query(struct store *st, struct built_in_change *c)
+{
+	char name[INDEX_SETTINGS_NAME_SIZE];
+	struct own_event ev = {.stream = index_settings_stream(name, c->kind),
+	    .expected = EXPECT_ANY,
+	    .type = INDEX_SETTINGS_TYPE};
+	struct index_rule wanted = {.kind = c->kind}, now = wanted;
+	struct buf data = {0};
+	enum err e;
+
+	c->is_changed = false;
+	if (!index_rule_parse(&wanted, c->query, &c->why))
+		return ERR_INVALID;
+	if ((e = run_read(st, read_rule, &now)) != ERR_OK ||
+	    now.id == wanted.id)
+		return e;
+	if (c->is_copied && (e = check_copied(st, ev.stream)) != ERR_OK)
+		return e == ERR_TAKEN ? ERR_OK : e;
+	buf_add_str(&data, "{\"query\":");
+	json_quote(&data, c->query);
+	buf_add_str(&data, c->is_copied ? ",\"" COPIED "\":true}" : "}");
+	e = own_event_write_json(st, &ev, &data);
+	c->is_changed = e == ERR_OK;
+	return e;
+}
+
+static enum err
+read_complete(struct txn *tx, void *arg)
+{
+	struct index_rule *rule = arg;
+
+	return index_settings_complete(tx, rule->kind, rule);
+}
+
+enum err
+built_in_await(
+    struct store *st, enum index_kind kind, int64_t ms, struct index_rule *rule)
+{
+	int64_t until = clock_mono_ms() + ms;
+	enum err e;
+
+	rule->kind = kind;
+	while ((e = run_read(st, read_complete, rule)) == ERR_BEHIND &&
+	       clock_mono_ms() < until)
+		clock_sleep_ms(LOOK_MS);
+	return e;
+}

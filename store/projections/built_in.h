@@ -1,0 +1,44 @@
+/*
+ * built_in - the queries of the built-in projections, read and set.
+ *
+ * They are the settings of the indexes: see store/streams/index_settings.h.
+ */
+#ifndef STORE_PROJECTIONS_BUILT_IN_H
+#define STORE_PROJECTIONS_BUILT_IN_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "store/base/err.h"
+#include "store/base/slice.h"
+#include "store/events/index_rule.h"
+
+struct buf;
+struct store;
+
+/* Put the query into a buf.  Returns what run_read() does. */
+enum err built_in_query(struct store *, enum index_kind, struct buf *);
+
+struct built_in_change {
+	enum index_kind kind;
+	struct slice query;
+	bool is_copied; /* from another server: it yields to one set here */
+
+	const char *why; /* out, with ERR_INVALID: a sentence for the user */
+	bool is_changed; /* out: the indexes follow another rule now */
+};
+
+/*
+ * Set a query.  One that gives the same rule as before changes nothing.
+ * ERR_INVALID, or what own_event_write() returns.
+ */
+enum err built_in_set_query(struct store *, struct built_in_change *);
+
+/*
+ * Wait until the indexes of a kind are complete, and get their rule.
+ * ERR_BEHIND: they are not after so many milliseconds.  Else as run_read().
+ */
+enum err built_in_await(
+    struct store *, enum index_kind, int64_t ms, struct index_rule *);
+
+#endif

@@ -1,0 +1,135 @@
+#include "config.h"
+
+#include <stdio.h>
+
+#include "store/base/buf.h"
+#include "store/base/json_string.h"
+#include "store/bdb/tbl_indexes.h"
+#include "store/events/page.h"
+#include "store/streams/index_settings.h"
+#include "store/streams/stream.h"
+
+struct slice
+index_settings_stream(char out[INDEX_SETTINGS_NAME_SIZE], enum index_kind kind)
+{
+	snprintf(out, INDEX_SETTINGS_NAME_SIZE, INDEX_SETTINGS_STREAM "%s",
+	    index_rule_projection(kind));
+	return slice_str(out);
+}
+
+bool
+index_settings_are_in(struct slice stream)
+{
+	return slice_starts(name_is_meta(stream) ? name_base(stream) : stream,
+	    INDEX_SETTINGS_STREAM "$");
+}
+
+/* ERR_NO_EVENT: no event sets one. */
+static enum err
+read_query(struct txn *tx, enum index_kind kind, struct buf *query)
+{
+	char name[INDEX_SETTINGS_NAME_SIZE];
+	struct json_value all, text = {.kind = JSON_NULL};
+	struct stream s;
+	struct page *pg;
+	enum err e;
+
+	if (kind == INDEX_TYPE || kind == INDEX_STREAMS)
+		return ERR_NO_EVENT;
+	e = stream_lookup(tx, index_settings_stream(name, kind), &s);
+	if (e != ERR_OK)
+		return e == ERR_NO_STREAM || e == ERR_DELETED ? ERR_NO_EVENT
+							      : e;
+	pg = page_new();
+	e = stream_event(tx, &s, s.last, pg);
+	if (e == ERR_OK &&
+	    json_parse(&all, page_entry(pg, 0)->event.data, NULL))
+		text = json_member(all, "query");
+	if (text.kind == JSON_STRING)
+		json_unescape(query, text.text);
+	else if (e == ERR_OK)
+		e = ERR_NO_EVENT;
+	page_free(&pg);
+	return buf_failed(query) ? ERR_NO_MEMORY : e;
+}
+
+enum err
+index_settings_query(struct txn *tx, enum index_kind kind, struct buf *query)
+{
+	struct index_rule rule = {.kind = kind};
+	const char *why;
+	enum err e;
+
+	buf_reset(query);
+	if ((e = read_query(tx, kind, query)) != ERR_OK && e != ERR_NO_EVENT)
+		return e;
+	if (e == ERR_OK && index_rule_parse(&rule, buf_slice(query), &why))
+		return ERR_OK;
+	buf_reset(query);
+	buf_add_str(query, index_rule_default_query(kind));
+	return buf_failed(query) ? ERR_NO_MEMORY : ERR_OK;
+}
+
+enum err
+index_settings_rule(
+    struct txn *tx, enum index_kind kind, struct index_rule *rule)
+{
+	struct buf query = {0};
+	const char *why;
+	enum err e = read_query(tx, kind, &query);
+
+	*rule = (struct index_rule){.kind = kind};
+	if (e == ERR_OK && !buf_failed(&query))
+		index_rule_parse(rule, buf_slice(&query), &why);
+	buf_fini(&query);
+	return e == ERR_NO_EVENT ? ERR_OK : e;
+}
+
+/* The end is older than the mark, so what is written between is complete. */
+enum err
+index_settings_complete(
+    struct txn *tx, enum index_kind kind, struct index_rule *rule)
+{
+	uint64_t end, mark = 0;
+	enum err e;
+
+	if ((e = stream_end(tx, &end)) != ERR_OK ||
+	    (e = index_settings_rule(tx, kind, rule)) != ERR_OK)
+		return e;
+	e = tbl_indexes_get_mark(tx, rule, &mark);
+	if (e != ERR_OK && e != ERR_UNAVAILABLE)
+		return e;
+	return mark < end ? ERR_BEHIND : ERR_OK;
+}
+
+void
+index_settings_default(struct index_rules *all)
+{
+	enum index_kind kind;
+
+	all->n = 0;
+	for (kind = INDEX_CATEGORY; kind < INDEX_KINDS; kind++) {
+		all->marks[all->n] = 0;
+		all->rules[all->n++] = (struct index_rule){.kind = kind};
+	}
+}
+
+enum err
+index_settings_read(struct txn *tx, struct index_rules *all)
+{
+	struct index_rule *rule;
+	size_t i;
+	enum err e;
+
+	index_settings_default(all);
+	e = tbl_indexes_get_mark(tx, &all->rules[0], &all->marks[0]);
+	for (i = 0; i < INDEX_DEFAULT_RULES && e == ERR_OK; i++) {
+		all->marks[i] = all->marks[0];
+		rule = &all->rules[all->n];
+		e = index_settings_rule(tx, all->rules[i].kind, rule);
+		if (e == ERR_OK && rule->id != 0)
+			e = tbl_indexes_get_mark(
+			    tx, rule, &all->marks[all->n++]);
+	}
+	return e;
+}

@@ -1,0 +1,85 @@
+"""The queries of the built-in projections say how events are indexed."""
+
+import json
+
+import grpc
+import pytest
+
+from calls import Client, event, events_of
+from events import ADMIN, assert_refused, await_accounts, get, path
+from node import START_SECONDS, rillctl, wait_until
+from projection_calls import update
+
+
+@pytest.fixture
+def make_node(node_factory):
+    def make():
+        node = node_factory(password_cost=1)
+        await_accounts(node)
+        return node
+    return make
+
+
+def connect(node):
+    return Client(f"{node.host}:{node.port}")
+
+
+def put_query(node, name, query, headers=ADMIN):
+    return node.request("PUT", f"/projection/%24{name}/query?emit=yes", query,
+                        {"Content-Type": "application/json", **headers})
+
+
+def entries(node, index):
+    """The links or names in an index, once it is complete."""
+    wait_until(lambda: get(node, path(index)).status != 503, START_SECONDS,
+               f"{index} is built")
+    with connect(node) as client:
+        return [data.decode() for data in events_of(client.read(index))]
+
+
+def run(node, *words):
+    status, said = rillctl(node.data / "run/rill.json", *words)
+    assert status == 0, said
+
+
+def test_categories_end_at_the_last_dash_if_a_client_says_so(make_node):
+    node = make_node()
+    with connect(node) as client:
+        client.append("bank-account-1", event())
+        update(client, "$by_category", "last\r\n-", emits=1)
+        client.append("bank-account-2", event())
+        assert entries(node, "$ce-bank-account") == ["0@bank-account-1", "0@bank-account-2"]
+        assert entries(node, "$ce-bank") == []
+        assert entries(node, "$category-bank") == ["bank-account-1", "bank-account-2"]
+        listed = get(node, "/indexes/categories").json()["indexes"]
+        assert [each["name"] for each in listed] == ["bank-account"]
+        assert get(node, "/projection/%24by_category/query", headers=ADMIN).body == b"last\r\n-"
+        update(client, "$by_category", "first\r\n-")
+        assert entries(node, "$ce-bank") == ["0@bank-account-1", "0@bank-account-2"]
+
+
+def test_the_settings_are_changed_by_http_and_go_with_an_export(make_node, tmp_path):
+    old, new = make_node(), make_node()
+    with connect(old) as client:
+        client.append("a.b.1", event(metadata=b'{"trace": 7}'))
+        client.delete("a.b.1")
+        client.append("a.b.2", event())
+    for name, query in (("by_category", "."), ("stream_by_category", "first\n."),
+                        ("by_correlation_id", json.dumps({"correlationIdProperty": "trace"}))):
+        assert put_query(old, name, query).status == 200
+    run(old, "export", tmp_path / "events")
+    run(new, "import", tmp_path / "events")
+    for node in old, new:
+        assert entries(node, "$ce-a.b") == ["0@a.b.1", "0@$$a.b.1", "0@a.b.2"]
+        assert entries(node, "$category-a") == ["a.b.1", "a.b.2"]
+        assert entries(node, "$bc-7") == ["0@a.b.1"]
+        run(node, "verify")
+
+
+def test_only_administrators_set_a_query_and_only_a_valid_one(node):
+    assert put_query(node, "by_category", "last\n-", headers={}).status == 401
+    assert_refused(put_query(node, "by_correlation_id", "{}"), 400, "correlationIdProperty")
+    with connect(node) as client, pytest.raises(grpc.RpcError) as caught:
+        update(client, "$by_category", "middle\n-")
+    assert caught.value.code() == grpc.StatusCode.INVALID_ARGUMENT
+    assert '"first" or "last"' in caught.value.details()
