@@ -14,7 +14,7 @@ import tempfile
 import pytest
 
 from kept import is_alive
-from node import (BUILD, SOURCE, START_SECONDS, Node, children, program_of,
+from node import (BUILD, SOURCE, START_SECONDS, Node, children, free_port, program_of,
                   wait_until)
 from skips import machine_cannot
 
@@ -96,6 +96,21 @@ def test_the_public_address_can_be_set(run, value):
     member, = wait_until(lambda: node.request("GET", "/gossip").json().get("members"),
                          START_SECONDS, "the node lists itself")
     assert (member["externalHttpIp"], member["externalHttpPort"]) == ("rill.example", 443)
+
+
+def test_each_port_takes_the_proxy_protocol_from_whom_it_is_told(run):
+    tcp_port = free_port()
+    node = run("--proxy", "127.0.0.5", "--proxy", "::1",
+               "--tcp", str(tcp_port), "--tcp-proxy", "none")
+
+    def ask(port):
+        with socket.create_connection(("127.0.0.1", port), 60, ("127.0.0.5", 0)) as connection:
+            connection.sendall(b"PROXY TCP4 192.0.2.7 192.0.2.1 5 6\r\n"
+                               b"GET /ping HTTP/1.0\r\nHost: 127.0.0.1\r\n\r\n")
+            return connection.makefile("rb").read()
+
+    assert ask(node.port).startswith(b"HTTP/1.0 200 ")
+    assert b"takes no PROXY header" in ask(tcp_port)
 
 
 def test_it_says_which_value_of_a_repeated_option_counts(run):
