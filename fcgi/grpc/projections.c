@@ -311,7 +311,7 @@ restart_subsystem(struct request *r)
 {
 	if (call_message(r, &pb__nothing__descriptor, MOST_BYTES) == NULL)
 		return;
-	if (identity_is_admin(r->who))
+	if (identity_is_operator(r->who))
 		answer_done(r, projections_restart(r));
 	else
 		fail_with(r, ERR_DENIED);

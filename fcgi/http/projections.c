@@ -20,6 +20,7 @@
 #include "fcgi/service/projection_owner.h"
 #include "fcgi/service/projection_status.h"
 #include "fcgi/service/projections.h"
+#include "store/base/identity.h"
 #include "store/projections/projected.h"
 
 #define MAX_CONFIG 65536
@@ -199,9 +200,13 @@ print_computed(
 	struct projected_query q = {
 	    .run = projection_text(s->projection.definition, "run"),
 	    .wants_result = slice_is(r->uri.segments[2], "result")};
-	enum err e = s->is_own ? ERR_OK : add_position(r, &s->projection);
+	enum err e;
 
-	if (s->is_own || e != ERR_OK)
+	if (s->is_own)
+		return ERR_OK;
+	if ((e = projection_check_reader(r, s->projection.definition)) !=
+		ERR_OK ||
+	    (e = add_position(r, &s->projection)) != ERR_OK)
 		return e;
 	q.partition = request_query(r, "partition");
 	return projected_state(r->server->store, &q, o->buf);
@@ -229,6 +234,8 @@ print_partitions(
 		buf_add_str(o->buf, "{\"partitions\":[]}");
 		return ERR_OK;
 	}
+	if ((e = projection_check_reader(r, names.definition)) != ERR_OK)
+		return e;
 	names.prefix = request_query(r, "prefix");
 	open_list(o, "partitions");
 	e = projection_partitions(r->server->store, &names);
@@ -405,7 +412,7 @@ try_source(struct request *r)
 	struct projection_source s;
 	json_t *outcome;
 
-	if (r->who == NULL) {
+	if (!identity_is_signed_in(r->who)) {
 		fail_titled(r, ERR_DENIED, "Not authorized",
 		    "You must sign in to start a dry run; any account will "
 		    "do.");

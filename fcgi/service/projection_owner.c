@@ -4,9 +4,12 @@
 
 #include "fcgi/auth/maker.h"
 #include "fcgi/server/request.h"
+#include "fcgi/server/server.h"
 #include "fcgi/service/projection_owner.h"
 #include "store/base/identity.h"
+#include "store/node/run.h"
 #include "store/projections/projection.h"
+#include "store/streams/access_many.h"
 
 static bool
 is_transient(const json_t *definition)
@@ -26,8 +29,9 @@ is_askers(const struct request *r, const json_t *definition)
 bool
 projection_may_change(const struct request *r, const json_t *definition)
 {
-	return identity_is_admin(r->who) ||
-	       (is_transient(definition) && is_askers(r, definition));
+	if (!is_transient(definition))
+		return identity_is_operator(r->who);
+	return identity_is_admin(r->who) || is_askers(r, definition);
 }
 
 bool
@@ -35,6 +39,76 @@ projection_may_see(const struct request *r, const json_t *definition)
 {
 	return !is_transient(definition) ||
 	       projection_may_change(r, definition);
+}
+
+struct reader {
+	const struct identity *who;
+	const json_t *sources; /* as rill-projector found them; NULL: unknown */
+};
+
+typedef enum err check_f(struct txn *, const struct identity *, struct slice);
+
+static enum err
+check_each(struct txn *tx, const struct reader *reader, const char *member,
+    check_f *check)
+{
+	const json_t *names = json_object_get(reader->sources, member), *name;
+	enum err e = ERR_OK;
+	size_t i;
+
+	for (i = 0; e == ERR_OK && i < json_array_size(names); i++) {
+		name = json_array_get(names, i);
+		e = check(tx, reader->who,
+		    slice(json_string_value(name), json_string_length(name)));
+	}
+	return e;
+}
+
+/* A source that names none may have replaced one that read anything. */
+static bool
+names_its_sources(const json_t *sources)
+{
+	return !json_is_true(json_object_get(sources, "allStreams")) &&
+	       (json_array_size(json_object_get(sources, "streams")) > 0 ||
+		   json_array_size(json_object_get(sources, "categories")) > 0);
+}
+
+/* A run_body_f. */
+static enum err
+check_sources(struct txn *tx, void *arg)
+{
+	const struct reader *reader = arg;
+	enum err e;
+
+	if (!names_its_sources(reader->sources))
+		e = access_many_ordinary(tx, reader->who);
+	else if ((e = check_each(tx, reader, "streams", access_many_feed)) ==
+		 ERR_OK)
+		e = check_each(tx, reader, "categories", access_many_category);
+	return e == ERR_TOO_LARGE ? ERR_DENIED : e;
+}
+
+enum err
+projection_check_reader(const struct request *r, const json_t *definition)
+{
+	struct reader reader = {
+	    r->who, json_object_get(definition, "definition")};
+
+	if (identity_is_admin(r->who) || is_askers(r, definition))
+		return ERR_OK;
+	return run_read(r->server->store, check_sources, &reader);
+}
+
+enum err
+projection_take_over(const struct request *r, json_t *definition)
+{
+	enum err e;
+
+	if (identity_is_admin(r->who) || is_askers(r, definition))
+		return ERR_OK;
+	if ((e = projection_check_reader(r, definition)) == ERR_OK)
+		projection_set_maker(r, definition);
+	return e;
 }
 
 /* What is in a buf, which is freed. */

@@ -10,16 +10,33 @@
 
 #include <stdbool.h>
 
+#include "store/base/err.h"
+
 struct json_t; /* jansson's */
 struct request;
 
 /*
  * Whether somebody may change a projection, or see it.  Members of $admins may
- * change all, and others their own transient ones.  Everybody may see those
- * that are not transient, and those that they may change.
+ * change all, members of $ops those that are not transient, and everybody their
+ * own transient ones.  Everybody may see those that are not transient, and
+ * those that they may change.
  */
 bool projection_may_change(const struct request *, const struct json_t *);
 bool projection_may_see(const struct request *, const struct json_t *);
+
+/*
+ * Whether somebody may read what it has computed: its owner may, and whoever
+ * may read all of its sources.  ERR_DENIED, or as run_read().
+ */
+enum err projection_check_reader(const struct request *, const struct json_t *);
+
+/*
+ * Call this before its source is replaced.  Unless a member of $admins asks,
+ * the new source must not run with another's rights, nor inherit a state that
+ * its author may not read: the author becomes the owner.  Returns as
+ * projection_check_reader().
+ */
+enum err projection_take_over(const struct request *, struct json_t *);
 
 /* Note whoever asks as the maker of a definition. */
 void projection_set_maker(const struct request *, struct json_t *definition);

@@ -64,6 +64,10 @@ make_own(struct request *r, struct projection_view *s, enum index_kind kind)
 bool
 projection_fail(struct request *r, enum err e)
 {
+	if (e == ERR_DENIED)
+		return fail_because(r, e,
+		    "Reading a projection's state requires permission to read "
+		    "all the streams that it is computed from.");
 	return fail_with(r, e == ERR_NO_STREAM ? ERR_NO_PROJECTION : e);
 }
 
@@ -180,6 +184,20 @@ fill_figures(struct projection_standing *now, const json_t *definition,
 	now->cached = number_in(progress, "cached");
 }
 
+/* A fault can quote events, so it is guarded like the state. */
+static struct slice
+tell_fault(
+    const struct request *r, const struct projection *p, const json_t *progress)
+{
+	struct slice fault = fault_of(p, progress);
+
+	return fault.n == 0 ||
+		       projection_check_reader(r, p->definition) == ERR_OK
+		   ? fault
+		   : slice_str("The reason is shown to those who can read the "
+			       "projection's sources.");
+}
+
 enum err
 projection_status(struct request *r, const struct projection_view *s,
     const struct projection_telling *t)
@@ -198,7 +216,7 @@ projection_status(struct request *r, const struct projection_view *s,
 	now.status = slice_str(status_of(p, progress, runs));
 	now.reason = slice_is(now.status, "Stopped (Enabled)")
 			 ? slice_str(PROJECTOR_MISSING)
-			 : fault_of(p, progress);
+			 : tell_fault(r, p, progress);
 	now.position = projection_text(progress, "position");
 	fill_figures(&now, p->definition, progress);
 	t->tell(t->arg, &now);
@@ -316,6 +334,8 @@ projection_computed(struct request *r, struct slice name,
 	enum err e = projection_find(r, name, &s);
 
 	q->run = projection_text(s.projection.definition, "run");
+	if (e == ERR_OK && !s.is_own)
+		e = projection_check_reader(r, s.projection.definition);
 	if (e == ERR_OK && has_never_run(s.projection.definition))
 		e = ERR_NEVER_RAN;
 	if (e == ERR_OK && !s.is_own)

@@ -22,13 +22,12 @@ static bool
 refuse_right(struct request *r)
 {
 	return fail_titled(r, ERR_DENIED, "Not authorized",
-	    "Only members of $admins can do this, or, for a transient "
-	    "projection, the user who created it.");
+	    "Only members of $admins and $ops can do this, or, for a transient "
+	    "projection, the user who created it. To replace a source, you "
+	    "must "
+	    "be allowed to read the projection's state.");
 }
 
-/*
- * Even a command that does nothing to a built-in projection needs this right.
- */
 static bool
 check_admin(struct request *r)
 {
@@ -133,9 +132,9 @@ take_source(
 bool
 projections_may_make(struct request *r, enum projection_mode mode)
 {
-	return (mode == PROJECTION_TRANSIENT ? r->who != NULL
-					     : identity_is_admin(r->who)) ||
-	       refuse_right(r);
+	if (mode == PROJECTION_TRANSIENT && identity_is_signed_in(r->who))
+		return true;
+	return identity_is_operator(r->who) || refuse_right(r);
 }
 
 struct slice
@@ -260,9 +259,13 @@ make_change(json_t *definition, void *arg)
 {
 	const struct edit *c = arg;
 	json_t *config = json_object_get(definition, "config");
+	enum err e;
 
 	if (!projection_may_change(c->request, definition))
 		return ERR_DENIED;
+	if (json_object_get(c->members, "query") != NULL &&
+	    (e = projection_take_over(c->request, definition)) != ERR_OK)
+		return e;
 	if (c->must_rest &&
 	    json_is_true(json_object_get(definition, "enabled")))
 		return ERR_INVALID;
@@ -286,7 +289,7 @@ static bool
 refuse_change(struct request *r, enum err e)
 {
 	if (e == ERR_DENIED ||
-	    (e == ERR_NO_STREAM && !identity_is_admin(r->who)))
+	    (e == ERR_NO_STREAM && !identity_is_operator(r->who)))
 		refuse_right(r);
 	else if (e == ERR_INVALID)
 		fail_because(r, ERR_CONFLICT,
@@ -399,7 +402,7 @@ projections_set_source(struct request *r, struct slice name,
 	if (!read_for_change(r, name, &p))
 		return false;
 	c.members = json_object();
-	if (identity_is_admin(r->who) && emits != NULL)
+	if (identity_is_operator(r->who) && emits != NULL)
 		c.settings = json_pack("{s:b}", "emitEnabled", *emits);
 	is_done = replace_source(&c, &p, s);
 	json_decref(c.members);
@@ -412,7 +415,7 @@ bool
 projections_may_configure(struct request *r, struct slice name)
 {
 	return check_others(r, name) &&
-	       (identity_is_admin(r->who) || refuse_right(r));
+	       (identity_is_operator(r->who) || refuse_right(r));
 }
 
 bool
@@ -498,7 +501,9 @@ projections_command(
 	bool is_own = projection_is_own(name), is_done;
 	struct projection p = {.definition = NULL};
 
-	if (is_own ? !check_admin(r) : !read_for_change(r, name, &p))
+	if (is_own && !identity_is_operator(r->who))
+		return refuse_right(r);
+	if (!is_own && !read_for_change(r, name, &p))
 		return false;
 	if (c == PROJECTION_COMMANDS)
 		is_done = fail_because(r, ERR_NO_ROUTE,
@@ -561,7 +566,7 @@ projections_delete(struct request *r, struct slice name, bool with_emitted)
 		return false;
 	c.members = json_pack("{s:b, s:b}", "enabled", 0, "deleted", 1);
 	/* Other users' projections have emitted nothing. */
-	if (identity_is_admin(r->who) && with_emitted)
+	if (identity_is_operator(r->who) && with_emitted)
 		json_object_set_new(
 		    c.members, "deleteEmitted", projection_asker(r));
 	is_done = projection_find_end(r, &p, &end);

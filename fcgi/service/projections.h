@@ -1,10 +1,10 @@
 /*
  * projections - making, changing, stopping and deleting projections.
  *
- * That is for members of $admins; of a transient projection, which writes
- * nothing, for everybody who has an account.  The server's own are indexes,
- * which a command cannot stop: it changes only their status.  Their source says
- * how events are indexed.
+ * That is for members of $admins and $ops; of a transient projection, which
+ * writes nothing, for everybody who has an account.  The server's own are
+ * indexes, which a command cannot stop: it changes only their status.  Their
+ * source says how events are indexed, and only $admins change it.
  *
  * Where these return false or NULL, the request has failed: with ERR_DENIED,
  * ERR_INVALID, ERR_NO_PROJECTION, ERR_PROJECTION_EXISTS, ERR_CONFLICT,

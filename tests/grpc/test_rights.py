@@ -30,19 +30,32 @@ def status_code(node, stream, who):
     return node.request("GET", groups.group(stream, "info"), headers=who).status
 
 
-@pytest.mark.parametrize("before,after,is_written", [(["writers"], [], False), ([], ["writers"], True)])
-def test_an_append_in_parts_has_the_rights_of_its_last_part(node, client, name, before, after, is_written):
-    login, who = make_user(node, *before)
+def test_an_append_in_parts_loses_a_right_that_is_taken_away_meanwhile(node, client, name):
+    login, who = make_user(node, "writers")
     set_metadata(node, name, {"$acl": {"$w": "writers"}}, ADMIN)
     append_id = uuid.uuid4()
     with Batch(client, credentials(who)) as batch:
         batch.send(part(name, append_id=append_id, is_last=False))
-        batch.append(new_name(), event())  # so the first part has arrived
-        account_call(client, "Update", login, groups=after)
+        assert batch.append(new_name(), event()).HasField("appended")  # so the first part has arrived
+        account_call(client, "Update", login, groups=[])
         batch.send(part(None, event(), append_id=append_id))
-        answer = batch.answer()
-    assert answer.HasField("appended") if is_written else error_of(answer) == "AccessDenied"
-    assert node.request("GET", f"/streams/{name}/0").status == (200 if is_written else 404)
+        assert error_of(batch.answer()) == "AccessDenied"
+    assert node.request("GET", f"/streams/{name}/0").status == 404
+
+
+def test_a_disabled_consumer_acknowledges_nothing(node, client, name):
+    login, who = make_user(node)
+    fill(node, name, 1)
+    client.create(name, headers=SIGNED_IN)
+    with client.consume(name, headers=credentials(who)) as consumer:
+        [message] = consumer.take()
+        account_call(client, "Disable", login)
+        consumer.ack(message)
+        with pytest.raises(grpc.RpcError) as refused:
+            consumer.end()
+    assert refused.value.code() == grpc.StatusCode.UNAUTHENTICATED
+    with client.consume(name) as other:
+        assert other.take()[0].event.id == message.event.id
 
 
 def test_a_groups_acl_hides_its_status(node, client, name):
