@@ -605,14 +605,16 @@ end_call(struct request *r)
 {
 	struct consumer *c = r->duplex.state;
 	struct page *pg = page_new();
+	bool is_revoked = auth_is_revoked(r);
 	struct slice message;
 
-	while (r->protocol->receive(r, MAX_MESSAGE, &message) ==
+	while (!is_revoked &&
+	       r->protocol->receive(r, MAX_MESSAGE, &message) ==
 		   RECEIVED_MESSAGE &&
 	       decode_message(c, message, pg) == NULL)
 		continue;
 	page_free(&pg);
-	if (auth_is_revoked(r))
+	if (is_revoked)
 		forget_answers(c);
 	callers_end(r);
 	free_consumer(c);
