@@ -196,18 +196,12 @@ filter_check_indexes(const struct filter *f, const char **why)
 	       "$idx-et-TYPE.";
 	if (index.n > 0)
 		return secondary_index_exists(index) ? ERR_OK : ERR_NO_INDEX;
-	while (f->with_system && filter_next(&rest, &name)) {
-		*why = "The name of a secondary index must be the only prefix "
-		       "of the filter.";
+	*why = "The name of a secondary index must be the only prefix of the "
+	       "filter.";
+	while (f->with_system && filter_next(&rest, &name))
 		if (name.is_prefix &&
 		    slice_starts(name.text, SECONDARY_INDEX_PREFIX))
 			return ERR_INVALID;
-		*why = "The links of $ce-, $et-, $bc-, $category- and $streams "
-		       "are not in $all. Read that stream itself, or filter "
-		       "by $idx-ce-CATEGORY or $idx-et-TYPE.";
-		if (index_name_begins(name.text))
-			return ERR_INVALID;
-	}
 	return ERR_OK;
 }
 

@@ -79,8 +79,8 @@ struct slice filter_secondary_index(const struct filter *);
 
 /*
  * Whether $all can have what an expression asks for.  ERR_NO_INDEX: it names an
- * unknown secondary index.  ERR_INVALID: it names one among other streams, or
- * the links of an index.  Then *why is a sentence for the user.
+ * unknown secondary index.  ERR_INVALID: it names one among other streams.
+ * Then *why is a sentence for the user.
  */
 enum err filter_check_indexes(const struct filter *, const char **why);
 

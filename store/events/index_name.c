@@ -36,15 +36,15 @@ index_name_parse(struct slice stream, struct index_name *name)
 	return false;
 }
 
-bool
-index_name_begins(struct slice text)
+const char *
+index_name_prefix(enum index_kind kind)
 {
 	size_t i;
 
 	for (i = 0; i < PREFIXES; i++)
-		if (slice_starts(text, kinds[i].prefix))
-			return true;
-	return slice_is(text, "$streams");
+		if (kinds[i].kind == kind)
+			return kinds[i].prefix;
+	return "$streams";
 }
 
 bool

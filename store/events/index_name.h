@@ -31,8 +31,8 @@ struct index_name {
 /* It gets the default rule.  False: no index has this name. */
 bool index_name_parse(struct slice stream, struct index_name *);
 
-/* Whether a text is such a name, or all of one but its category, type or id. */
-bool index_name_begins(struct slice text);
+/* What stands before the category, type or id in the name of such an index. */
+const char *index_name_prefix(enum index_kind);
 
 /* Whether it has an entry for each stream, not for each event. */
 bool index_lists_streams(enum index_kind);

@@ -119,6 +119,7 @@ index_entry_find(struct txn *tx, const struct index_rule *rule,
 	if (!index_entry_may_be_of(ie->stream) ||
 	    !find_name(rule, ie, out->text, &name.of))
 		return ERR_NO_EVENT;
+	out->of = name.of;
 	index_key_make(&out->key, &name);
 	out->entry =
 	    (struct index_entry){ev->position, ie->stream_id, ev->number};

@@ -59,6 +59,8 @@ bool index_entry_needs_flag(struct slice stream, const struct event *);
  * ERR_NO_EVENT: it has none by this rule.  Else what txn.h names.
  */
 struct index_placing {
+	struct slice
+	    of; /* the category, type or id; in the event or the text */
 	struct index_key key;
 	struct index_entry entry;
 	struct buf *text; /* the caller's; it is written to */

@@ -6,6 +6,7 @@
 #include "store/events/page.h"
 #include "store/events/secondary_index.h"
 #include "store/streams/access.h"
+#include "store/streams/index_links.h"
 #include "store/streams/index_merge.h"
 #include "store/streams/link.h"
 #include "store/streams/source_kind.h"
@@ -18,6 +19,7 @@ struct walk {
 	const struct source *source;
 	struct view view;
 	struct index_merge indexes; /* none: all rows are looked at */
+	struct index_links *links;  /* NULL: the filter names none */
 	bool with_system;
 	struct all_row rows[ROWS];
 };
@@ -215,6 +217,11 @@ show_row(struct walk *w, const struct all_row *row)
 	struct entry *entry;
 	enum err e = find_event(w, row, &f);
 
+	if (e == ERR_NO_EVENT && w->links != NULL) {
+		w->view.not_for_all = true;
+		e = index_links_add(w->links, row, w->view.page);
+		return e == ERR_NO_EVENT ? ERR_OK : e;
+	}
 	if (e != ERR_OK)
 		return e == ERR_NO_EVENT ? ERR_OK : e;
 	if ((e = page_add(w->view.page, &entry)) != ERR_OK)
@@ -273,9 +280,12 @@ read_chosen(
 	int64_t begin = a->next;
 	enum err e = choose_indexes(&w);
 
+	if (e == ERR_OK)
+		e = index_links_new(tx, s, &w.links);
 	while (e == ERR_OK && source_walk_is_within(s, a) &&
 	       page_count(pg) < most && w.view.passed <= a->most_hidden)
 		e = walk_rows(&w, a, most);
+	index_links_free(&w.links);
 	/* The names of streams that were passed over may fill the page. */
 	if (e == ERR_TOO_LARGE && s->filter->with_system && a->next != begin)
 		e = ERR_OK;

@@ -4,6 +4,7 @@
 #include "store/base/identity.h"
 #include "store/events/page.h"
 #include "store/streams/access.h"
+#include "store/streams/index_links.h"
 #include "store/subscriptions/origin.h"
 #include "store/subscriptions/source_set.h"
 
@@ -37,6 +38,10 @@ origin_open(struct origin *o, struct txn *tx, bool with_right)
 	e = source_open(tx, s);
 	if (e == ERR_OK && with_right && s->scope == VIEW_ALL)
 		e = limit_scope(o);
+	/* A group reads them as the server does, and they name any stream. */
+	if (e == ERR_OK && s->is_all && s->scope != VIEW_ALL &&
+	    index_links_are_wanted(s->filter))
+		e = ERR_DENIED;
 	o->last = e == ERR_OK ? s->stream.last : -1;
 	s->who = identity_server();
 	s->follows_links = o->resolves_links || origin_is_index(o);

@@ -224,7 +224,8 @@ settle_late(struct handling *h)
 	e = tbl_subscriptions_get(h->tx, &h->key, &h->sub);
 	if (e != ERR_OK || h->now < h->sub.look)
 		return e;
-	e = handling_open(h, subscription_key_stream(&h->key), NULL, true);
+	e = handling_open(
+	    h, subscription_key_stream(&h->key), identity_server(), true);
 	return e == ERR_OK ? taking_settle(h) : e;
 }
 

@@ -108,10 +108,13 @@ check_link(struct slice s)
 	struct event ev = {.type = slice_str(LINK_TYPE), .data = s};
 	struct slice stream;
 	const char *why = NULL;
-	int64_t number;
+	int64_t number, lenient;
+	bool is_link = link_parse_leniently(&ev, &lenient, &stream);
 
+	assert(!is_link || stream.p + stream.n == s.p + s.n);
 	if (!link_parse(&ev, &number, &stream))
 		return;
+	assert(is_link && lenient == number);
 	assert(number >= 0 && name_check(stream, &why));
 	assert(stream.p + stream.n == s.p + s.n);
 }

@@ -5,8 +5,10 @@ import json
 import pytest
 
 from calls import event, events_of, kinds
-from events import new_name
+from events import get, new_name, path
 from group_calls import GroupClient
+from groups import MESSAGES
+from node import wait_until
 from test_groups import wanted
 from test_subscribe import SIGNED_IN, Subscription
 
@@ -146,3 +148,18 @@ def test_a_groups_acl_does_not_open_hidden_events(node, client, category):
     hide_events(client, category)
     with client.consume(None, category) as consumer:
         assert [type_of(each.event) for each in consumer.take(2)] == ["kept", TOMBSTONE]
+
+
+def test_a_deleted_event_that_times_out_is_parked(node, client, category):
+    client.create(None, category, SIGNED_IN, wanted=wanted(prefixes=[category]))
+    group = f"/subscriptions/$all/{category}"
+    headers = {"Content-Type": "application/json", **dict(SIGNED_IN)}
+    assert node.request("POST", group, json.dumps(
+        {"messageTimeoutMilliseconds": 100, "maxRetryCount": 0}), headers).status == 200
+    write(client, category, "deleted")
+    client.delete(category)
+    assert node.request("GET", f"{group}/1", headers={"Accept": MESSAGES, **headers}).json()[
+        "entries"]
+    parked = path(f"$persistentsubscription-$all::{category}-parked")
+    wait_until(lambda: get(node, parked, "application/json", headers).status == 200, 10,
+               "the message is parked")

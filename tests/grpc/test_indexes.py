@@ -163,11 +163,6 @@ def test_an_unknown_secondary_index_is_not_found(client):
     assert trailers(error)["index-name"] == "$idx-user-sales"
 
 
-@pytest.mark.parametrize("asked,sentence", [
-    ({"prefix": ["$idx-ce-a", "b"]}, "the only prefix"),
-    ({"prefix": ["$ce-order"]}, "not in $all"),
-    ({"prefix": ["order", "$et-"]}, "not in $all"),
-    ({"regex": r"^\$ce-order"}, "not in $all")])
-def test_a_filter_that_would_silently_miss_an_index_is_refused(client, asked, sentence):
-    error = refusal(client, **asked)
-    assert error.code() == CODE.INVALID_ARGUMENT and sentence in error.details()
+def test_a_secondary_index_among_other_prefixes_is_refused(client):
+    error = refusal(client, prefix=["$idx-ce-a", "b"])
+    assert error.code() == CODE.INVALID_ARGUMENT and "the only prefix" in error.details()
