@@ -8,65 +8,15 @@
 
 #include "fcgi/grpc/call.h"
 #include "fcgi/grpc/error_details.h"
+#include "fcgi/grpc/errors.h"
+#include "fcgi/grpc/record.h"
 #include "fcgi/grpc/services.h"
-#include "fcgi/grpc/value.h"
 #include "fcgi/server/request.h"
-#include "fcgi/server/server.h"
 #include "fcgi/service/append.h"
 #include "fcgi/service/pending.h"
 #include "store/base/alloc.h"
-#include "store/base/json.h"
 #include "store/events/message.h"
-#include "store/node/submit.h"
-
-static enum err
-add_event(struct new_events *b, const Pb__Record *m, struct slice metadata)
-{
-	const Pb__RecordSchema *schema = m->schema;
-	struct sent_event ev = {.id = message_text(m->id),
-	    .data = message_text(m->data),
-	    .metadata = metadata};
-	char text[GUID_TEXT_LEN + 1];
-	struct guid id;
-
-	if (ev.id.n == 0) {
-		guid_random(&id);
-		guid_print(text, &id);
-		ev.id = slice_str(text);
-	}
-	if (schema != NULL)
-		ev.type = message_text(schema->type);
-	return new_events_add_bytes(b, &ev,
-	    schema != NULL && schema->format == PB__RECORD_FORMAT__RECORD_JSON);
-}
-
-/*
- * Add a record with its properties as JSON metadata; one without an id gets
- * one.  The page is scratch memory.  Fails as new_events_add().
- */
-static enum err
-convert_record(struct new_events *b, const Pb__Record *m, struct page *pg)
-{
-	struct buf metadata = {.limit = b->max_event_bytes};
-	enum err e = ERR_OK;
-
-	if (m->n_properties > 0)
-		e = value_print_object(
-		    &metadata, m->properties, m->n_properties, pg);
-	if (e == ERR_INVALID)
-		new_events_refuse(b,
-		    "The properties of record %zu are malformed or nested too "
-		    "deeply.",
-		    b->n);
-	else if (buf_error(&metadata) == ERR_TOO_LARGE)
-		e = new_events_too_large(b);
-	else if (buf_failed(&metadata))
-		e = ERR_NO_MEMORY;
-	else
-		e = add_event(b, m, buf_slice(&metadata));
-	buf_fini(&metadata);
-	return e;
-}
+#include "store/events/page.h"
 
 static Pb__WrittenStream
 written(const struct append *a, bool is_of_session)
@@ -159,36 +109,22 @@ add_append(struct decoder *t, struct slice stream)
 	return a;
 }
 
+/* Only AppendRecords can expect a stream to be deleted or tombstoned. */
 static bool
-set_expected(struct request *r, struct append *a, int64_t expected)
+set_expected(
+    struct request *r, struct append *a, int64_t expected, bool is_check)
 {
 	a->expected = expected;
-	return expected >= EXPECT_ANY || expected == EXPECT_STREAM ||
-	       fail_because(r, ERR_INVALID,
-		   "The expected state of a stream must be an event number, "
-		   "-1 (no stream), -2 (any) or -4 (the stream exists).");
-}
-
-static bool
-add_record(struct request *r, const Pb__Record *m, struct slice stream)
-{
-	struct new_events *events = &r->pending->events;
-	enum err e = convert_record(events, m, r->page);
-	size_t i, size = m->data.len;
-
-	if (e == ERR_OK)
+	if (expected >= EXPECT_ANY || expected == EXPECT_STREAM)
 		return true;
-	for (i = 0; i < m->n_properties; i++)
-		size +=
-		    m->properties[i]->name.len + m->properties[i]->value.len;
-	if (e != ERR_TOO_LARGE || size <= events->max_event_bytes)
-		return new_events_fail(r, events, e);
-	new_events_fail(r, events, ERR_EVENT_TOO_LARGE);
-	r->failure.stream = stream;
-	r->failure.size = size;
-	r->failure.limit = events->max_event_bytes;
-	error_details_of_record(r, m);
-	return false;
+	if (is_check &&
+	    (expected == EXPECT_SOFT_DELETED || expected == EXPECT_TOMBSTONED))
+		return true;
+	return fail_format(r, ERR_INVALID,
+	    "The expected state of a stream must be an event number, -1 (no "
+	    "stream), -2 (any)%s.",
+	    is_check ? ", -4 (it exists), -5 (deleted) or -6 (tombstoned)"
+		     : " or -4 (it exists)");
 }
 
 /* AppendSession: a stream, with its records. */
@@ -206,14 +142,14 @@ decode_session(struct decoder *t)
 		return refuse_malformed(r);
 	if ((a = add_append(t, message_text(m->stream))) == NULL ||
 	    (m->is_expecting_case != 0 &&
-		!set_expected(r, &a->append, m->expected)))
+		!set_expected(r, &a->append, m->expected, false)))
 		return false;
 	for (i = 0; i < m->n_records; i++) {
 		record = message_read(&pb__record__descriptor,
 		    message_text(m->records[i]), r->page);
 		if (record == NULL)
 			return refuse_malformed(r);
-		if (!add_record(r, record, a->append.stream))
+		if (!record_add(r, record, a->append.stream))
 			return false;
 	}
 	a->append.n = m->n_records;
@@ -276,7 +212,8 @@ read_mentions(
 			return refuse_malformed(r);
 		all[i].i = i;
 		all[i].stream = message_text(record->stream);
-		if (!add_record(r, record, all[i].stream))
+		if (!append_check_list_name(r, all[i].stream) ||
+		    !record_add(r, record, all[i].stream))
 			return false;
 	}
 	for (all += i, i = 0; i < m->n_checks; i++) {
@@ -293,14 +230,30 @@ read_mentions(
 	return true;
 }
 
+/*
+ * An array that lasts until the call is decoded, and counts against its budget.
+ * NULL: the request has failed.
+ */
+static void *
+new_array(struct request *r, size_t n, size_t size)
+{
+	void *array;
+	enum err e = page_alloc(r->page, (n + 1) * size, &array);
+
+	if (e == ERR_OK)
+		return memset(array, 0, (n + 1) * size);
+	fail_with(r, e);
+	return NULL;
+}
+
 /* Make one append for each stream, and sort the events to match. */
 static bool
 make_appends(struct decoder *t, const struct mention *all, size_t n)
 {
 	struct new_events *b = &t->r->pending->events;
-	struct new_event *sorted = xcalloc(b->size, sizeof(*sorted));
+	struct new_event *sorted = new_array(t->r, b->n, sizeof(*sorted));
 	struct recorded_append *a = NULL;
-	bool may = true;
+	bool may = sorted != NULL;
 	size_t i, k = 0, nrecords = b->n;
 
 	for (i = 0; i < n && may; i++) {
@@ -316,13 +269,26 @@ make_appends(struct decoder *t, const struct mention *all, size_t n)
 			    "Two checks name the same stream.");
 		} else {
 			a->check = all[i].i - nrecords;
-			may = set_expected(t->r, &a->append, all[i].expected);
+			may = set_expected(
+			    t->r, &a->append, all[i].expected, true);
 		}
 	}
 	if (may && k > 0)
 		memcpy(b->events, sorted, k * sizeof(*sorted));
-	free(sorted);
 	return may;
+}
+
+/* A stream without a check counts as if one for any state followed the last. */
+static void
+number_unchecked(struct append *a, size_t nchecks)
+{
+	struct recorded_append *recorded;
+
+	for (; a != NULL; a = a->next) {
+		recorded = (struct recorded_append *)a;
+		if (recorded->check == RECORDED_UNCHECKED)
+			recorded->check = nchecks++;
+	}
 }
 
 /* AppendRecords: all in one message. */
@@ -333,7 +299,6 @@ decode_records(struct decoder *t)
 	const Pb__RecordsRequest *m = message_read(
 	    &pb__records_request__descriptor, buf_slice(&r->body), r->page);
 	struct mention *all;
-	bool is_decoded;
 	size_t n;
 
 	if (m == NULL)
@@ -344,14 +309,14 @@ decode_records(struct decoder *t)
 	if (m->n_checks > NEW_EVENTS_MAX_STREAMS)
 		return refuse_too_many(r, "checks");
 	n = m->n_records + m->n_checks;
-	all = xcalloc(n + 1, sizeof(*all));
-	is_decoded = read_mentions(r, m, all);
-	if (is_decoded) {
-		sort_mentions(all, n);
-		is_decoded = make_appends(t, all, n);
-	}
-	free(all);
-	return is_decoded;
+	all = new_array(r, n, sizeof(*all));
+	if (all == NULL || !read_mentions(r, m, all))
+		return false;
+	sort_mentions(all, n);
+	if (!make_appends(t, all, n))
+		return false;
+	number_unchecked(r->pending->list.appends, m->n_checks);
+	return true;
 }
 
 static bool
@@ -366,11 +331,18 @@ read_messages(struct request *r, decode_f *decode)
 		if (!decode(&t))
 			return false;
 	}
-	if (got == RECEIVED_FAILURE)
+	if (got == RECEIVED_FAILURE && r->failure.err == ERR_APPEND_TOO_LARGE)
 		error_details_of_call(r);
-	return got == RECEIVED_END &&
-	       (r->pending->events.n > 0 ||
-		   fail_because(r, ERR_INVALID, "There are no records."));
+	if (got != RECEIVED_END)
+		return false;
+	if (t.n == 0 && decode == decode_session) {
+		fail_because(
+		    r, ERR_EMPTY_SESSION, "The session has no appends.");
+		grpc_report_details(r, NULL);
+		return false;
+	}
+	return r->pending->events.n > 0 ||
+	       fail_because(r, ERR_INVALID, "There are no records.");
 }
 
 /* The events are in the order of the appends, so each gets the next n. */
@@ -412,41 +384,17 @@ answer_list(struct request *r, enum err e, bool is_session)
 	if (e == ERR_OK) {
 		append_await_replica(r, a);
 		print_response(&r->reply.body, a, is_session);
+	} else if (!is_session &&
+		   (e == ERR_WRONG_VERSION || e == ERR_DELETED)) {
+		error_details_of_checks(r, a);
 	} else if ((a = append_fail_list(r, a, e)) != NULL) {
 		error_details_of_append(r, a);
 	}
 }
 
-/*
- * A check for "any" or "no stream" holds forever on a hard-deleted stream,
- * though the store refuses it.  Remove those checks.  True: there were any.
- */
-static bool
-drop_tombstones(struct request *r)
-{
-	struct append **at = &r->pending->list.appends, *a;
-	bool are_any = false;
-
-	while ((a = *at) != NULL) {
-		if (a->kind != APPEND_CONDITION || a->outcome != ERR_DELETED ||
-		    (a->expected != EXPECT_NO_STREAM &&
-			a->expected != EXPECT_ANY)) {
-			at = &a->next;
-			continue;
-		}
-		*at = a->next;
-		free(a);
-		are_any = true;
-	}
-	r->pending->change.appends = r->pending->list.appends;
-	return are_any;
-}
-
 static void
 answer_records(struct request *r, enum err e)
 {
-	if ((e == ERR_DELETED || e == ERR_WRONG_VERSION) && drop_tombstones(r))
-		e = submit_change(r->server->store, &r->pending->change);
 	answer_list(r, e, false);
 }
 

@@ -16,7 +16,7 @@
  * What clients take the server for: they ask it for what that version can do,
  * unless it says otherwise below.
  */
-#define SERVER_VERSION "25.0.0"
+#define SERVER_VERSION "26.1.0"
 
 #define STREAMS "/event_store.client.streams.streams/"
 #define GROUPS                                          \

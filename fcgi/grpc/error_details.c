@@ -1,89 +1,192 @@
 #include "config.h"
 
+#include <inttypes.h>
+#include <stdlib.h>
+
 #include "fcgi/grpc/error_details.h"
 #include "fcgi/grpc/errors.h"
 #include "fcgi/server/request.h"
+#include "store/base/alloc.h"
 #include "store/events/message.h"
 
-/* States of streams that no append expects. */
-#define STATE_DELETED    (-5)
-#define STATE_TOMBSTONED (-6)
-
 /*
- * Clients accept only a few thousand bytes of trailers, so violations are
- * listed until their stream names have this many.
+ * Bytes of violations, before Base64.  Most clients fail a call whose trailers
+ * exceed 8 KiB.  Some take more, but HAProxy passes no more than 16 KiB.
  */
-#define MOST_NAMES      1500
-#define MOST_VIOLATIONS 50
+#define USUAL_ROOM 4500
+#define LARGE_ROOM 10000
 
-/* The stream's state, as clients number it. */
+#define ITEM_HEAD 3 /* bytes in front of each violation: a tag and a length */
+
+static bool
+is_client(const struct request *r, const char *user_agent)
+{
+	return slice_starts(request_header(r, HEADER_USER_AGENT), user_agent);
+}
+
+static size_t
+room_of_client(const struct request *r)
+{
+	return is_client(r, "grpc-dotnet") || is_client(r, "grpc-go") ||
+		       is_client(r, "grpc-node")
+		   ? LARGE_ROOM
+		   : USUAL_ROOM;
+}
+
+/* The stream's state, in the numbers by which one is expected. */
 static int64_t
 state_of(const struct append *a)
 {
-	if (a->outcome != ERR_DELETED)
-		return a->current;
-	return a->expected == EXPECT_STREAM ? STATE_DELETED : STATE_TOMBSTONED;
+	if (a->finds_soft_deleted)
+		return EXPECT_SOFT_DELETED;
+	return a->outcome == ERR_DELETED ? EXPECT_TOMBSTONED : a->current;
 }
 
 static Pb__ConflictDetails
-conflict_of(const struct append *a)
+conflict_of(const struct append *a, int64_t actual)
 {
 	Pb__ConflictDetails d = PB__CONFLICT_DETAILS__INIT;
 
 	d.stream = message_bytes(a->stream);
 	d.expected = a->expected;
-	d.actual = state_of(a);
+	d.actual = actual;
 	return d;
 }
 
-static bool
-is_checked(const struct append *a)
-{
-	return ((const struct recorded_append *)a)->check != RECORDED_UNCHECKED;
-}
-
-/* Name the checks that were not met. */
-static void
-report_violations(struct request *r, const struct append *a)
-{
-	Pb__ViolationDetails m = PB__VIOLATION_DETAILS__INIT;
-	Pb__Violation all[MOST_VIOLATIONS], *list[MOST_VIOLATIONS];
-	Pb__ConflictDetails streams[MOST_VIOLATIONS];
-	size_t bytes = 0, i = 0;
-
-	for (; a != NULL && i < MOST_VIOLATIONS && bytes <= MOST_NAMES;
-	     a = a->next) {
-		if (a->outcome == ERR_OK || !is_checked(a))
-			continue;
-		streams[i] = conflict_of(a);
-		all[i] = (Pb__Violation)PB__VIOLATION__INIT;
-		all[i].check =
-		    (int32_t)((const struct recorded_append *)a)->check;
-		all[i].type_case = PB__VIOLATION__TYPE_STREAM;
-		all[i].stream = &streams[i];
-		list[i] = &all[i];
-		bytes += a->stream.n;
-		i++;
-	}
-	m.violations = list;
-	m.n_violations = i;
-	r->failure.err = ERR_CHECK_FAILED;
-	grpc_report_details(r, &m.base);
-}
-
+/* A session calls any deleted stream tombstoned, as KurrentDB's does. */
 void
 error_details_of_append(struct request *r, const struct append *a)
 {
 	Pb__StreamDetails stream = PB__STREAM_DETAILS__INIT;
-	Pb__ConflictDetails conflict = conflict_of(a);
-	enum err e = r->failure.err;
+	Pb__ConflictDetails conflict = conflict_of(a, a->current);
 
+	if (r->failure.err == ERR_SOFT_DELETED)
+		r->failure.err = ERR_DELETED;
 	stream.stream = conflict.stream;
-	if (e != ERR_STREAM_TWICE && e != ERR_DUPLICATE_EVENT && is_checked(a))
-		report_violations(r, a);
-	else
-		grpc_report_details(
-		    r, e == ERR_WRONG_VERSION ? &conflict.base : &stream.base);
+	grpc_report_details(r, r->failure.err == ERR_WRONG_VERSION
+				   ? &conflict.base
+				   : &stream.base);
+}
+
+/* A violation, with the parts of its message. */
+struct violation {
+	const struct recorded_append *of;
+	Pb__Violation message;
+	Pb__ConflictDetails stream;
+};
+
+static int
+compare_checks(const void *a, const void *b)
+{
+	const struct violation *x = a, *y = b;
+
+	return (x->of->check > y->of->check) - (x->of->check < y->of->check);
+}
+
+/* The appends that were refused, by their index.  The caller frees them. */
+static struct violation *
+find_violations(const struct append *first, size_t *n)
+{
+	const struct append *a;
+	struct violation *all;
+
+	for (*n = 0, a = first; a != NULL; a = a->next)
+		*n += a->outcome != ERR_OK;
+	all = xcalloc(*n + 1, sizeof(*all));
+	for (*n = 0, a = first; a != NULL; a = a->next)
+		if (a->outcome != ERR_OK)
+			all[(*n)++].of = (const struct recorded_append *)a;
+	qsort(all, *n, sizeof(*all), compare_checks);
+	return all;
+}
+
+/*
+ * Java's client knows no deleted states: given one, it never completes the
+ * call.  It is told that there is no stream.
+ */
+static Pb__Violation *
+set_violation(struct violation *v, const struct request *r)
+{
+	int64_t actual = state_of(&v->of->append);
+
+	if (actual < EXPECT_NO_STREAM && is_client(r, "grpc-java"))
+		actual = EXPECT_NO_STREAM;
+	v->stream = conflict_of(&v->of->append, actual);
+	v->message = (Pb__Violation)PB__VIOLATION__INIT;
+	v->message.check = (int32_t)v->of->check;
+	v->message.type_case = PB__VIOLATION__TYPE_STREAM;
+	v->message.stream = &v->stream;
+	return &v->message;
+}
+
+static void
+print_state(struct buf *b, int64_t state)
+{
+	switch (state) {
+	case EXPECT_NO_STREAM:
+		buf_add_str(b, "absent");
+		break;
+	case EXPECT_ANY:
+		buf_add_str(b, "writable");
+		break;
+	case EXPECT_STREAM:
+		buf_add_str(b, "present");
+		break;
+	case EXPECT_SOFT_DELETED:
+		buf_add_str(b, "deleted");
+		break;
+	case EXPECT_TOMBSTONED:
+		buf_add_str(b, "tombstoned");
+		break;
+	default:
+		buf_printf(b, "at revision %" PRId64, state);
+	}
+}
+
+static void
+explain_violation(struct buf *b, const struct append *a)
+{
+	buf_add_str(b, "Stream ");
+	buf_add_slice(b, a->stream);
+	if (a->known > 0) {
+		buf_add_str(b, " already has some of the request's records.");
+		return;
+	}
+	buf_add_str(b, " is ");
+	print_state(b, state_of(a));
+	buf_add_str(b, ", but must be ");
+	print_state(b, state_of(a) == EXPECT_TOMBSTONED && a->n > 0
+			   ? EXPECT_ANY
+			   : a->expected);
+	buf_add_char(b, '.');
+}
+
+void
+error_details_of_checks(struct request *r, const struct append *first)
+{
+	Pb__ViolationDetails m = PB__VIOLATION_DETAILS__INIT;
+	struct buf *why = &r->failure.sentence;
+	size_t n, used, i;
+	struct violation *all = find_violations(first, &n);
+
+	fail_titled(r, ERR_CHECK_FAILED, "A consistency check failed", NULL);
+	if (n > 0)
+		explain_violation(why, &all[0].of->append);
+	used = 4 * why->n; /* it is sent twice, once of them escaped */
+	m.violations = xcalloc(n + 1, sizeof(*m.violations));
+	for (i = 0; i < n && (i == 0 || used < room_of_client(r)); i++) {
+		m.violations[m.n_violations++] = set_violation(&all[i], r);
+		used +=
+		    protobuf_c_message_get_packed_size(&all[i].message.base) +
+		    ITEM_HEAD;
+	}
+	if (n > 1)
+		buf_printf(why, " In all, %zu checks failed.", n);
+	if (i < n)
+		buf_printf(why, " Only the first %zu fit into the details.", i);
+	grpc_report_details(r, &m.base);
+	free(m.violations);
+	free(all);
 }
 
 static int32_t

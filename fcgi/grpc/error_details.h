@@ -23,7 +23,14 @@ struct recorded_append {
 /* For the append that append_fail_list() returned. */
 void error_details_of_append(struct request *, const struct append *);
 
-/* For ERR_EVENT_TOO_LARGE; and for any failure to read the call. */
+/*
+ * Fail an AppendRecords whose streams are not as expected.  Its appends, all
+ * with an index, are listed in that order, as far as the client's limit on
+ * trailers allows; the message says if some are left out.
+ */
+void error_details_of_checks(struct request *, const struct append *first);
+
+/* For ERR_EVENT_TOO_LARGE; and for ERR_APPEND_TOO_LARGE. */
 void error_details_of_record(struct request *, const Pb__Record *);
 void error_details_of_call(struct request *);
 

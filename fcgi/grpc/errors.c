@@ -1,39 +1,16 @@
 #include "config.h"
 
 #include <inttypes.h>
-#include <nettle/base64.h>
-#include <stdio.h>
 
 #include "fcgi/grpc/errors.h"
+#include "fcgi/grpc/status_details.h"
 #include "fcgi/server/request.h"
 #include "fcgi/service/members.h"
-#include "protocol/records.pb-c.h"
-#include "store/events/message.h"
-
-enum code {
-	CANCELLED = 1,
-	UNKNOWN = 2,
-	INVALID_ARGUMENT = 3,
-	DEADLINE_EXCEEDED = 4,
-	NOT_FOUND = 5,
-	ALREADY_EXISTS = 6,
-	PERMISSION_DENIED = 7,
-	RESOURCE_EXHAUSTED = 8,
-	FAILED_PRECONDITION = 9,
-	ABORTED = 10,
-	OUT_OF_RANGE = 11,
-	UNIMPLEMENTED = 12,
-	INTERNAL = 13,
-	UNAVAILABLE = 14,
-	UNAUTHENTICATED = 16
-};
 
 #define INSECURE_HINT                                                         \
 	" You are not signed in: most clients send no password without TLS. " \
 	"For development, rill --insecure (make run INSECURE=1) gives "       \
 	"everyone full access."
-
-#define V2_DOMAIN "kurrentdb.protocol.v2.streams"
 
 /*
  * Clients retry a batched append that timed out, which is safe for all these.
@@ -42,14 +19,14 @@ enum code {
 
 /* An error that is not listed is INTERNAL, and UNKNOWN in a batch. */
 static const struct grpc_error {
-	enum code code;
+	enum grpc_code code;
 	const char *exception;
 	const char *sentence; /* Python's client looks for it */
 	struct grpc_batch_error batch;
 	struct {
-		enum code code;
-		const char *reason, *type;
-	} v2;
+		enum grpc_code code;
+		const char *reason, *type; /* see struct status_reason */
+	} v2;                              /* where it differs */
 } errors[ERR_COUNT] = {
     [ERR_INVALID] = {INVALID_ARGUMENT,
 	.batch = {INVALID_ARGUMENT, "BadRequest"}},
@@ -68,8 +45,8 @@ static const struct grpc_error {
 	.batch = {PERMISSION_DENIED, "AccessDenied"}},
 
     [ERR_REDIRECT] = {NOT_FOUND, "not-leader",
-	.sentence = "Leader info available"},
-    [ERR_NOT_ACKED] = {ABORTED, BATCH_TIMEOUT},
+	.sentence = "Leader info available", .v2 = {FAILED_PRECONDITION}},
+    [ERR_NOT_ACKED] = {ABORTED, BATCH_TIMEOUT, .v2 = {DEADLINE_EXCEEDED}},
     [ERR_NO_MASTER] = {UNAVAILABLE, BATCH_TIMEOUT},
     [ERR_UNAVAILABLE] = {UNAVAILABLE, BATCH_TIMEOUT},
     [ERR_BUSY] = {UNAVAILABLE, BATCH_TIMEOUT},
@@ -86,8 +63,8 @@ static const struct grpc_error {
     [ERR_DELETED] = {FAILED_PRECONDITION, "stream-deleted",
 	"The stream is deleted.", {NOT_FOUND, "StreamDeleted"},
 	{FAILED_PRECONDITION, "STREAM_TOMBSTONED", "StreamTombstoned"}},
-    [ERR_SOFT_DELETED] = {.v2 = {FAILED_PRECONDITION, "STREAM_DELETED",
-			      "StreamDeleted"}},
+    [ERR_EMPTY_SESSION] = {.v2 = {FAILED_PRECONDITION,
+			       "APPEND_SESSION_NO_REQUESTS"}},
     [ERR_WRONG_VERSION] = {FAILED_PRECONDITION, "wrong-expected-version", NULL,
 	{ALREADY_EXISTS, "WrongExpectedVersion"},
 	{FAILED_PRECONDITION, "STREAM_REVISION_CONFLICT",
@@ -220,7 +197,7 @@ grpc_print_message(struct buf *b, const struct request *r)
 
 /* Start the trailers, in place of all messages that have not been sent. */
 static struct buf *
-add_status(struct request *r, enum code code, const struct buf *message)
+add_status(struct request *r, enum grpc_code code, const struct buf *message)
 {
 	struct buf *b = &r->reply.trailers;
 
@@ -228,94 +205,65 @@ add_status(struct request *r, enum code code, const struct buf *message)
 	buf_reset(&r->reply.body);
 	buf_reset(b);
 	buf_add_str(b, "grpc-status: ");
-	buf_add_int(b, code != 0 ? code : INTERNAL);
+	buf_add_int(b, code);
 	buf_add_str(b, "\r\ngrpc-message: ");
 	add_escaped(b, buf_slice(message), true);
 	buf_add_str(b, "\r\n");
 	return b;
 }
 
+static enum grpc_code
+code_of(const struct grpc_error *e, bool is_v2)
+{
+	if (is_v2 && e->v2.code != 0)
+		return e->v2.code;
+	return e->code != 0 ? e->code : INTERNAL;
+}
+
+/*
+ * A failed sign-in has no details, as in KurrentDB.  Python's client would not
+ * recognize it with them.
+ */
 void
 grpc_report(struct request *r)
 {
 	const struct grpc_error *e = &errors[r->failure.err];
 	struct buf message = {0}, *b;
+	struct status_details status;
+	bool is_v2;
 
 	if (r->failure.err == ERR_OK || r->failure.is_reported)
 		return;
+	is_v2 = status_details_are_due(r) && e->code != UNAUTHENTICATED;
 	grpc_print_message(&message, r);
 	if (r->failure.err == ERR_DENIED && r->who == NULL)
 		buf_add_str(&message, INSECURE_HINT);
-	b = add_status(r, e->code, &message);
+	status =
+	    (struct status_details){code_of(e, is_v2), buf_slice(&message)};
+	b = add_status(r, status.code, &message);
 	if (e->exception != NULL)
 		add_trailer(b, "exception", slice_str(e->exception));
 	add_facts(r, b);
+	if (is_v2)
+		status_details_add_common(b, status, r);
 	buf_fini_part(&message, b);
-}
-
-static Pb__Any
-pack_any(const char *type, const ProtobufCMessage *m, struct buf *room)
-{
-	Pb__Any any = PB__ANY__INIT;
-
-	message_add_bare(room, m);
-	any.type_url = (char *)(uintptr_t)type;
-	any.value = message_bytes(buf_slice(room));
-	return any;
-}
-
-/*
- * A google.rpc.Status.  Some clients read only its first detail and others only
- * the last; Python's compares its message with grpc-message.
- */
-static void
-pack_status(struct buf *to, const struct grpc_error *e, struct slice message,
-    const ProtobufCMessage *details)
-{
-	Pb__ErrorStatus status = PB__ERROR_STATUS__INIT;
-	Pb__ErrorInfo info = PB__ERROR_INFO__INIT;
-	struct buf first = {0}, last = {0};
-	Pb__Any all[2], *list[] = {&all[0], &all[1]};
-	char type[128];
-
-	snprintf(type, sizeof(type),
-	    "type.googleapis.com/" V2_DOMAIN ".errors.%sErrorDetails",
-	    e->v2.type);
-	info.reason = (char *)(uintptr_t)e->v2.reason;
-	info.domain = (char *)(uintptr_t)V2_DOMAIN;
-	all[0] = pack_any(
-	    "type.googleapis.com/google.rpc.ErrorInfo", &info.base, &first);
-	all[1] = pack_any(type, details, &last);
-	status.code = (int32_t)e->v2.code;
-	status.message = message_bytes(message);
-	status.details = list;
-	status.n_details = 2;
-	message_add_bare(to, &status.base);
-	buf_fini_part(&first, to);
-	buf_fini_part(&last, to);
 }
 
 void
 grpc_report_details(struct request *r, const ProtobufCMessage *details)
 {
 	const struct grpc_error *e = &errors[r->failure.err];
-	struct buf message = {0}, status = {0}, *b;
-	char *to;
+	struct buf message = {0}, *b;
 
-	if (e->v2.type == NULL) {
+	if (e->v2.reason == NULL) {
 		grpc_report(r);
 		return;
 	}
 	failure_print(
 	    &message, r->failure.title, buf_slice(&r->failure.sentence));
-	pack_status(&status, e, buf_slice(&message), details);
 	b = add_status(r, e->v2.code, &message);
-	buf_add_str(b, "grpc-status-details-bin: ");
-	if ((to = buf_room(b, BASE64_ENCODE_RAW_LENGTH(status.n))) != NULL) {
-		base64_encode_raw(to, status.n, (const uint8_t *)status.p);
-		buf_end(b, to + (status.n * 8 + 5) / 6); /* without padding */
-	}
-	buf_add_str(b, "\r\n");
+	status_details_add(b,
+	    (struct status_details){e->v2.code, buf_slice(&message)},
+	    (struct status_reason){e->v2.reason, e->v2.type}, details);
 	buf_fini_part(&message, b);
-	buf_fini_part(&status, b);
 }

@@ -25,7 +25,8 @@ void grpc_report(struct request *);
 
 /*
  * The same for a call of protocol v2, with the details that belong to the
- * error.  They are ignored for an error that has none.
+ * error.  They are ignored for an error that the streams service does not
+ * define, and NULL for one that it defines without any.
  */
 void grpc_report_details(struct request *, const ProtobufCMessage *details);
 

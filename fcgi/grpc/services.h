@@ -23,7 +23,7 @@ struct grpc_method {
 
 /* All tables.  The first two hold the duplex calls. */
 #define GRPC_DUPLEX_SERVICES 2
-#define GRPC_SERVICES        11
+#define GRPC_SERVICES        12
 extern const struct grpc_method *const grpc_services[GRPC_SERVICES];
 
 /*

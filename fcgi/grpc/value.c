@@ -46,6 +46,14 @@ print_number(struct buf *b, double number)
 }
 
 static enum err
+print_member(struct printing *p, const Pb__Property *member)
+{
+	json_quote(p->json, message_text(member->name));
+	buf_add_char(p->json, ':');
+	return print_value(p, message_text(member->value));
+}
+
+static enum err
 print_members(struct printing *p, Pb__Property *const *members, size_t n)
 {
 	enum err e = ERR_OK;
@@ -55,9 +63,7 @@ print_members(struct printing *p, Pb__Property *const *members, size_t n)
 	for (i = 0; i < n && e == ERR_OK; i++) {
 		if (i > 0)
 			buf_add_char(p->json, ',');
-		json_quote(p->json, message_text(members[i]->name));
-		buf_add_char(p->json, ':');
-		e = print_value(p, message_text(members[i]->value));
+		e = print_member(p, members[i]);
 	}
 	buf_add_char(p->json, '}');
 	return e;
@@ -142,6 +148,14 @@ value_print_object(struct buf *json, Pb__Property *const *properties, size_t n,
 	struct printing p = {json, pg, 1};
 
 	return print_members(&p, properties, n);
+}
+
+enum err
+value_print_member(struct buf *json, const Pb__Property *m, struct page *pg)
+{
+	struct printing p = {json, pg, 1};
+
+	return print_member(&p, m);
 }
 
 /* Repeated members of a message may be added one after the other. */

@@ -22,6 +22,10 @@ struct page;
 enum err value_print_object(
     struct buf *json, Pb__Property *const *, size_t n, struct page *);
 
+/* The same for one member of such an object, without braces or comma. */
+enum err value_print_member(
+    struct buf *json, const Pb__Property *, struct page *);
+
 /* Add what json_parse() found, as the bytes of a Value. */
 void value_add(struct buf *, struct json_value);
 

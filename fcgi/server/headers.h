@@ -45,6 +45,7 @@ enum request_header {
 	HEADER_REQUEST_ID,
 	HEADER_REQUIRES_LEADER, /* of gRPC clients */
 	HEADER_REQUESTED_WITH,
+	HEADER_USER_AGENT,
 	HEADER_METHOD, /* not a header on the wire, and the next ones */
 	HEADER_URI,
 	HEADER_SCHEME,

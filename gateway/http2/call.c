@@ -6,6 +6,7 @@
 #include "gateway/http2/call.h"
 #include "gateway/http2/errors.h"
 #include "gateway/http2/session.h"
+#include "gateway/http2/status_details.h"
 #include "gateway/http2/web_ui.h"
 #include "store/base/alloc.h"
 #include "store/base/be.h"
@@ -203,11 +204,15 @@ forget_request(struct call *c)
 	buf_fini(&c->body);
 }
 
+/* A client's own deadline has no details, whichever side notices it first. */
 static void
-add_grpc_status(struct buf *lines, const struct failure *f)
+add_grpc_status(
+    const struct call *c, struct buf *lines, const struct failure *f)
 {
 	buf_printf(lines, "grpc-status: %d\ngrpc-message: %s\n", f->grpc_status,
 	    f->sentence);
+	if (c->request.wants_details && f != &failures[TOO_LATE])
+		status_details_add_line(lines, f->grpc_status, f->sentence);
 }
 
 /* As if a worker had answered so. */
@@ -221,7 +226,7 @@ answer_with_failure(struct call *c, const struct failure *f)
 	c->response = (struct cgi_response){.part = CGI_BODY, .status = 200};
 	if (c->request.is_grpc) {
 		buf_add_str(head, "content-type: application/grpc\n");
-		add_grpc_status(head, f);
+		add_grpc_status(c, head, f);
 		return;
 	}
 	c->response.status = f->http_status;
@@ -257,7 +262,7 @@ end_call(struct call *c, enum cause cause)
 	if (c->request.is_grpc && response_drop_part(c) &&
 	    (c->has_begun || c->out.come > 0)) {
 		buf_reset(&c->response.trailers);
-		add_grpc_status(&c->response.trailers, f);
+		add_grpc_status(c, &c->response.trailers, f);
 	} else if (!c->has_begun) {
 		answer_with_failure(c, f);
 	} else {

@@ -40,6 +40,11 @@ read_number(struct slice s, size_t digits)
 static const char *const two_way[] = {
     "/event_store.client.streams.Streams/BatchAppend",
     "/event_store.client.persistent_subscriptions.PersistentSubscriptions/Read",
+    "/kurrent.client.redaction.Redaction/GetEventPositions",
+    "/kurrent.client.redaction.Redaction/SwitchChunks",
+    "/arrow.flight.protocol.FlightService/Handshake",
+    "/arrow.flight.protocol.FlightService/DoExchange",
+    "/arrow.flight.protocol.FlightService/DoPut",
     "/grpc.reflection.v1.ServerReflection/ServerReflectionInfo",
     "/grpc.reflection.v1alpha.ServerReflection/ServerReflectionInfo",
 };
@@ -51,6 +56,8 @@ take_path(struct request *r, struct slice path)
 
 	r->has_path = true;
 	r->is_for_gateway = slice_is(path, "/gateway/metrics");
+	r->wants_details = slice_starts(
+	    path, "/kurrentdb.protocol.v2.streams.StreamsService/Append");
 	for (i = 0; i < COUNT(two_way); i++)
 		if (slice_is(path, two_way[i]))
 			r->is_two_way = true;

@@ -63,8 +63,9 @@ struct conf {
 	struct address_list trusted_proxies;
 	enum conf_sign_in sign_in; /* "optional", the default, or "required" */
 	enum conf_permissions
-	    permissions;   /* "rill", the default, or "kurrentdb" */
-	bool stats_public; /* "stats" is "all", the default, not "ops" */
+	    permissions;     /* "rill", the default, or "kurrentdb" */
+	bool stats_public;   /* "stats" is "all", the default, not "ops" */
+	bool strict_schemas; /* KurrentDB's rules for records; false */
 	struct conf_cluster *cluster; /* NULL: a lone node */
 };
 

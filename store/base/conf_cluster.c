@@ -56,14 +56,6 @@ read_seeds(void *section, const struct conf_member *m, struct json_value v)
 }
 
 static bool
-read_votes(void *field, const struct conf_member *m, struct json_value v)
-{
-	(void)m;
-	*(bool *)field = slice_is(v.text, "true");
-	return v.kind == JSON_BOOL;
-}
-
-static bool
 is_absolute(const char *path)
 {
 	return path[0] == '/';
@@ -93,7 +85,7 @@ static const struct conf_member members[] = {
 	.fits = conf_is_address,
 	.must = "an array of 1 to 9 addresses, as in [\"rill.example:7001\"]"},
     {FIELD(size), .read = conf_read_unsigned, .min = 1, .max = CONF_MAX_NODES},
-    {FIELD(votes), .read = read_votes, .must = "true or false"},
+    {FIELD(votes), .read = conf_read_bool, .must = "true or false"},
     {FIELD(priority), .read = conf_read_int, .min = INT32_MIN,
 	.max = INT32_MAX},
     {FIELD(secret_file), PATH},

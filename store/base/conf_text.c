@@ -194,6 +194,14 @@ conf_read_size(void *field, const struct conf_member *m, struct json_value v)
 }
 
 bool
+conf_read_bool(void *field, const struct conf_member *m, struct json_value v)
+{
+	(void)m;
+	*(bool *)field = slice_is(v.text, "true");
+	return v.kind == JSON_BOOL;
+}
+
+bool
 conf_read_word(void *field, const struct conf_member *m, struct json_value v)
 {
 	unsigned int i;

@@ -39,8 +39,11 @@ struct conf_member {
 /* Fill in a char *, in memory of the caller's, if it is plain and fits. */
 bool conf_read_text(void *, const struct conf_member *, struct json_value);
 
-/* An int, an unsigned, a size_t, and the index of one of two words as an enum.
+/*
+ * A bool, an int, an unsigned, a size_t, and the index of one of two words as
+ * an enum.
  */
+bool conf_read_bool(void *, const struct conf_member *, struct json_value);
 bool conf_read_int(void *, const struct conf_member *, struct json_value);
 bool conf_read_unsigned(void *, const struct conf_member *, struct json_value);
 bool conf_read_size(void *, const struct conf_member *, struct json_value);

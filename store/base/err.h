@@ -50,6 +50,7 @@ enum err {
 	ERR_SOFT_DELETED,     /* it expects a stream that has been deleted */
 	ERR_CHECK_FAILED,     /* one of its consistency checks does not hold */
 	ERR_OVER_LIMIT,       /* one call too many; it fails alone */
+	ERR_EMPTY_SESSION,    /* it ends before it has named a stream */
 	ERR_NO_GROUP,
 	ERR_GROUP_EXISTS,
 	ERR_GROUP_SETTINGS, /* no group can work with them */

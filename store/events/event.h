@@ -68,6 +68,8 @@ struct new_event {
 	struct guid id;
 	unsigned char *record;
 	size_t record_len;
+	uint32_t rank; /* among the events of a multi-stream append, from 1;
+			  0: none.  See store/streams/interleave.h. */
 };
 
 /*

@@ -33,6 +33,7 @@
 /* Of an answer, beside FLAG_ALLOWED. */
 #define FLAG_POSITION 2u
 #define FLAG_THERE    4u
+#define FLAG_DELETED  8u
 
 #define LIST_HEAD        2
 #define LIST_ANSWER_HEAD 3
@@ -53,6 +54,15 @@ struct part {
 	struct identity *who;
 	struct new_event *events; /* their records lie in the message */
 };
+
+static void
+encode_event(struct buf *b, const struct new_event *ne)
+{
+	msg_add_part(b, slice(ne->record, ne->record_len));
+	if (!buf_failed(b))
+		be_put48(
+		    (unsigned char *)b->p + b->n - ne->record_len, ne->rank);
+}
 
 static void
 encode_append(
@@ -79,8 +89,7 @@ encode_append(
 	buf_add_slice(b, a->stream);
 	buf_add(b, who.p, who.n);
 	for (i = 0; i < a->n; i++)
-		msg_add_part(
-		    b, slice(a->events[i].record, a->events[i].record_len));
+		encode_event(b, &a->events[i]);
 	buf_fini_part(&who, b);
 }
 
@@ -223,7 +232,8 @@ take_event(struct forward_request *f, struct slice *rest, struct new_event *ne)
 		return false;
 	*ne = (struct new_event){.id = ev.id,
 	    .record = (unsigned char *)f->bytes + (record.p - f->bytes),
-	    .record_len = record.n};
+	    .record_len = record.n,
+	    .rank = (uint32_t)ev.position};
 	return true;
 }
 
@@ -383,9 +393,11 @@ encode_append_answer(struct buf *b, const struct append *a, enum err e)
 	unsigned char raw[ANSWER_SIZE] = {
 	    MSG_VERSION, FORWARD_MSG, msg_outcome(e)};
 
-	raw[AT_FLAGS] = (unsigned char)((a->was_allowed ? FLAG_ALLOWED : 0) |
-					(a->has_position ? FLAG_POSITION : 0) |
-					(a->was_there ? FLAG_THERE : 0));
+	raw[AT_FLAGS] =
+	    (unsigned char)((a->was_allowed ? FLAG_ALLOWED : 0) |
+			    (a->has_position ? FLAG_POSITION : 0) |
+			    (a->was_there ? FLAG_THERE : 0) |
+			    (a->finds_soft_deleted ? FLAG_DELETED : 0));
 	be_put32(raw + AT_KNOWN, (uint32_t)a->known);
 	be_put64(raw + AT_FIRST, (uint64_t)a->first);
 	be_put64(raw + AT_CURRENT, (uint64_t)a->current);
@@ -452,6 +464,7 @@ take_append_answer(struct slice *rest, struct append *a)
 		a->was_allowed = true;
 	a->has_position = (raw[AT_FLAGS] & FLAG_POSITION) != 0;
 	a->was_there = (raw[AT_FLAGS] & FLAG_THERE) != 0;
+	a->finds_soft_deleted = (raw[AT_FLAGS] & FLAG_DELETED) != 0;
 	a->known = be_get32(raw + AT_KNOWN);
 	a->first = (int64_t)be_get64(raw + AT_FIRST);
 	a->current = (int64_t)be_get64(raw + AT_CURRENT);

@@ -9,14 +9,15 @@
  *
  *   version 1 | FORWARD_MSG 1 | kind 1 | flags 1 | events 4 | expected 8 |
  *   deletion's id 16 | name length 4 | who length 4 | name | who |
- *   for each event: record length 4, record (see event.h)
+ *   for each event: record length 4, record (see event.h), with its rank in
+ *   place of the position
  *
  *   version 1 | FORWARD_MSG 1 | outcome 1 | flags 1 | known 4 | first 8 |
  *   current 8 | position 8 | last 8
  *
  * who is what identity_encode() makes; flags: 1 was allowed before, 2 must
  * live, 4 as KurrentDB, 8 must have existed, 16 in doubt; of an answer 1 was
- * allowed, 2 has a position, 4 was there.
+ * allowed, 2 has a position, 4 was there, 8 finds it soft-deleted.
  *
  * Several appends, of which only the first says who, with the answers for
  * messages behind them; and what came of it, where those have, in place of

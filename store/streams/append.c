@@ -1,6 +1,7 @@
 #include "config.h"
 
 #include <assert.h>
+#include <stdlib.h>
 
 #include "store/base/buf.h"
 #include "store/base/json.h"
@@ -10,6 +11,7 @@
 #include "store/settings/stream_settings.h"
 #include "store/streams/append.h"
 #include "store/streams/defaults.h"
+#include "store/streams/interleave.h"
 #include "store/streams/judge.h"
 #include "store/streams/rows.h"
 #include "store/streams/target.h"
@@ -323,6 +325,7 @@ judge_work(struct work *w, enum judgement *j)
 	if ((e = load_streams(w)) != ERR_OK || (e = judge(w, j)) != ERR_OK)
 		return e;
 	w->a->current = w->stream.record.last;
+	w->a->finds_soft_deleted = awaits_renewal(&w->stream);
 	if (w->a->kind != APPEND_EVENTS)
 		w->a->last = w->a->current;
 	w->a->has_position =
@@ -392,30 +395,60 @@ append_judge(
 	return ERR_OK;
 }
 
-/* The streams are loaded anew, since one's metadata is part of its record. */
+/*
+ * An append to a soft-deleted stream adds an event to its metastream, which
+ * must follow all that the request has for that.  So those lose their ranks.
+ */
 static enum err
-write_some(struct append *a, struct append_batch *batch, bool to_metastreams)
+advance_metadata(struct append *a, struct append_batch *batch)
 {
-	enum err e = ERR_OK;
+	struct work w = {.tx = batch->rows->tx, .a = a, .batch = batch};
+	size_t i;
+	enum err e;
 
-	for (; a != NULL && e == ERR_OK; a = a->next) {
-		struct work w = {.tx = batch->rows->tx, .a = a, .batch = batch};
-
-		if (name_is_meta(a->stream) == to_metastreams &&
-		    (e = load_streams(&w)) == ERR_OK)
-			e = write_work(&w);
-	}
+	if (!name_is_meta(a->stream))
+		return ERR_OK;
+	e = load_streams(&w);
+	if (e == ERR_OK && awaits_renewal(described_stream(&w)))
+		for (i = 0; i < a->n; i++)
+			a->events[i].rank = 0;
 	return e;
 }
 
-/*
- * Metastreams come first: an append to a stream that was deleted adds an event
- * to its metastream, which would stand before the request's own.
- */
+/* The streams are loaded anew, since an earlier part may have changed them. */
+static enum err
+write_part(const struct interleaved *p, struct append_batch *batch)
+{
+	struct append *whole = p->append, part = *whole;
+	struct work w = {.tx = batch->rows->tx, .a = &part, .batch = batch};
+	enum err e;
+
+	part.events += p->from;
+	part.n = p->n;
+	if ((e = load_streams(&w)) != ERR_OK || (e = write_work(&w)) != ERR_OK)
+		return e;
+	if (p->from == 0)
+		whole->first = part.first;
+	whole->last = part.last;
+	whole->current = part.current;
+	whole->position = part.position;
+	return ERR_OK;
+}
+
 enum err
 append_write(struct append *first, struct append_batch *batch)
 {
-	enum err e = write_some(first, batch, true);
+	struct interleaved *parts = NULL;
+	struct append *a;
+	size_t i, n = 0;
+	enum err e = ERR_OK;
 
-	return e == ERR_OK ? write_some(first, batch, false) : e;
+	for (a = first; a != NULL && e == ERR_OK; a = a->next)
+		e = advance_metadata(a, batch);
+	if (e == ERR_OK)
+		e = interleave(first, &parts, &n);
+	for (i = 0; i < n && e == ERR_OK; i++)
+		e = write_part(&parts[i], batch);
+	free(parts);
+	return e;
 }

@@ -23,9 +23,11 @@ struct identity;
 struct rows;
 
 /* Expected versions that are not a number. */
-#define EXPECT_ANY       (-2)
-#define EXPECT_NO_STREAM (-1)
-#define EXPECT_STREAM    (-4) /* it must exist */
+#define EXPECT_ANY          (-2)
+#define EXPECT_NO_STREAM    (-1)
+#define EXPECT_STREAM       (-4) /* it must exist */
+#define EXPECT_SOFT_DELETED (-5)
+#define EXPECT_TOMBSTONED   (-6) /* only a condition can hold then */
 
 enum append_kind {
 	APPEND_EVENTS,
@@ -55,6 +57,7 @@ struct append {
 
 	/* What came of it. */
 	enum err outcome;
+	bool finds_soft_deleted; /* the stream was so when this was judged */
 	bool was_there; /* ERR_OK, but all of it had been written before */
 	size_t known;   /* if ERR_WRONG_VERSION, 1 for the first event, ...:
 			   the stream has one with its id; 0: none */
@@ -117,7 +120,7 @@ struct target;
 enum err append_hide(
     struct append_batch *, struct target *, int64_t from, struct guid id);
 
-/* Metastreams are written first, the others in the order of the list. */
+/* Write them in the order of interleave.h. */
 enum err append_write(struct append *, struct append_batch *);
 
 #endif

@@ -65,8 +65,9 @@ is_as_expected(const struct work *w)
 	if (expected == EXPECT_ANY || expected == EXPECT_STREAM ||
 	    expected == w->stream.record.last)
 		return true;
-	return expected == EXPECT_NO_STREAM && is_soft_deleted(&w->stream) &&
-	       w->a->kind != APPEND_EMPTY;
+	return (expected == EXPECT_NO_STREAM ||
+		   expected == EXPECT_SOFT_DELETED) &&
+	       is_soft_deleted(&w->stream) && w->a->kind != APPEND_EMPTY;
 }
 
 /*
@@ -105,7 +106,8 @@ judge_events(struct work *w)
 			return e;
 		return repeat_judge_expected(w);
 	}
-	if (expected >= EXPECT_NO_STREAM && expected < w->stream.record.last)
+	if (expected == EXPECT_SOFT_DELETED ||
+	    (expected >= EXPECT_NO_STREAM && expected < w->stream.record.last))
 		return repeat_judge_behind(w);
 	w->a->outcome = ERR_WRONG_VERSION;
 	return ERR_OK;
@@ -150,6 +152,15 @@ is_tombstoned(const struct work *w)
 	return r->is_deleted || !w->a->as_kurrentdb || r->last < r->first;
 }
 
+/* To KurrentDB's checks, a tombstoned stream is one that does not exist. */
+static bool
+accepts_tombstone(const struct append *a)
+{
+	return a->kind == APPEND_CONDITION && a->as_kurrentdb &&
+	       (a->expected == EXPECT_TOMBSTONED || a->expected == EXPECT_ANY ||
+		   a->expected == EXPECT_NO_STREAM);
+}
+
 static enum err
 judge_allowed(struct work *w)
 {
@@ -163,9 +174,10 @@ judge_allowed(struct work *w)
 		w->is_repeat = true;
 		return ERR_OK;
 	}
-	w->a->outcome = ERR_DELETED;
-	if (is_tombstoned(w))
+	if (is_tombstoned(w)) {
+		w->a->outcome = accepts_tombstone(w->a) ? ERR_OK : ERR_DELETED;
 		return ERR_OK;
+	}
 	if ((e = judge_existence(w)) != ERR_OK || w->a->outcome != ERR_OK)
 		return e;
 	if (w->a->kind == APPEND_EVENTS)

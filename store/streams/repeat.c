@@ -161,7 +161,8 @@ repeat_judge_expected(struct work *w)
 	w->a->outcome = ERR_OK;
 	if ((e = claim_ids(w)) != ERR_TAKEN)
 		return e;
-	if (expected == EXPECT_ANY || expected == EXPECT_STREAM)
+	if (expected == EXPECT_ANY || expected == EXPECT_STREAM ||
+	    expected == EXPECT_SOFT_DELETED)
 		return judge_any(w);
 	if (!w->a->as_kurrentdb)
 		return expect_unknown(w, 0);
@@ -203,6 +204,8 @@ repeat_judge_behind(struct work *w)
 	enum err e;
 
 	w->a->outcome = ERR_WRONG_VERSION;
+	if (w->a->expected == EXPECT_SOFT_DELETED)
+		return judge_any(w);
 	e = match_from(w, w->a->expected + 1, &n);
 	if (e == ERR_OK && !w->is_repeat &&
 	    w->a->expected == EXPECT_NO_STREAM &&

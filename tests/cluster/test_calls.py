@@ -26,11 +26,16 @@ def connected(node):
 
 
 def leader_named_by(error):
-    assert (error.code(), error.details()) == (
-        grpc.StatusCode.NOT_FOUND, "Leader info available")
     told = trailers(error)
-    assert told["exception"] == "not-leader"
-    return told["leader-endpoint-host"], int(told["leader-endpoint-port"])
+    assert (told["exception"], error.details()) == ("not-leader", "Leader info available")
+    named = told["leader-endpoint-host"], int(told["leader-endpoint-port"])
+    if "grpc-status-details-bin" in told:  # of a multi-stream append
+        leader = record_calls.details(error, pb.NotLeaderDetails)[1].leader
+        assert (leader.host.decode(), leader.port) == named
+        assert error.code() == grpc.StatusCode.FAILED_PRECONDITION
+    else:
+        assert error.code() == grpc.StatusCode.NOT_FOUND
+    return named
 
 
 def test_a_client_reads_at_any_node_what_it_wrote_there(lab):
@@ -69,6 +74,20 @@ def test_several_streams_are_written_at_any_node(lab):
                     client, ("one", [record_calls.record()], record_calls.NONE))
             conflict = record_calls.details(caught.value, pb.ConflictDetails)[1]
             assert (conflict.stream, conflict.actual) == (b"one", i)
+
+
+def test_a_replica_forwards_the_order_of_records_and_learns_of_deletions(lab):
+    streams = ["mixed-a", "mixed-b", "mixed-a"]
+    with connected(lab.followers[0]) as client:
+        record_calls.append_records(client, *(
+            record_calls.record(stream, b"%d" % n) for n, stream in enumerate(streams)))
+        assert events_of(client.read(prefix=["mixed-"])) == [b"0", b"1", b"2"]
+        client.delete("mixed-a")
+        with pytest.raises(grpc.RpcError) as caught:
+            record_calls.append_records(client, record_calls.record("mixed-b"),
+                                        checks=[("mixed-a", record_calls.EXISTS)])
+        violation, = record_calls.details(caught.value, pb.ViolationDetails)[1].violations
+        assert violation.stream.actual == record_calls.DELETED
 
 
 def test_who_requires_the_leader_reads_what_others_wrote_elsewhere(lab):

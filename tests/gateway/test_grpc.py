@@ -6,6 +6,7 @@ import grpc
 import pytest
 
 from node import wait_until
+from record_calls import status_of
 from worker import Worker, frame
 
 PATH = "/grpc.Test/Call"
@@ -239,3 +240,16 @@ def test_calls_beyond_the_limit_wait_for_their_turn(worker, make_gateway):
         answers = [call.future(b"", timeout=60) for _ in range(100)]
         assert [answer.result() for answer in answers] == [b""] * 100
     assert max(most) <= 3
+
+
+def test_the_gateways_own_error_has_details_for_a_multi_stream_append(worker, channel):
+    path = "/kurrentdb.protocol.v2.streams.StreamsService/AppendRecords"
+
+    def answer_badly(request):
+        request.body()
+        request.answer(b"no header\r\n\r\n")
+
+    worker.handlers[path] = answer_badly
+    with pytest.raises(grpc.RpcError) as failed:
+        channel.unary_unary(path)(b"", timeout=60)
+    assert status_of(failed.value).code == grpc.StatusCode.INTERNAL.value[0]

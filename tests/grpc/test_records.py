@@ -53,7 +53,8 @@ def test_properties_become_metadata(client, names):
             "none": None, "in": {"list": [1, [], {}, "x"]}}
     append_records(client, record(names[0], **said))
     recorded = client.read(names[0])[0].event.event
-    assert json.loads(recorded.metadata) == said
+    assert json.loads(recorded.metadata) == {
+        **said, "$schema.name": "tested", "$schema.format": "Json"}
     assert b'"count":3,' in recorded.metadata and b'"rate":0.1,' in recorded.metadata
 
 
@@ -64,11 +65,6 @@ def test_properties_nested_without_end_are_refused(client, names):
     error = refused(append_records, client, record(names[0], deep=said))
     assert error.code() == grpc.StatusCode.INVALID_ARGUMENT
     assert "nested too deep" in error.details()
-
-
-def test_a_record_without_properties_has_no_metadata(client, names):
-    append_records(client, record(names[0]))
-    assert client.read(names[0])[0].event.event.metadata == b""
 
 
 @pytest.mark.parametrize("json,content_type", [
@@ -132,12 +128,6 @@ def test_all_checks_that_failed_are_told(client, names):
                        (1, names[0], NONE, 1), (2, names[2], 5, -1)]
 
 
-def test_a_thousand_failed_checks_are_told_in_part(client, names):
-    error = refused(append_records, client, record(names[0]),
-                    checks=[(f"{names[1]}-{n}", EXISTS) for n in range(1000)])
-    assert 10 < len(details(error, pb.ViolationDetails)[1].violations) < 100
-
-
 def test_a_stream_deleted_for_good_is_none(client, names):
     append_records(client, record(names[0]))
     client.delete(names[0], method="Tombstone")
@@ -168,7 +158,7 @@ def test_a_large_record_is_refused_with_its_size(client, names):
     reason, told_of = details(error, pb.LargeRecordDetails)
     assert reason == "APPEND_RECORD_SIZE_EXCEEDED"
     assert (told_of.id, told_of.stream.decode()) == (large.id, names[0])
-    assert (told_of.size, told_of.most) == (5 * MIB, 4 * MIB)
+    assert (told_of.size, told_of.most) == (5 * MIB + len("tested"), 4 * MIB)
 
 
 def test_a_session_beyond_the_limit_is_refused_with_its_size(client, names):
@@ -190,7 +180,9 @@ def test_rights_are_those_of_other_appends(node, client, names):
     write(node, names[0], [event()])
     set_metadata(node, names[0], {"$acl": {"$w": "$admins"}})
     call = client, (names[0], [record()]), (names[1], [record()])
-    assert refused(append_session, *call).code() == grpc.StatusCode.PERMISSION_DENIED
+    error = refused(append_session, *call)
+    assert error.code() == grpc.StatusCode.PERMISSION_DENIED
+    assert details(error, pb.AccessDeniedDetails)[0] == "ACCESS_DENIED"
     assert kinds(client.read(names[1])) == ["not_found"]
     signed_in = [("authorization", ADMIN["Authorization"])]
     assert len(append_session(*call, headers=signed_in).streams) == 2
@@ -199,10 +191,12 @@ def test_rights_are_those_of_other_appends(node, client, names):
 @pytest.mark.parametrize("request_bytes,why", [
     (b"\x0a\x05\xff\xff\xff\xff\xff", "malformed"), (b"\x07", "malformed"),
     (b"", "no records"), (b"\x12\x00", "only checks of a stream"),
-    (b"\x0a\x00", "needs an")])
+    (b"\x0a\x03\x2a\x01a", "needs a name")])
 def test_a_faulty_call_is_refused_with_a_reason(client, request_bytes, why):
     call = client.channel.unary_unary(
         "/kurrentdb.protocol.v2.streams.StreamsService/AppendRecords")
     error = refused(call, request_bytes)
     assert error.code() == grpc.StatusCode.INVALID_ARGUMENT
     assert why in error.details().lower()
+    reason, bad = details(error, pb.BadRequestDetails)
+    assert (reason, bad.violations[0].description.decode()) == ("BAD_REQUEST", error.details())

@@ -25,9 +25,10 @@ APART = {
         "throttle": "counts failures, and is tested by a clock of its own",
     },
     "fcgi/grpc": {
-        "error_details": "errors as programs read them",
         "group_info": "a message of its own",
         "group_settings": "a message of its own",
+        "record": "a message of its own",
+        "status_details": "a format of its own",
     },
     "fcgi/http": {
         "append_list": "a format of its own",
@@ -56,6 +57,7 @@ APART = {
     "gateway/http2": {
         "web_ui": "speaks to the web server, not to a worker",
         "request_headers": "needs no connection, and is fuzzed by itself",
+        "status_details": "a format of its own",
     },
     "gateway/tcp": {
         "transactions": "what no worker has heard of yet, with limits of its own",
@@ -77,6 +79,7 @@ APART = {
         "batch": "what runs in the transaction, and may run again",
     },
     "store/streams": {
+        "interleave": "only sorts, and is tested by itself",
         "repeat": "the rules for event ids, of which there are two sets",
     },
     "store/subscriptions": {

@@ -5,7 +5,18 @@ import uuid
 from calls import pb, trailers
 
 SERVICE = "/kurrentdb.protocol.v2.streams.StreamsService/"
-ANY, NONE, EXISTS = -2, -1, -4
+ANY, NONE, EXISTS, DELETED, TOMBSTONED = -2, -1, -4, -5, -6
+
+# The type of each reason's details, by which clients choose their exception.
+TYPES = {
+    "BAD_REQUEST": "google.rpc.BadRequest", "SERVER_NOT_READY": "google.rpc.RetryInfo",
+    "ACCESS_DENIED": "kurrent.rpc.AccessDeniedErrorDetails",
+    "NOT_LEADER_NODE": "kurrent.rpc.NotLeaderNodeErrorDetails",
+    **{reason: "kurrentdb.protocol.v2.streams.errors."
+               f"{reason.title().replace('_', '')}ErrorDetails" for reason in (
+        "STREAM_TOMBSTONED", "STREAM_REVISION_CONFLICT", "APPEND_CONSISTENCY_VIOLATION",
+        "STREAM_ALREADY_IN_APPEND_SESSION", "APPEND_RECORD_SIZE_EXCEEDED",
+        "APPEND_TRANSACTION_SIZE_EXCEEDED")}}
 
 
 def value(said):
@@ -59,11 +70,16 @@ def told(answer):
     return [(each.stream.decode(), each.last) for each in answer.streams]
 
 
-def details(error, kind):
-    """Why a call was refused, by the name for programs, and a message of this kind."""
+def status_of(error):
+    """The status in its trailers, which must agree with the error."""
     status = pb.ErrorStatus.FromString(trailers(error)["grpc-status-details-bin"])
     assert (status.code, status.message.decode()) == (error.code().value[0], error.details())
-    reason, more = status.details
-    assert more.type_url.startswith(
-        "type.googleapis.com/kurrentdb.protocol.v2.streams.errors.")
-    return pb.ErrorInfo.FromString(reason.value).reason, kind.FromString(more.value)
+    return status
+
+
+def details(error, kind):
+    """Why a call was refused, by the name for programs, and a message of this kind."""
+    reason, more = status_of(error).details
+    info = pb.ErrorInfo.FromString(reason.value)
+    assert more.type_url == "type.googleapis.com/" + TYPES[info.reason]
+    return info.reason, kind.FromString(more.value)
