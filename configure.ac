@@ -41,7 +41,7 @@ PKG_CHECK_MODULES([NETTLE], [nettle], [],
     [RILL_NEED([the library nettle], [nettle-dev])])
 PKG_CHECK_MODULES([NGHTTP2], [libnghttp2 >= 1.52], [],
     [RILL_NEED([the library libnghttp2], [libnghttp2-dev])])
-PKG_CHECK_MODULES([PCRE2], [libpcre2-8 >= 10.30], [],
+PKG_CHECK_MODULES([PCRE2], [libpcre2-8 >= 10.32], [],
     [RILL_NEED([the library PCRE2], [libpcre2-dev])])
 PKG_CHECK_MODULES([PROTOBUF], [libprotobuf-c >= 1.4], [],
     [RILL_NEED([the library protobuf-c], [libprotobuf-c-dev])])
