@@ -1,5 +1,6 @@
 // What a source makes of the newest events that it reads.  Nothing is written.
 
+import { readCategoryRule } from "./category.mjs";
 import { Exhausted } from "./engine/engine.mjs";
 import { Unreadable } from "./feed.mjs";
 import { readLinks } from "./links.mjs";
@@ -116,7 +117,7 @@ async function handle(engine, lines, links) {
 export async function runDry(node, engine, source, definition, as) {
   const timer = setTimeout(() => engine.stop(new Exhausted(`it took longer than ${MOST_MS / 1000} s`)), MOST_MS);
   try {
-    const feed = feedOf(definition, { isDry: true });
+    const feed = feedOf(definition, { isDry: true, categoryOf: await readCategoryRule(node) });
     const lines = await readNewest(node, feed, as);
     const links = await readLinks(node, { stream: feed.stream, as }, source, lines);
     return await handle(engine, lines, links);

@@ -2,6 +2,7 @@
 
 import { setMaxListeners } from "node:events";
 
+import { readCategoryRule } from "./category.mjs";
 import { Emitted } from "./emitted.mjs";
 import { Engine, Exhausted } from "./engine/engine.mjs";
 import { Feed, Unreadable } from "./feed.mjs";
@@ -150,6 +151,8 @@ export class Runner {
     const found = await this.#node.newest(`$projected-${run}`, this.#abort.signal);
     this.#progress = found?.data ?? null;
     if (this.#progress?.completed || (this.#progress?.fault && this.#progress.definition === this.#number)) return;
+    const categoryOf = await readCategoryRule(this.#node, this.#abort.signal);
+    this.#feedOf = feedOf(definition, { isTransient: mode === "Transient", categoryOf });
     this.#handledBefore ??= this.#progress?.handled ?? 0;
     this.#writing = Promise.resolve();
     this.#kept = NONE_KEPT;

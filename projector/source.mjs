@@ -1,5 +1,8 @@
 // Where the events of a projection come from: one live feed, or several that are merged.
 
+import { byFirstDash } from "./category.mjs";
+
+/** @typedef {import("./category.mjs").CategoryOf} CategoryOf */
 /** @typedef {import("./engine/engine.mjs").Definition} Definition */
 /**
  * @typedef {{ stream: string, path: string, takes?: (line: string) => boolean, isRaw?: boolean }} Part a feed: places are
@@ -38,19 +41,20 @@ const HIDES_ALL = /"\$tb"\s*:\s*9223372036854775807/;
 
 /**
  * Choose from $all what stands in streams, categories and types.
- * @param {string[]} names @returns {(stream: string, type: string | null) => boolean} type: null for what came by a link
+ * @param {string[]} names @param {CategoryOf} categoryOf
+ * @returns {(stream: string, type: string | null) => boolean} type: null for what came by a link
  */
-function chooserOf(names) {
+function chooserOf(names, categoryOf) {
   const begins = (/** @type {string} */ begin) =>
     new Set(names.filter((name) => name.startsWith(begin)).map((name) => name.slice(begin.length)));
   const [streams, categories, types] = [new Set(names), begins(CATEGORY), begins(TYPE)];
-  return (stream, type) => streams.has(stream) || categories.has(stream.slice(0, Math.max(0, stream.indexOf("-")))) ||
+  return (stream, type) => streams.has(stream) || categories.has(categoryOf(stream)) ||
     (type !== null && types.has(type) && !stream.startsWith("$"));
 }
 
-/** Many streams in one feed. @param {string[]} names @returns {(line: string) => boolean} */
-function takesOf(names) {
-  const isRead = chooserOf(names);
+/** Many streams in one feed. @param {string[]} names @param {CategoryOf} categoryOf @returns {(line: string) => boolean} */
+function takesOf(names, categoryOf) {
+  const isRead = chooserOf(names, categoryOf);
   return (line) => {
     const [, stream, number, position, type] = HEAD.exec(line) ?? [];
     if (stream === undefined) return false;
@@ -62,13 +66,13 @@ function takesOf(names) {
 /**
  * Only $all without a filter tells of all deletions, so what is read of it is chosen here: events of the streams, links
  * in them, and metadata by which one of them is deleted.
- * @param {Definition} definition @returns {(line: string) => boolean}
+ * @param {Definition} definition @param {CategoryOf} categoryOf @returns {(line: string) => boolean}
  */
-function takesDeletions(definition) {
+function takesDeletions(definition, categoryOf) {
   const names = namesOf(definition);
   const index = names.find((name) => INDEX.test(name));
   if (index) throw new Error(`$deleted works with streams and categories, not with ${index}`);
-  const isChosen = chooserOf(names);
+  const isChosen = chooserOf(names, categoryOf);
   const isRead = (/** @type {string} */ stream) => definition.allStreams ? !stream.startsWith("$") : isChosen(stream, null);
   return (line) => {
     const [, stream, , , type] = HEAD.exec(line) ?? [];
@@ -99,35 +103,36 @@ function part(stream, ...filters) {
 /**
  * Feeds for many streams: one of $all, with links, since its filter names something of the system's; and of each index
  * that cannot be told from a line.
- * @param {string[]} names @returns {Part[]}
+ * @param {string[]} names @param {CategoryOf} categoryOf @returns {Part[]}
  */
-function manyParts(names) {
+function manyParts(names, categoryOf) {
   const apart = names.filter((name) => INDEX.test(name) && !name.startsWith(TYPE));
   if (apart.length > MOST_FEEDS) throw new Error(`${apart.length} indexes are too many to read together`);
   const others = names.filter((name) => !apart.includes(name));
-  const isListed = others.every((name) => !/[,*]/.test(name) && !name.startsWith(TYPE));
+  const isListed = others.every((name) => !/[,*]/.test(name) && !name.startsWith(TYPE) &&
+    (categoryOf === byFirstDash || !name.startsWith(CATEGORY)));
   const listed = isListed ? list([...others.map(inAll), "$all"]) : null;
   const all = part("$all", ["stream", listed ?? "*,$all"]);
-  return [listed ? all : { ...all, takes: takesOf(others) }, ...apart.map((name) => part(name))];
+  return [listed ? all : { ...all, takes: takesOf(others, categoryOf) }, ...apart.map((name) => part(name))];
 }
 
 /**
  * What to ask for.
- * @param {Definition} definition @param {{ isDry?: boolean, isTransient?: boolean }} [how] those who start these
- *   need not have the right to read $all; a dry run does without deletions
+ * @param {Definition} definition @param {{ isDry?: boolean, isTransient?: boolean, categoryOf?: CategoryOf }} [how]
+ *   those who start these need not have the right to read $all; a dry run does without deletions
  * @returns {Source} Throws what cannot be read.
  */
-export function feedOf(definition, { isDry = false, isTransient = false } = {}) {
+export function feedOf(definition, { isDry = false, isTransient = false, categoryOf = byFirstDash } = {}) {
   if (definition.dialect === "kurrentdb" && definition.allStreams && definition.allEvents && !isDry && !isTransient)
     return { ...part("$all"), takes: takesOrdinary(definition), isRaw: true };
   if (!isDry && definition.options.handlesDeletedNotifications)
-    return { ...part("$all"), takes: takesDeletions(definition), isRaw: true };
+    return { ...part("$all"), takes: takesDeletions(definition, categoryOf), isRaw: true };
   const types = definition.events.some((type) => type.endsWith("*")) ? null : list(definition.events);
   if (definition.allStreams) return part("$all", ["stream", "*"], ["type", types]);
   const names = namesOf(definition);
   // The entries of $category-... are events of their own, but are chosen by the type of the one that began the stream.
   const one = (/** @type {string} */ name) => part(name, ["type", name.startsWith("$category-") ? null : types]);
   if (names.length === 1) return one(names[0]);
-  const parts = names.length > MOST_APART ? manyParts(names) : names.map(one);
+  const parts = names.length > MOST_APART ? manyParts(names, categoryOf) : names.map(one);
   return parts.length === 1 ? parts[0] : { ...part("$all", ["stream", "*"]), parts };
 }

@@ -258,9 +258,13 @@
     return streamId.startsWith("$$") ? streamId.slice(2) : streamId;
   }
 
+  /** $by_category may end categories elsewhere than at the first dash.  But a link in a stream that the source does not
+   * name has come by a category. */
   function readsCategoryOf(stream) {
-    const category = stream.slice(0, Math.max(0, stream.indexOf("-")));
-    return sources.categories.includes(category) || sources.streams.includes(`$ce-${category}`);
+    const first = stream.slice(0, Math.max(0, stream.indexOf("-")));
+    const named = sources.streams.filter((name) => name.startsWith("$ce-")).map((name) => name.slice("$ce-".length));
+    return [...sources.categories, ...named].some((category) =>
+      category === first || (stream.startsWith(category) && !sources.streams.includes(stream)));
   }
 
   /** Whether a line is no event for this projection. */

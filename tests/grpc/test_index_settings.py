@@ -9,15 +9,16 @@ from calls import Client, event, events_of
 from events import ADMIN, assert_refused, await_accounts, get, path
 from node import START_SECONDS, rillctl, wait_until
 from projection_calls import update
+from projections import COUNT, await_state, make
 
 
 @pytest.fixture
 def make_node(node_factory):
-    def make():
+    def start():
         node = node_factory(password_cost=1)
         await_accounts(node)
         return node
-    return make
+    return start
 
 
 def connect(node):
@@ -74,6 +75,27 @@ def test_the_settings_are_changed_by_http_and_go_with_an_export(make_node, tmp_p
         assert entries(node, "$category-a") == ["a.b.1", "a.b.2"]
         assert entries(node, "$bc-7") == ["0@a.b.1"]
         run(node, "verify")
+
+
+def test_projections_read_the_categories_that_are_set(projecting):
+    """Those that have many sources, or hear of deletions, choose from $all by themselves."""
+    assert put_query(projecting, "by_category", "last\n_").status == 200
+    with connect(projecting) as client:
+        for stream in "a_b_1", "a_b_2", "a_b_c_1", "a_b-1":
+            client.append(stream, event())
+        client.append("a_b_3", event(b"0@a_b_c_1", "$>"))
+    many = json.dumps(["a_b", *(f"other{n}" for n in range(20))])
+    for name, source in (("one", "fromCategory('a_b')" + COUNT),
+                         ("many", f"fromCategories({many})" + COUNT),
+                         ("gone", "fromCategory('a_b').foreachStream()" +
+                          COUNT.replace("$any:", "$deleted(s) { s.n = -1 }, $any:"))):
+        assert make(projecting, name, source).status == 201
+    await_state(projecting, "one", {"n": 3})
+    await_state(projecting, "many", {"n": 3})
+    await_state(projecting, "gone", {"n": 1}, partition="a_b_3")
+    with connect(projecting) as client:
+        client.delete("a_b_2")
+    await_state(projecting, "gone", {"n": -1}, partition="a_b_2")
 
 
 def test_only_administrators_set_a_query_and_only_a_valid_one(node):

@@ -6,8 +6,9 @@ import uuid
 import grpc
 import pytest
 
-from calls import Client, event, events_of, read_request, trailers
+from calls import Client, event, events_of, pb, read_request, trailers
 from events import ADMIN, get, links, path, set_metadata
+from group_calls import GroupClient
 from node import rillctl
 from projection_calls import SIGNED_IN
 from tcp import Connection
@@ -166,3 +167,11 @@ def test_an_unknown_secondary_index_is_not_found(client):
 def test_a_secondary_index_among_other_prefixes_is_refused(client):
     error = refusal(client, prefix=["$idx-ce-a", "b"])
     assert error.code() == CODE.INVALID_ARGUMENT and "the only prefix" in error.details()
+
+
+def test_no_group_is_made_on_an_unknown_one(node, word):
+    wanted = pb.FilterOptions(stream=pb.Expression(prefixes=[b"$idx-user-sales"]))
+    with GroupClient(f"{node.host}:{node.port}") as client, \
+            pytest.raises(grpc.RpcError) as caught:
+        client.create(None, word, SIGNED_IN, wanted=wanted)
+    assert "only secondary indexes" in caught.value.details()

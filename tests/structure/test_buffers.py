@@ -26,6 +26,7 @@ TOLD_OTHERWISE = {
     ("store/projections/built_in_state.c", "built_in_read_state", "data"): "own_event_read()",
     ("store/projections/projection.c", "projection_progress", "data"): "own_event_read()",
     ("store/projections/projection.c", "read_any", "data"): "own_event_read()",
+    ("store/projections/built_in.c", "built_in_set_query", "data"): "own_event_write_json()",
     ("store/ctl/migrate/closing.c", "ctl_closing_write", "now"): "own_event_read()",
     ("store/ctl/migrate/grpc.c", "ctl_grpc_ask", "text"): "ctl_http_call()",
     ("store/ctl/migrate/mark.c", "read_place", "data"): "own_event_read()",
