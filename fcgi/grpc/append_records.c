@@ -11,7 +11,9 @@
 #include "fcgi/grpc/errors.h"
 #include "fcgi/grpc/record.h"
 #include "fcgi/grpc/services.h"
+#include "fcgi/server/intake.h"
 #include "fcgi/server/request.h"
+#include "fcgi/service/admission.h"
 #include "fcgi/service/append.h"
 #include "fcgi/service/pending.h"
 #include "store/base/alloc.h"
@@ -61,8 +63,9 @@ print_response(struct buf *b, const struct append *first, bool is_of_session)
 /* A call while its messages are read. */
 struct decoder {
 	struct request *r;
-	struct append **next; /* where one more append goes */
-	size_t n;             /* appends that there are */
+	struct append **next;       /* where one more append goes */
+	size_t n;                   /* appends that there are */
+	struct append **unadmitted; /* from there on, rights were not checked */
 };
 
 /* Decode the message in the request's body.  False: the request has failed. */
@@ -127,16 +130,45 @@ set_expected(
 		     : " or -4 (it exists)");
 }
 
+/*
+ * Decode the message in the body, and free that: an append may fill most of the
+ * budget when it is held twice.
+ */
+static void *
+take_message(struct request *r, const ProtobufCMessageDescriptor *kind)
+{
+	void *m = message_read(kind, buf_slice(&r->body), r->page);
+
+	intake_drop(r);
+	return m;
+}
+
+/* Once a session is large, check the caller's rights as its streams come. */
+static bool
+admit_appends(struct decoder *t)
+{
+	struct request *r = t->r;
+	const struct append *a;
+
+	if (r->pending->events.bytes <= ADMISSION_BYTES)
+		return true;
+	for (a = *t->unadmitted; a != NULL; a = a->next)
+		if (a->n > 0 && admission_is_denied(r, a->stream))
+			return fail_with(r, ERR_DENIED);
+	t->unadmitted = t->next;
+	return true;
+}
+
 /* AppendSession: a stream, with its records. */
 static bool
 decode_session(struct decoder *t)
 {
 	struct request *r = t->r;
-	const Pb__SessionRequest *m = message_read(
-	    &pb__session_request__descriptor, buf_slice(&r->body), r->page);
+	const Pb__SessionRequest *m =
+	    take_message(r, &pb__session_request__descriptor);
 	const Pb__Record *record;
 	struct recorded_append *a;
-	size_t i;
+	size_t i, kept = page_bytes(r->page);
 
 	if (m == NULL)
 		return refuse_malformed(r);
@@ -151,9 +183,10 @@ decode_session(struct decoder *t)
 			return refuse_malformed(r);
 		if (!record_add(r, record, a->append.stream))
 			return false;
+		page_rewind(r->page, kept);
 	}
 	a->append.n = m->n_records;
-	return true;
+	return admit_appends(t);
 }
 
 /* What AppendRecords says of a stream: a record for it, or a check. */
@@ -197,23 +230,38 @@ sort_mentions(struct mention *all, size_t n)
 	qsort(all, n, sizeof(*all), compare_places);
 }
 
+/* Add a record's event.  Of what was decoded, only its stream's name is kept.
+ */
+static bool
+read_record(struct request *r, ProtobufCBinaryData bytes, struct slice *stream)
+{
+	size_t kept = page_bytes(r->page);
+	const Pb__Record *record =
+	    message_read(&pb__record__descriptor, message_text(bytes), r->page);
+	struct slice name;
+	enum err e;
+
+	if (record == NULL)
+		return refuse_malformed(r);
+	name = message_text(record->stream);
+	if (!append_check_list_name(r, name) || !record_add(r, record, name))
+		return false;
+	memcpy(r->meta_name, name.p, name.n);
+	page_rewind(r->page, kept);
+	e = page_copy(r->page, slice(r->meta_name, name.n), stream);
+	return e == ERR_OK || fail_with(r, e);
+}
+
 static bool
 read_mentions(
     struct request *r, const Pb__RecordsRequest *m, struct mention *all)
 {
 	const Pb__RecordsCheck *check;
-	const Pb__Record *record;
 	size_t i;
 
 	for (i = 0; i < m->n_records; i++) {
-		record = message_read(&pb__record__descriptor,
-		    message_text(m->records[i]), r->page);
-		if (record == NULL)
-			return refuse_malformed(r);
 		all[i].i = i;
-		all[i].stream = message_text(record->stream);
-		if (!append_check_list_name(r, all[i].stream) ||
-		    !record_add(r, record, all[i].stream))
+		if (!read_record(r, m->records[i], &all[i].stream))
 			return false;
 	}
 	for (all += i, i = 0; i < m->n_checks; i++) {
@@ -296,8 +344,8 @@ static bool
 decode_records(struct decoder *t)
 {
 	struct request *r = t->r;
-	const Pb__RecordsRequest *m = message_read(
-	    &pb__records_request__descriptor, buf_slice(&r->body), r->page);
+	const Pb__RecordsRequest *m =
+	    take_message(r, &pb__records_request__descriptor);
 	struct mention *all;
 	size_t n;
 
@@ -326,6 +374,7 @@ read_messages(struct request *r, decode_f *decode)
 	enum received got;
 	size_t used = 0;
 
+	t.unadmitted = t.next;
 	while ((got = call_read_append(r, &used)) == RECEIVED_MESSAGE) {
 		page_reset(r->page);
 		if (!decode(&t))

@@ -128,6 +128,15 @@ intake_room(struct request *r, size_t n)
 	return buf_room(&r->body, n);
 }
 
+void
+intake_drop(struct request *r)
+{
+	if (r->body.size <= STEP_BYTES)
+		return;
+	buf_fini(&r->body);
+	input_budget_charge(&r->input.body, 0);
+}
+
 static size_t
 read_step(struct request *r, size_t n)
 {

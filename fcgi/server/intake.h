@@ -20,6 +20,9 @@ struct request;
  */
 char *intake_room(struct request *, size_t n);
 
+/* The body is not needed any more; if it is large, free its memory. */
+void intake_drop(struct request *);
+
 /*
  * Add to the body what comes next of it, at most n bytes; less only at its end,
  * or where the connection failed, which intake_is_cut() tells.  For bodies

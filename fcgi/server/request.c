@@ -301,6 +301,8 @@ send_answer(struct request *r, struct answer answer)
 	bool is_sound;
 
 	empty_page(r); /* it is printed; sending may take long */
+	intake_drop(r);
+	input_budget_release(r);
 	/*
 	 * An RPC client may say more for as long as it hears nothing.  Others
 	 * than the gateway have the request whole before, and lose an answer

@@ -168,6 +168,17 @@ page_trim(struct page *pg, size_t unused)
 	pg->bytes -= unused;
 }
 
+void
+page_rewind(struct page *pg, size_t bytes)
+{
+	while (
+	    pg->chunks->next != NULL && pg->bytes - pg->chunks->used >= bytes) {
+		pg->bytes -= pg->chunks->used;
+		drop_chunks(pg, pg->chunks->next);
+	}
+	page_trim(pg, pg->bytes - bytes);
+}
+
 enum err
 page_copy(struct page *pg, struct slice s, struct slice *copy)
 {

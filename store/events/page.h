@@ -85,6 +85,9 @@ enum err page_alloc(struct page *, size_t n, void **);
 /* Give back the last bytes of the latest page_alloc(). */
 void page_trim(struct page *, size_t unused);
 
+/* Give back all memory that was taken since page_bytes() returned this. */
+void page_rewind(struct page *, size_t bytes);
+
 /* A copy in the page's memory.  Fails as page_alloc(). */
 enum err page_copy(struct page *, struct slice, struct slice *copy);
 

@@ -15,7 +15,7 @@
 
 #define MAX_IDLE     16   /* connections that are kept open */
 #define PATIENCE_MS  3000 /* for a small request */
-#define BYTES_PER_MS 4096 /* the slowest transfer that is waited for */
+#define BYTES_PER_MS 1024 /* the slowest that is waited for: tiny events */
 #define SLACK_MS     1000 /* for the agent to say that it has given up */
 #define INDEX_SIZE   8
 #define OUTCOME_SIZE 17

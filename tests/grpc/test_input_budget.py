@@ -11,7 +11,7 @@ from batches import Batch, error_of, part
 from calls import STREAMS, Client, event, pb
 from events import ADMIN, new_id, new_name, started
 from node import Node
-from record_calls import append_records, record
+from record_calls import append_records, append_session, record
 
 MIB = 1 << 20
 BUDGET_MB = 32  # large requests may fill 28 MiB of it, or 24 if they are anonymous
@@ -126,9 +126,20 @@ def test_the_right_is_checked_before_the_budget_is_used_up(client, closed):
     many = BUDGET_MB + 4
     with Batch(client) as batch:
         assert error_of(batch.append(closed, *megabytes(many))) == "AccessDenied"
-    with pytest.raises(grpc.RpcError) as caught:
-        client.append(closed, *megabytes(many))
-    assert caught.value.code() == grpc.StatusCode.PERMISSION_DENIED
+    parts = [(new_name() if i else closed, [record(data=bytes(MIB), json=False)])
+             for i in range(many)]
+    for call in (lambda: client.append(closed, *megabytes(many)),
+                 lambda: append_session(client, *parts)):
+        with pytest.raises(grpc.RpcError) as caught:
+            call()
+        assert caught.value.code() == grpc.StatusCode.PERMISSION_DENIED
+
+
+def test_a_message_of_records_is_held_no_more_than_twice(client, name):
+    """A third of the budget fits, as 256 MiB do by default."""
+    records = [record(name, bytes(MIB // 4), json=False) for _ in range(BUDGET_MB * 4 // 3)]
+    assert append_records(client, *records).streams[0].last == len(records) - 1
+    assert append_session(client, (new_name(), records)).streams[0].last == len(records) - 1
 
 
 def test_long_appends_leave_half_of_the_threads_to_others(node_factory, name):
