@@ -9,14 +9,17 @@
 #include "cluster-agent/cluster.h"
 #include "cluster-agent/commands.h"
 #include "cluster-agent/scavenger.h"
+#include "cluster-agent/supervisor.h"
 #include "store/base/clock.h"
 #include "store/base/conf.h"
+#include "store/base/log.h"
 #include "store/node/control.h"
 #include "store/upkeep/keeper.h"
 
-#define PROGRESS_MS 250 /* from one line to the next */
-#define LOOK_MS     20  /* whether a client that holds something is there */
-#define MAX_HOLDERS 4   /* of CONTROL_THREADS */
+#define PROGRESS_MS 250  /* from one line to the next */
+#define LOOK_MS     20   /* whether a client that holds something is there */
+#define STOP_MS     3000 /* how long a client waits for a pass to end */
+#define MAX_HOLDERS 4    /* of CONTROL_THREADS */
 
 /* False: there are members beside "command", and the client is told. */
 static bool
@@ -59,9 +62,10 @@ follow_pass(struct control_client *cl, struct scavenger *sc, uint64_t number)
 		return;
 	}
 	snprintf(why, sizeof(why), "Scavenging was aborted: %s.",
-	    e == ERR_UNAVAILABLE ? "the agent is stopping"
-	    : e == ERR_DISK_FULL ? ROOM
-				 : err_text(e));
+	    pass.is_cancelled      ? "stopped on request"
+	    : e == ERR_UNAVAILABLE ? "the agent is stopping"
+	    : e == ERR_DISK_FULL   ? ROOM
+				   : err_text(e));
 	control_refuse(cl, e, why);
 }
 
@@ -93,6 +97,34 @@ scavenge(struct control_client *cl, const json_t *request, void *arg)
 	else
 		control_result(
 		    cl, json_pack("{s:I}", "pass", (json_int_t)number));
+}
+
+static void
+stop_scavenge(struct control_client *cl, const json_t *request, void *arg)
+{
+	const struct commands *c = arg;
+	struct scavenger_pass pass = {.number = (uint64_t)json_integer_value(
+					  json_object_get(request, "pass"))};
+
+	if (!scavenger_cancel(c->scavenger, &pass.number)) {
+		control_refuse(cl, ERR_INVALID, "No such scavenge is running.");
+		return;
+	}
+	log_info("scavenge", "pass=%llu is stopped on request",
+	    (unsigned long long)pass.number);
+	scavenger_look(c->scavenger, &pass, STOP_MS);
+	control_result(cl, json_pack("{s:I}", "pass", (json_int_t)pass.number));
+}
+
+/* The answer comes first: the client could not get it afterwards. */
+static void
+shut_down(struct control_client *cl, const json_t *request, void *arg)
+{
+	(void)arg;
+	if (!has_no_arguments(cl, request))
+		return;
+	control_result(cl, json_object());
+	supervisor_shut_down();
 }
 
 static void
@@ -288,6 +320,8 @@ const struct control_command commands_table[] = {
     {"replace", ask_cluster},
     {"scavenge", scavenge},
     {"scavenging", show_scavenging},
+    {"shutdown", shut_down},
     {"step_down", step_down},
+    {"stop_scavenge", stop_scavenge},
     {NULL, NULL},
 };

@@ -16,6 +16,9 @@
  *              the members of scavenger_report().  Refused as "taken": there
  *              is one already; as "busy": an export is being made; as
  *              "not master": ask the master's agent.
+ *   stop_scavenge  {"pass": N}: that pass has been stopped; without a number
+ *              in the request, whichever ran.  Refused as "invalid": it is not
+ *              running.
  *   scavenging what scavenger_status() says.
  *   cluster    {"members": [...]}: those of "nodes", the other members, and
  *              other nodes that are heard.  Each has "listen", "isSelf",
@@ -28,18 +31,22 @@
  *   step_down  {}: another node has taken over as master.  Refused as "not
  *              master": this one is not; as "busy": no other is ready.
  *   priority   {}: {"priority": N} counts in elections until the agent
- * restarts. add        {}: the running node at {"address": "HOST:PORT"} is a
- * member. With {"votes": false} it is one that does not vote. remove     {}:
- * the member at {"address": "HOST:PORT"} is none any more. forget     the same,
- * but only for one that "nodes" does not name. replace    add {"with":
- * "HOST:PORT"}, and remove {"address": "HOST:PORT"}. These four are refused as
- * "invalid", or as "no master". rebuild    {"listen", "url", "why"}: this node,
- * which has the best store of those that can be reached, founds the cluster
- * anew.  Refused as "invalid": there is a master, or a majority. hold {"what":
- * "logs"}: no log file is removed, or {"what": "scavenging"}: nothing is
- * scavenged, for as long as the client stays connected.  {"held": true} is told
- * as progress when it is so.  Refused as "busy": too many hold something; as
- * "taken": somebody else holds the logs.
+ *              restarts.
+ *   add        {}: the running node at {"address": "HOST:PORT"} is a member.
+ *              With {"votes": false} it is one that does not vote.
+ *   remove     {}: the member at {"address": "HOST:PORT"} is none any more.
+ *   forget     the same, but only for one that "nodes" does not name.
+ *   replace    add {"with": "HOST:PORT"}, and remove {"address": "HOST:PORT"}.
+ *              These four are refused as "invalid", or as "no master".
+ *   rebuild    {"listen", "url", "why"}: this node, which has the best store
+ *              of those that can be reached, founds the cluster anew.  Refused
+ *              as "invalid": there is a master, or a majority.
+ *   hold       {"what": "logs"}: no log file is removed, or {"what":
+ *              "scavenging"}: nothing is scavenged, for as long as the client
+ *              stays connected.  {"held": true} is told as progress when it is
+ *              so.  Refused as "busy": too many hold something; as "taken":
+ *              somebody else holds the logs.
+ *   shutdown   {}: the agent is about to stop; see supervisor_shut_down().
  */
 #ifndef CLUSTER_AGENT_COMMANDS_H
 #define CLUSTER_AGENT_COMMANDS_H

@@ -316,7 +316,8 @@ show_progress(void *arg, const struct scavenge *so_far)
 
 	mutex_lock(&sc->loop.mutex);
 	sc->pass.did = *so_far;
-	go_on = !sc->loop.stopping && may_scavenge(sc);
+	go_on =
+	    !sc->loop.stopping && !sc->pass.is_cancelled && may_scavenge(sc);
 	mutex_unlock(&sc->loop.mutex);
 	return go_on;
 }
@@ -341,10 +342,15 @@ make_pass(struct scavenger *sc)
 	struct scavenge s = {
 	    .go_on = show_progress, .arg = sc, .compact = sc->compact};
 	enum err e = scavenge_run(sc->env, &s);
+	bool is_cancelled;
 
-	log_pass(&s, e);
+	mutex_lock(&sc->loop.mutex);
+	is_cancelled = sc->pass.is_cancelled;
+	mutex_unlock(&sc->loop.mutex);
+	log_pass(&s, is_cancelled ? ERR_OK : e);
 	/* After a failure, too, or it would be tried again and again. */
-	if (e != ERR_UNAVAILABLE && e != ERR_NOT_MASTER && e != ERR_NOT_ACKED)
+	if (is_cancelled ||
+	    (e != ERR_UNAVAILABLE && e != ERR_NOT_MASTER && e != ERR_NOT_ACKED))
 		mark_note(sc->dir, FILE_NAME, scavenger_report(&s), "scavenge");
 	mutex_lock(&sc->loop.mutex);
 	sc->is_running = false;
@@ -436,6 +442,22 @@ scavenger_ask(struct scavenger *sc, uint64_t *number)
 	return e;
 }
 
+bool
+scavenger_cancel(struct scavenger *sc, uint64_t *number)
+{
+	bool is_running;
+
+	mutex_lock(&sc->loop.mutex);
+	is_running =
+	    !sc->pass.is_over && (*number == 0 || *number == sc->pass.number);
+	if (is_running) {
+		sc->pass.is_cancelled = true;
+		*number = sc->pass.number;
+	}
+	mutex_unlock(&sc->loop.mutex);
+	return is_running;
+}
+
 void
 scavenger_look(struct scavenger *sc, struct scavenger_pass *pass, int64_t ms)
 {
@@ -461,7 +483,9 @@ describe_pass(const struct scavenger_pass *pass)
 		json_object_set_new(report, "error",
 		    pass->outcome == ERR_OK
 			? json_null()
-			: json_string(err_text(pass->outcome)));
+			: json_string(pass->is_cancelled
+					  ? "stopped on request"
+					  : err_text(pass->outcome)));
 	return report;
 }
 

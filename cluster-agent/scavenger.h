@@ -42,6 +42,7 @@ void scavenger_stop(struct scavenger **);
 struct scavenger_pass {
 	uint64_t number;
 	bool is_over;
+	bool is_cancelled;
 	enum err outcome; /* if it is over */
 	struct scavenge did;
 };
@@ -52,6 +53,13 @@ struct scavenger_pass {
  * scavenger_hold().  ERR_NOT_MASTER.  ERR_DISK_FULL: see compact_has_room().
  */
 enum err scavenger_ask(struct scavenger *, uint64_t *number);
+
+/*
+ * Have the running pass end after its current transaction, with
+ * ERR_UNAVAILABLE; what it has removed stays removed.  *number names it, or is
+ * 0 for whichever runs, and gets its number.  False: no such pass is running.
+ */
+bool scavenger_cancel(struct scavenger *, uint64_t *number);
 
 /*
  * How the pass named by pass->number, one of the last two, gets on: waits at

@@ -30,6 +30,7 @@ struct supervisor {
 	sigset_t signals;
 	pid_t child;
 	bool stopping;
+	bool is_shut_down;
 	int64_t pause_ms;
 };
 
@@ -87,6 +88,17 @@ become_custodian(struct supervisor *s, pid_t parent)
 	_exit(custodian_run(s->conf));
 }
 
+/* Whether it is one that asks the agent to stop. */
+static bool
+take_signal(struct supervisor *s, int sig)
+{
+	if (sig != SIGTERM && sig != SIGINT && sig != SIGUSR1)
+		return false;
+	s->is_shut_down |= sig == SIGUSR1;
+	s->stopping = true;
+	return true;
+}
+
 /*
  * Wait for the child's end, passing on the wish to stop.  One that makes no
  * progress is ended; if it waits for a disk that hangs, when the disk answers.
@@ -96,14 +108,11 @@ await_child(struct supervisor *s)
 {
 	struct timespec step = {0, LOOK_MS * 1000000};
 	bool was_ended = false;
-	int status, sig;
+	int status;
 
 	for (;;) {
-		sig = sigtimedwait(&s->signals, NULL, &step);
-		if (sig == SIGTERM || sig == SIGINT) {
-			s->stopping = true;
+		if (take_signal(s, sigtimedwait(&s->signals, NULL, &step)))
 			kill(s->child, SIGTERM);
-		}
 		if (!was_ended && custody_agent_stands_still(s->custody)) {
 			log_warn("agent",
 			    "the custodian is not making progress, killing it");
@@ -120,10 +129,8 @@ static void
 take_pause(struct supervisor *s)
 {
 	struct timespec t = {s->pause_ms / 1000, s->pause_ms % 1000 * 1000000};
-	int sig = sigtimedwait(&s->signals, NULL, &t);
 
-	if (sig == SIGTERM || sig == SIGINT)
-		s->stopping = true;
+	take_signal(s, sigtimedwait(&s->signals, NULL, &t));
 	s->pause_ms *= 2;
 	if (s->pause_ms > LAST_PAUSE_MS)
 		s->pause_ms = LAST_PAUSE_MS;
@@ -186,6 +193,7 @@ supervisor_run(const struct conf *conf)
 	sigemptyset(&s.signals);
 	sigaddset(&s.signals, SIGTERM);
 	sigaddset(&s.signals, SIGINT);
+	sigaddset(&s.signals, SIGUSR1);
 	sigaddset(&s.signals, SIGCHLD);
 	sigprocmask(SIG_BLOCK, &s.signals, NULL);
 	/* A write beyond the limit on a file's size fails, and kills nobody. */
@@ -193,5 +201,13 @@ supervisor_run(const struct conf *conf)
 	if ((status = claim_folder(&s)) == EX_OK)
 		status = supervise(&s);
 	custody_close(&s.custody);
-	return status;
+	return status == EX_OK && s.is_shut_down ? SUPERVISOR_SHUT_DOWN
+						 : status;
+}
+
+void
+supervisor_shut_down(void)
+{
+	log_info("agent", "shutting down at a client's request");
+	kill(getppid(), SIGUSR1);
 }

@@ -18,4 +18,13 @@ struct conf;
  */
 int supervisor_run(const struct conf *);
 
+/* Tells rill(1) and systemd that the agent is to stay stopped. */
+#define SUPERVISOR_SHUT_DOWN 3
+
+/*
+ * In the custodian: have the agent stop as after SIGTERM, but with the exit
+ * status SUPERVISOR_SHUT_DOWN.
+ */
+void supervisor_shut_down(void);
+
 #endif

@@ -99,6 +99,7 @@ static const struct grpc_error {
 	.exception = "persistent-subscription-dropped"},
     [ERR_NO_ACCOUNT] = {NOT_FOUND, .exception = "user-not-found"},
     [ERR_ACCOUNT_EXISTS] = {FAILED_PRECONDITION, .exception = "user-conflict"},
+    [ERR_NO_SCAVENGE] = {NOT_FOUND, .exception = "scavenge-not-found"},
     [ERR_NO_PROJECTION] = {.code = NOT_FOUND},
     [ERR_PROJECTION_EXISTS] = {.code = ALREADY_EXISTS},
     /* KurrentDB lets the call run into its deadline. */
@@ -155,6 +156,7 @@ add_facts(struct request *r, struct buf *b)
 	    f->stream);
 	add_trailer(b, "group-name", f->group);
 	add_trailer(b, "login-name", f->login);
+	add_trailer(b, "scavenge-id", f->scavenge_id);
 	add_trailer(b, "event-id", f->event_id);
 	if (f->err == ERR_REDIRECT) {
 		leader = members_endpoint(r, slice_str(f->master_url));

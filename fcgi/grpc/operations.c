@@ -22,30 +22,64 @@
 #define LEAST_PERIOD 100
 #define MOST_PERIOD  86400000
 
+static void
+add_scavenge(struct request *r, Pb__ScavengeState state, int64_t pass)
+{
+	Pb__ScavengeResponse m = PB__SCAVENGE_RESPONSE__INIT;
+	char id[BUF_INT_SIZE];
+
+	m.state = state;
+	m.id = message_bytes(slice(id, buf_print_int(id, pass)));
+	message_add(&r->reply.body, &m.base);
+}
+
 /* The client's options for threads and chunks have no meaning here. */
 static void
 start_scavenge(struct request *r)
 {
-	Pb__ScavengeResponse m = PB__SCAVENGE_RESPONSE__INIT;
-	char id[BUF_INT_SIZE];
 	int64_t pass;
 
-	if (!call_read_only(r, MOST_BYTES))
-		return;
-	if (!operations_scavenge(r, &pass))
+	if (!call_read_only(r, MOST_BYTES) || !operations_scavenge(r, &pass))
 		return;
 	if (pass == 0)
-		m.state = PB__SCAVENGE_STATE__SCAVENGE_UNDER_WAY;
+		add_scavenge(r, PB__SCAVENGE_STATE__SCAVENGE_UNDER_WAY,
+		    operations_latest_scavenge(r));
 	else
-		m.id = message_bytes(slice(id, buf_print_int(id, pass)));
-	message_add(&r->reply.body, &m.base);
+		add_scavenge(r, PB__SCAVENGE_STATE__SCAVENGE_BEGUN, pass);
 }
 
-/* There is nothing to restart: all of a group's state is in the store. */
 static void
-restart_groups(struct request *r)
+stop_scavenge(struct request *r)
+{
+	const Pb__StopScavengeRequest *m =
+	    call_message(r, &pb__stop_scavenge_request__descriptor, MOST_BYTES);
+	struct slice id = slice_str("");
+	int64_t pass;
+
+	if (m == NULL)
+		return;
+	if (m->options != NULL && m->options->id.len > 0)
+		id = message_text(m->options->id);
+	r->failure.scavenge_id = id;
+	if (operations_stop_scavenge(r, id, &pass))
+		add_scavenge(r, PB__SCAVENGE_STATE__SCAVENGE_STOPPED, pass);
+}
+
+/*
+ * For what is always done already: groups have no state outside the store to
+ * restart from, and indexes no parts to merge.
+ */
+static void
+confirm(struct request *r)
 {
 	if (call_read_only(r, MOST_BYTES) && operations_check_right(r))
+		message_add_nothing(&r->reply.body);
+}
+
+static void
+shut_down(struct request *r)
+{
+	if (call_read_only(r, MOST_BYTES) && operations_shut_down(r))
 		message_add_nothing(&r->reply.body);
 }
 
@@ -64,27 +98,6 @@ set_priority(struct request *r)
 
 	if (m != NULL && operations_set_priority(r, m->priority))
 		message_add_nothing(&r->reply.body);
-}
-
-/* Refuse an operation that Rill does not have, and say what to do instead. */
-static void
-refuse_operation(struct request *r)
-{
-	static const struct {
-		const char *name, *why;
-	} others[] = {
-	    {"StopScavenge", "Scavenging cannot be stopped; appends and reads "
-			     "continue while it runs."},
-	    {"Shutdown", "Stop the node's services on its machine."},
-	    {"MergeIndexes", "There is nothing to merge."},
-	};
-	const size_t n = sizeof(others) / sizeof(others[0]);
-	size_t i = 0;
-
-	while (i < n && !slice_is(r->args[0], others[i].name))
-		i++;
-	fail_because(r, ERR_NO_ROUTE,
-	    i < n ? others[i].why : "There is no such operation.");
 }
 
 static void
@@ -144,11 +157,13 @@ stream_statistics(struct request *r)
 
 const struct grpc_method grpc_operations_methods[] = {
     {OPERATIONS "StartScavenge", start_scavenge, HANDLER_WAITS, false},
-    {OPERATIONS "RestartPersistentSubscriptions", restart_groups, HANDLER_READS,
+    {OPERATIONS "RestartPersistentSubscriptions", confirm, HANDLER_READS,
 	false},
     {OPERATIONS "ResignNode", resign, HANDLER_WAITS, false},
     {OPERATIONS "SetNodePriority", set_priority, HANDLER_WAITS, false},
-    {OPERATIONS "*", refuse_operation, HANDLER_READS, false},
+    {OPERATIONS "StopScavenge", stop_scavenge, HANDLER_WAITS, false},
+    {OPERATIONS "MergeIndexes", confirm, HANDLER_READS, false},
+    {OPERATIONS "Shutdown", shut_down, HANDLER_WAITS, false},
     {"/event_store.client.monitoring.Monitoring/Stats", stream_statistics,
 	HANDLER_READS, false},
     {.path = NULL},

@@ -7,6 +7,7 @@
 #include "config.h"
 
 #include "fcgi/grpc/call.h"
+#include "fcgi/grpc/memory_streams.h"
 #include "fcgi/grpc/read_request.h"
 #include "fcgi/grpc/read_response.h"
 #include "fcgi/grpc/services.h"
@@ -322,10 +323,14 @@ serve_read(struct request *r)
 		return;
 	c = r->context;
 	r->failure.stream = c->stream;
-	if (c->subscribes)
+	if (memory_streams_has(c->stream)) {
+		if (memory_streams_serve(r, c))
+			return;
+	} else if (c->subscribes) {
 		serve_subscription(r, c);
-	else if (serve_range(r, c))
+	} else if (serve_range(r, c)) {
 		return;
+	}
 	if (r->state == REQUEST_RUNNING && r->failure.err == ERR_OK)
 		fail_because(r, ERR_UNAVAILABLE,
 		    "The node is restarting. Subscribe again, after the last "

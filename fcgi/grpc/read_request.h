@@ -11,6 +11,7 @@
 
 #include "fcgi/service/subscriber.h"
 #include "store/base/buf.h"
+#include "store/base/guid.h"
 #include "store/base/slice.h"
 #include "store/events/filter.h"
 
@@ -43,7 +44,8 @@ struct read_call {
 	int64_t checkpoint; /* the last place that it was told */
 	int64_t
 	    sent; /* a stream's last number that it has had, or began after */
-	size_t page_size; /* events to read next */
+	size_t page_size;         /* events to read next */
+	struct guid state_digest; /* of the last event of a memory stream */
 };
 
 /*

@@ -26,6 +26,7 @@ static const struct status_line statuses[ERR_COUNT] = {
     [ERR_NO_GROUP] = {404, "Not Found"},
     [ERR_NO_ACCOUNT] = {404, "Not Found"},
     [ERR_NO_INDEX] = {404, "Not Found"},
+    [ERR_NO_SCAVENGE] = {404, "Not Found"},
     [ERR_NO_PROJECTION] = {404, "Not Found"},
     [ERR_BAD_METHOD] = {405, "Method Not Allowed"},
     [ERR_NOT_ACCEPTABLE] = {406, "Not Acceptable"},

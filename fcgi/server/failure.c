@@ -27,6 +27,7 @@ static const struct {
     /* Python's client looks for these words. */
     [ERR_GROUP_FULL] = {.title = "Maximum subscriptions reached"},
     [ERR_NO_INDEX] = {NULL, "There is no index with this name.", false},
+    [ERR_NO_SCAVENGE] = {NULL, "No scavenge with this id is running.", false},
     [ERR_NO_PROJECTION] = {NULL, "There is no projection with this name.",
 	false},
     [ERR_NEVER_RAN] = {NULL,

@@ -27,7 +27,7 @@ struct failure {
 	 * The facts.  Slices are borrowed until the failure is reported; p is
 	 * NULL where one does not apply.
 	 */
-	struct slice stream, group, login, event_id;
+	struct slice stream, group, login, event_id, scavenge_id;
 	int64_t expected, actual; /* versions of the stream */
 	size_t size, limit;       /* in bytes */
 	int64_t retry_after_s;    /* 0: the protocol decides */

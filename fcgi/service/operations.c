@@ -2,6 +2,7 @@
 
 #include <jansson.h>
 
+#include "fcgi/server/header.h"
 #include "fcgi/server/request.h"
 #include "fcgi/server/server.h"
 #include "fcgi/service/members.h"
@@ -48,9 +49,46 @@ operations_scavenge(struct request *r, int64_t *pass)
 	return e == ERR_OK || e == ERR_TAKEN || operations_refuse(r, call.why);
 }
 
+int64_t
+operations_latest_scavenge(struct request *r)
+{
+	struct control_call call = {.patience_ms = OPERATIONS_PATIENCE_MS};
+	const json_t *report;
+	int64_t pass;
+
+	members_ask(r, &call, json_pack("{s:s}", "command", "scavenging"));
+	report = json_object_get(call.result, "running");
+	if (!json_is_object(report))
+		report = json_object_get(call.result, "last");
+	pass = json_integer_value(json_object_get(report, "pass"));
+	json_decref(call.result);
+	return pass;
+}
+
+bool
+operations_stop_scavenge(struct request *r, struct slice id, int64_t *pass)
+{
+	struct control_call call = {.patience_ms = OPERATIONS_PATIENCE_MS};
+	enum err e;
+
+	*pass = 0;
+	if (!operations_check_right(r))
+		return false;
+	if (!slice_is(id, "current") && (!header_int64(id, pass) || *pass < 1))
+		return fail_with(r, ERR_NO_SCAVENGE);
+	e = members_ask(r, &call,
+	    json_pack("{s:s, s:I}", "command", "stop_scavenge", "pass",
+		(json_int_t)*pass));
+	*pass = json_integer_value(json_object_get(call.result, "pass"));
+	json_decref(call.result);
+	if (e == ERR_INVALID)
+		return fail_with(r, ERR_NO_SCAVENGE);
+	return e == ERR_OK || operations_refuse(r, call.why);
+}
+
 /* The request is freed. */
 static bool
-ask_cluster(struct request *r, json_t *request)
+ask_agent(struct request *r, json_t *request)
 {
 	struct control_call call = {.patience_ms = CLUSTER_PATIENCE_MS};
 	enum err e = members_ask(r, &call, request);
@@ -58,6 +96,13 @@ ask_cluster(struct request *r, json_t *request)
 	json_decref(call.result);
 	return e == ERR_OK || e == ERR_NOT_MASTER ||
 	       operations_refuse(r, call.why);
+}
+
+bool
+operations_shut_down(struct request *r)
+{
+	return operations_check_right(r) &&
+	       ask_agent(r, json_pack("{s:s}", "command", "shutdown"));
 }
 
 bool
@@ -70,7 +115,7 @@ operations_resign(struct request *r)
 	if (r->server->conf->cluster == NULL || !store_is_open(st) ||
 	    !role_is_master(store_role(st), NULL))
 		return true;
-	return ask_cluster(r, json_pack("{s:s}", "command", "step_down"));
+	return ask_agent(r, json_pack("{s:s}", "command", "step_down"));
 }
 
 bool
@@ -80,6 +125,6 @@ operations_set_priority(struct request *r, int32_t priority)
 		return false;
 	if (r->server->conf->cluster == NULL)
 		return true;
-	return ask_cluster(r, json_pack("{s:s, s:i}", "command", "priority",
-				  "priority", (int)priority));
+	return ask_agent(r, json_pack("{s:s, s:i}", "command", "priority",
+				"priority", (int)priority));
 }

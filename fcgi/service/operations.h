@@ -10,6 +10,8 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "store/base/slice.h"
+
 struct request;
 
 /* How long the agent may take to answer. */
@@ -25,6 +27,18 @@ bool operations_refuse(struct request *, const char *why);
  * already running.
  */
 bool operations_scavenge(struct request *, int64_t *pass);
+
+/* The number of the running pass, or else of the last one; 0: not known. */
+int64_t operations_latest_scavenge(struct request *);
+
+/*
+ * Stop the pass that id names: its number, or "current".  *pass gets the
+ * number.  ERR_NO_SCAVENGE: it is not running.
+ */
+bool operations_stop_scavenge(struct request *, struct slice id, int64_t *pass);
+
+/* Stop the agent, and with it all that rill(1) has started. */
+bool operations_shut_down(struct request *);
 
 /*
  * Hand over the master role; set the node's priority.  As in KurrentDB, both

@@ -66,6 +66,7 @@ enum err {
 	ERR_CONFLICT,     /* the thing's current state does not allow it */
 	ERR_NEVER_RAN,    /* no source of the projection could be run */
 	ERR_PROJECTION_REFUSED, /* gRPC clients know why by the title alone */
+	ERR_NO_SCAVENGE,        /* none with this id is running */
 	ERR_COUNT
 };
 

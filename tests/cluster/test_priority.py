@@ -1,8 +1,10 @@
 """A master hands over its role, and priorities say to whom."""
 
+import json
+
 import pytest
 
-from calls import NOTHING, Client, pb
+from calls import NOTHING, Client, pb, read_request
 from lab import CALM
 from members import Appender, await_cluster, command, form, gossip, launch, refusal
 from node import START_SECONDS, wait_until
@@ -62,6 +64,17 @@ def test_a_master_that_resigns_is_followed_by_the_highest_priority(make_lab, api
             master = await_successor(master, nodes)
             assert master is wanted
     appender.check(nodes)
+
+
+def test_a_subscriber_of_the_nodes_state_hears_that_it_has_resigned(make_lab):
+    master = form(make_lab(**CALM).nodes)
+    with Client(f"{master.host}:{master.port}", START_SECONDS) as client:
+        call = client.call_read(read_request("$mem-node-state"), SIGNED_IN)
+        states = (json.loads(each.event.event.data)["State"]
+                  for each in call if each.HasField("event"))
+        assert next(states) == "Leader"
+        Grpc().resign(master)
+        assert "Follower" in states
 
 
 def test_a_replica_ignores_a_resignation_but_rillctl_says_so(make_lab):

@@ -128,7 +128,7 @@ GRPC = {
     "node": [
         *((0.3, path, pb.Nothing) for path in [FEATURES, GOSSIP, STREAMS + "Other", "/streams"]),
         *((0.3, OPERATIONS + method, pb.Nothing) for method in [
-            "StartScavenge", "RestartPersistentSubscriptions", "ResignNode", "Shutdown", "Other"]),
+            "StartScavenge", "RestartPersistentSubscriptions", "ResignNode", "MergeIndexes", "Other"]),
         (0.3, OPERATIONS + "SetNodePriority", pb.PriorityRequest),
         (0.3, "/event_store.client.monitoring.Monitoring/Stats", pb.StatsRequest,
          pb.StatsResponse)],

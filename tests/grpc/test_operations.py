@@ -8,13 +8,15 @@ import time
 import grpc
 import pytest
 
-from calls import NOTHING, Client, pb, trailers
-from node import wait_until
+from calls import NOTHING, Client, event, pb, trailers
+from events import set_metadata, started
+from node import START_SECONDS, Node, wait_until
 from user_calls import SIGNED_IN
 from users import make_user
 
 CODE = grpc.StatusCode
 OPERATIONS = "/event_store.client.operations.Operations/"
+SCAVENGE_BEGUN, SCAVENGE_UNDER_WAY, SCAVENGE_STOPPED = range(3)
 
 
 @pytest.fixture(scope="module")
@@ -44,23 +46,59 @@ def ask_statistics(client, period_ms, headers=SIGNED_IN):
 
 def test_scavenging_begins_or_is_under_way(client):
     answer = operate(client, "StartScavenge", pb.ScavengeResponse)
-    assert (answer.state, answer.id.isdigit()) in {(0, True), (1, False)}
+    assert answer.state in (SCAVENGE_BEGUN, SCAVENGE_UNDER_WAY)
+    assert int(answer.id) > 0
 
 
-@pytest.mark.parametrize("name,instead", [
-    ("MergeIndexes", "nothing to merge"), ("Shutdown", "on its machine"),
-    ("StopScavenge", "continue while it runs"), ("NoSuchThing", "no such operation")])
-def test_what_rill_does_not_do_is_refused_with_what_to_do_instead(client, name, instead):
-    error = refused(operate, client, name)
-    assert error.code() == CODE.UNIMPLEMENTED
-    assert instead in error.details()
+def stop_scavenge(client, name):
+    return client.one(OPERATIONS + "StopScavenge", pb.StopScavengeRequest(options={"id": name}),
+                      pb.ScavengeResponse, SIGNED_IN)
 
 
-def test_what_is_not_there_is_not_among_the_supported_methods(client):
+@pytest.mark.parametrize("name", [b"999999", b"0", b"c0ffee00-0000-4000-8000-000000000000", b""])
+def test_a_scavenge_that_is_not_running_cannot_be_stopped(client, name):
+    error = refused(stop_scavenge, client, name)
+    assert error.code() == CODE.NOT_FOUND
+    assert trailers(error)["exception"] == "scavenge-not-found"
+    assert trailers(error)["scavenge-id"] == name.decode()
+
+
+@pytest.mark.parametrize("by_id", [True, False], ids=["by id", "current"])
+def test_a_scavenge_is_stopped(tmp_path, by_id):
+    """A pass may end by itself before the stop arrives; then there is the next one."""
+    def stopped():
+        begun = operate(client, "StartScavenge", pb.ScavengeResponse)
+        with contextlib.suppress(grpc.RpcError):
+            return begun.id, stop_scavenge(client, begun.id if by_id else b"current")
+        return None
+
+    with started(Node(tmp_path / "node", password_cost=1)) as node, \
+            Client(f"{node.host}:{node.port}") as client:
+        for _ in range(5):
+            client.append("hidden", *(event() for _ in range(2000)))
+        set_metadata(node, "hidden", {"$maxCount": 1})
+        name, answer = wait_until(stopped, START_SECONDS, "a pass is caught running")
+        assert (answer.id, answer.state) == (name, SCAVENGE_STOPPED)
+
+
+def test_an_operator_shuts_the_node_down(tmp_path):
+    with started(Node(tmp_path / "node", password_cost=1)) as node, \
+            Client(f"{node.host}:{node.port}") as client:
+        assert operate(client, "Shutdown") == pb.Nothing()
+        assert node.process.wait(START_SECONDS) == 0, node.output
+        assert "an operator has shut the node down" in node.output
+
+
+def test_an_unknown_operation_is_unimplemented(client):
+    assert refused(operate, client, "NoSuchThing").code() == CODE.UNIMPLEMENTED
+
+
+def test_all_operations_are_among_the_supported_methods(client):
     methods = {each.method for each in client.features().methods
                if each.service == "event_store.client.operations.operations"}
     assert methods == {"startscavenge", "restartpersistentsubscriptions",
-                       "resignnode", "setnodepriority"}
+                       "resignnode", "setnodepriority", "stopscavenge", "mergeindexes",
+                       "shutdown"}
 
 
 def test_statistics_come_again_and_again(client):
@@ -90,7 +128,8 @@ def test_statistics_do_not_come_before_their_time(client):
 
 
 @pytest.mark.parametrize("name", ["StartScavenge", "RestartPersistentSubscriptions",
-                                  "ResignNode", "SetNodePriority"])
+                                  "ResignNode", "SetNodePriority", "StopScavenge",
+                                  "MergeIndexes", "Shutdown"])
 def test_only_operators_may(node, client, name):
     _, ann = make_user(node)
     for headers in ((), [("authorization", ann["Authorization"])]):
@@ -106,5 +145,6 @@ def test_a_single_node_accepts_what_is_meant_for_a_cluster_and_stays_master(
     assert node.request("GET", "/info").json()["state"] == "master"
 
 
-def test_there_is_nothing_to_restart(client):
-    assert operate(client, "RestartPersistentSubscriptions") == pb.Nothing()
+@pytest.mark.parametrize("name", ["RestartPersistentSubscriptions", "MergeIndexes"])
+def test_there_is_nothing_to_restart_or_to_merge(client, name):
+    assert operate(client, name) == pb.Nothing()

@@ -91,6 +91,30 @@ one_pass_is_made_at_a_time(void **state)
 }
 
 static void
+only_the_running_pass_is_cancelled(void **state)
+{
+	struct fixture *f = *state;
+	struct scavenger *sc;
+	struct scavenger_pass pass = {0};
+	uint64_t other, current = 0;
+
+	hide_events(f, "s", 4000);
+	sc = start(f, 0);
+	assert_false(scavenger_cancel(sc, &current));
+	assert_int_equal(scavenger_ask(sc, &pass.number), ERR_OK);
+	other = pass.number + 1;
+	assert_false(scavenger_cancel(sc, &other));
+	assert_true(scavenger_cancel(sc, &current));
+	assert_int_equal(current, pass.number);
+	while (!pass.is_over)
+		scavenger_look(sc, &pass, WAIT_MS);
+	assert_int_equal(pass.outcome, ERR_UNAVAILABLE);
+	assert_true(pass.did.events < 4000);
+	assert_int_equal(fixture_faults(f), 0);
+	scavenger_stop(&sc);
+}
+
+static void
 a_stop_breaks_it_off(void **state)
 {
 	struct fixture *f = *state;
@@ -221,6 +245,7 @@ main(void)
 {
 	const struct CMUnitTest tests[] = {
 	    FIXTURE_TEST(one_pass_is_made_at_a_time),
+	    FIXTURE_TEST(only_the_running_pass_is_cancelled),
 	    FIXTURE_TEST(a_stop_breaks_it_off),
 	    FIXTURE_TEST(it_is_made_when_the_last_one_is_long_ago),
 	    FIXTURE_TEST(one_that_is_overdue_is_made_after_the_grace),
