@@ -59,7 +59,8 @@ def test_categories_end_at_the_last_dash_if_a_client_says_so(make_node):
         assert entries(node, "$ce-bank") == ["0@bank-account-1", "0@bank-account-2"]
 
 
-def test_the_settings_are_changed_by_http_and_go_with_an_export(make_node, tmp_path):
+@pytest.mark.parametrize("way", ["export", "http", "grpc"])
+def test_settings_made_by_http_move_to_another_node(make_node, tmp_path, way):
     old, new = make_node(), make_node()
     with connect(old) as client:
         client.append("a.b.1", event(metadata=b'{"trace": 7}'))
@@ -68,8 +69,14 @@ def test_the_settings_are_changed_by_http_and_go_with_an_export(make_node, tmp_p
     for name, query in (("by_category", "."), ("stream_by_category", "first\n."),
                         ("by_correlation_id", json.dumps({"correlationIdProperty": "trace"}))):
         assert put_query(old, name, query).status == 200
-    run(old, "export", tmp_path / "events")
-    run(new, "import", tmp_path / "events")
+    if way == "export":
+        run(old, "export", tmp_path / "events")
+        run(new, "import", tmp_path / "events")
+    elif way == "http":
+        (tmp_path / "login").write_text("changeit\n")
+        run(new, "migrate", old.base, "--user", "admin", "--passfile", tmp_path / "login")
+    else:
+        run(new, "migrate", f"esdb://admin:changeit@{old.host}:{old.port}?tls=false")
     for node in old, new:
         assert entries(node, "$ce-a.b") == ["0@a.b.1", "0@$$a.b.1", "0@a.b.2"]
         assert entries(node, "$category-a") == ["a.b.1", "a.b.2"]
