@@ -12,28 +12,20 @@
 	"For development, rill --insecure (make run INSECURE=1) gives "       \
 	"everyone full access."
 
-/*
- * Clients retry a batched append that timed out, which is safe for all these.
- */
-#define BATCH_TIMEOUT .batch = {DEADLINE_EXCEEDED, "Timeout"}
-
-/* An error that is not listed is INTERNAL, and UNKNOWN in a batch. */
+/* An error that is not listed is INTERNAL. */
 static const struct grpc_error {
 	enum grpc_code code;
 	const char *exception;
 	const char *sentence; /* Python's client looks for it */
-	struct grpc_batch_error batch;
 	struct {
 		enum grpc_code code;
 		const char *reason, *type; /* see struct status_reason */
 	} v2;                              /* where it differs */
 } errors[ERR_COUNT] = {
-    [ERR_INVALID] = {INVALID_ARGUMENT,
-	.batch = {INVALID_ARGUMENT, "BadRequest"}},
+    [ERR_INVALID] = {.code = INVALID_ARGUMENT},
     [ERR_TOO_COMPLEX] = {.code = INVALID_ARGUMENT},
     [ERR_URI_TOO_LONG] = {.code = INVALID_ARGUMENT},
-    [ERR_TOO_LARGE] = {RESOURCE_EXHAUSTED,
-	.batch = {INVALID_ARGUMENT, "MaximumAppendSizeExceeded"}},
+    [ERR_TOO_LARGE] = {.code = RESOURCE_EXHAUSTED},
     /* Not UNAVAILABLE: clients would reconnect, and end all their calls. */
     [ERR_OVER_LIMIT] = {.code = RESOURCE_EXHAUSTED},
     [ERR_NO_ROUTE] = {.code = UNIMPLEMENTED},
@@ -41,15 +33,14 @@ static const struct grpc_error {
     [ERR_UNSUPPORTED] = {.code = UNIMPLEMENTED},
     [ERR_UNAUTHENTICATED] = {.code = UNAUTHENTICATED},
     [ERR_NO_OWNER] = {.code = PERMISSION_DENIED},
-    [ERR_DENIED] = {PERMISSION_DENIED, "access-denied",
-	.batch = {PERMISSION_DENIED, "AccessDenied"}},
+    [ERR_DENIED] = {PERMISSION_DENIED, .exception = "access-denied"},
 
     [ERR_REDIRECT] = {NOT_FOUND, "not-leader",
 	.sentence = "Leader info available", .v2 = {FAILED_PRECONDITION}},
-    [ERR_NOT_ACKED] = {ABORTED, BATCH_TIMEOUT, .v2 = {DEADLINE_EXCEEDED}},
-    [ERR_NO_MASTER] = {UNAVAILABLE, BATCH_TIMEOUT},
-    [ERR_UNAVAILABLE] = {UNAVAILABLE, BATCH_TIMEOUT},
-    [ERR_BUSY] = {UNAVAILABLE, BATCH_TIMEOUT},
+    [ERR_NOT_ACKED] = {ABORTED, .v2 = {DEADLINE_EXCEEDED}},
+    [ERR_NO_MASTER] = {.code = UNAVAILABLE},
+    [ERR_UNAVAILABLE] = {.code = UNAVAILABLE},
+    [ERR_BUSY] = {.code = UNAVAILABLE},
     [ERR_NOT_MASTER] = {.code = UNAVAILABLE},
     [ERR_LAGGING] = {.code = UNAVAILABLE},
     [ERR_BEHIND] = {.code = UNAVAILABLE},
@@ -61,12 +52,11 @@ static const struct grpc_error {
     [ERR_NO_EVENT] = {.code = NOT_FOUND},
     [ERR_PAST_END] = {.code = OUT_OF_RANGE},
     [ERR_DELETED] = {FAILED_PRECONDITION, "stream-deleted",
-	"The stream is deleted.", {NOT_FOUND, "StreamDeleted"},
+	"The stream is deleted.",
 	{FAILED_PRECONDITION, "STREAM_TOMBSTONED", "StreamTombstoned"}},
     [ERR_EMPTY_SESSION] = {.v2 = {FAILED_PRECONDITION,
 			       "APPEND_SESSION_NO_REQUESTS"}},
     [ERR_WRONG_VERSION] = {FAILED_PRECONDITION, "wrong-expected-version", NULL,
-	{ALREADY_EXISTS, "WrongExpectedVersion"},
 	{FAILED_PRECONDITION, "STREAM_REVISION_CONFLICT",
 	    "StreamRevisionConflict"}},
     [ERR_CHECK_FAILED] = {.v2 = {FAILED_PRECONDITION,
@@ -79,7 +69,6 @@ static const struct grpc_error {
 	.exception = "missing-required-metadata-property"},
     [ERR_EVENT_TOO_LARGE] = {INVALID_ARGUMENT,
 	"maximum-append-event-size-exceeded", NULL,
-	{INVALID_ARGUMENT, "MaximumAppendEventSizeExceeded"},
 	{INVALID_ARGUMENT, "APPEND_RECORD_SIZE_EXCEEDED",
 	    "AppendRecordSizeExceeded"}},
     [ERR_APPEND_TOO_LARGE] = {INVALID_ARGUMENT, "maximum-append-size-exceeded",
@@ -108,14 +97,6 @@ static const struct grpc_error {
     [ERR_NO_PROJECTOR] = {.code = UNIMPLEMENTED},
     [ERR_CONFLICT] = {.code = FAILED_PRECONDITION},
 };
-
-struct grpc_batch_error
-grpc_batch_error_of(enum err e)
-{
-	return errors[e].batch.type != NULL
-		   ? errors[e].batch
-		   : (struct grpc_batch_error){UNKNOWN, "Unknown"};
-}
 
 /* Escaped as grpc-message is: %XX for all but printable ASCII, and for %. */
 static void

@@ -2,9 +2,9 @@
  * errors - from a request's failure to what gRPC clients expect.
  *
  * KurrentDB has three conventions.  Most calls end with a status code, and
- * trailers that name an exception and its facts.  BatchAppend has an error in
- * each append's response.  The calls of protocol v2 add typed details to the
- * status.  One table covers all three.
+ * trailers that name an exception and its facts.  The calls of protocol v2 add
+ * typed details to the status; one table covers both.  BatchAppend has an error
+ * in each append's response: see batch_error.h.
  */
 #ifndef FCGI_GRPC_ERRORS_H
 #define FCGI_GRPC_ERRORS_H
@@ -32,13 +32,5 @@ void grpc_report_details(struct request *, const ProtobufCMessage *details);
 
 /* Append the text of grpc-message for the request's failure, unescaped. */
 void grpc_print_message(struct buf *, const struct request *);
-
-/* How BatchAppend names an error. */
-struct grpc_batch_error {
-	int code;
-	const char *type; /* static; without GRPC_CLIENT_TYPES */
-};
-#define GRPC_CLIENT_TYPES "type.googleapis.com/event_store.client."
-struct grpc_batch_error grpc_batch_error_of(enum err);
 
 #endif

@@ -45,7 +45,7 @@ enum err {
 	ERR_DUPLICATE_EVENT, /* the stream has another event with this id */
 	ERR_NO_EVENT_TYPE,
 	ERR_EVENT_TOO_LARGE,  /* beyond max_event_bytes */
-	ERR_APPEND_TOO_LARGE, /* beyond max_body_bytes */
+	ERR_APPEND_TOO_LARGE, /* beyond max_append_bytes */
 	ERR_STREAM_TWICE,     /* a multi-stream append names a stream twice */
 	ERR_SOFT_DELETED,     /* it expects a stream that has been deleted */
 	ERR_CHECK_FAILED,     /* one of its consistency checks does not hold */

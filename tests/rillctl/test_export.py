@@ -29,8 +29,8 @@ def config(node):
     return node.data / "run/rill.json"
 
 
-def new_node(folder):
-    node = Node(folder, password_cost=1, scavenge_hours=0)
+def new_node(folder, **settings):
+    node = Node(folder, password_cost=1, scavenge_hours=0, **settings)
     node.start()
     await_accounts(node)
     return node
@@ -46,7 +46,7 @@ def source(tmp_path_factory):
 
 @pytest.fixture(scope="module")
 def target(tmp_path_factory):
-    node = new_node(tmp_path_factory.mktemp("target"))
+    node = new_node(tmp_path_factory.mktemp("target"), max_event_bytes=4 << 20)
     yield node
     node.stop()
 

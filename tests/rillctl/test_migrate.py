@@ -30,7 +30,7 @@ def old():
 @pytest.fixture
 def node(tmp_path):
     with started(Node(tmp_path / "new", password_cost=1,
-                      scavenge_hours=0)) as node:
+                      scavenge_hours=0, max_event_bytes=4 << 20)) as node:
         yield node
 
 

@@ -25,6 +25,8 @@ APART = {
         "throttle": "counts failures, and is tested by a clock of its own",
     },
     "fcgi/grpc": {
+        "batch_error": "a table of errors of its own",
+        "compression": "the only code that sees zlib's streams",
         "group_info": "a message of its own",
         "group_settings": "a message of its own",
         "record": "a message of its own",
