@@ -184,6 +184,41 @@ compile(struct pattern *p, struct slice text, char why[PATTERN_WHY_SIZE])
 	return false;
 }
 
+/* Whether it may have a verb, a recursion, or another group that .NET lacks. */
+static bool
+is_of_pcre(struct slice text)
+{
+	size_t i;
+
+	for (i = 0; i + 1 < text.n; i++)
+		if ((text.p[i] == '(' &&
+			(text.p[i + 1] == '*' || text.p[i + 1] == '?')) ||
+		    (text.p[i] == '\\' && text.p[i + 1] == 'g'))
+			return true;
+	return false;
+}
+
+/*
+ * Version 0.3 took PCRE2's own syntax as well, such as recursion, and stored
+ * groups may have it.
+ */
+static bool
+compile_untranslated(struct pattern *p, struct slice text)
+{
+	struct buf copy = {0};
+	bool is_compiled;
+
+	while (p->nparts > 0)
+		pcre2_code_free(p->parts[--p->nparts]);
+	p->size = 0;
+	buf_add_slice(&copy, text);
+	is_compiled =
+	    !buf_failed(&copy) &&
+	    add_part(p, &copy, OPTIONS | PCRE2_AUTO_CALLOUT).code == 0;
+	buf_fini(&copy);
+	return is_compiled && check_parts(p) == NULL;
+}
+
 bool
 pattern_new(struct pattern **pp, struct slice text, char why[PATTERN_WHY_SIZE])
 {
@@ -193,7 +228,8 @@ pattern_new(struct pattern **pp, struct slice text, char why[PATTERN_WHY_SIZE])
 	p->limits = pcre2_match_context_create(NULL);
 	if (p->found == NULL || p->limits == NULL) {
 		snprintf(why, PATTERN_WHY_SIZE, "The server is out of memory.");
-	} else if (compile(p, text, why)) {
+	} else if (compile(p, text, why) ||
+		   (is_of_pcre(text) && compile_untranslated(p, text))) {
 		pcre2_set_heap_limit(p->limits, MOST_KIB);
 		pcre2_set_match_limit(p->limits, 4 * MOST_STEPS);
 		return true;
@@ -250,7 +286,7 @@ on_callout(pcre2_callout_block *block, void *attempt)
 
 	if (!take_step(a))
 		return PCRE2_ERROR_MATCHLIMIT;
-	if (number == 0)
+	if (number == 0 || a->ends == NULL)
 		return 0;
 	if (number == DIALECT_END_CALLOUT) {
 		a->ends[block->current_position] |= (uint16_t)(1u << a->part);

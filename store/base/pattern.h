@@ -4,7 +4,8 @@
  * It means what it means to .NET, for which clients of Event Store write them:
  * it may stand anywhere in a text unless it is anchored, $ also stands before a
  * line end that is the last character, and \d, \w and \s know all of Unicode.
- * What cannot be translated for PCRE2, such as a balancing group, is refused.
+ * What cannot be translated for PCRE2, such as a balancing group, is refused,
+ * unless it is in PCRE2's own syntax.
  *
  * Whatever it is, and whatever it is matched with, it takes so much memory and
  * time and no more.  One thread at a time may match with it; it then holds

@@ -143,8 +143,6 @@ what_cannot_be_translated_is_refused_with_its_place(void **state)
 	    {"\\p{IsElvish}", "unknown block"},
 	    {"(?<a-b>x)", "subpattern name"},
 	    {"(a)\\1(?<=a+)", "backreference"},
-	    {"(?C100)", "unknown kind of group"},
-	    {"(*ACCEPT)", "quantifier"},
 	    {".**", "quantifier"},
 	};
 	char why[PATTERN_WHY_SIZE];
@@ -157,6 +155,20 @@ what_cannot_be_translated_is_refused_with_its_place(void **state)
 		if (strstr(why, refused[i][1]) == NULL)
 			fail_msg("%s: %s", refused[i][0], why);
 	}
+}
+
+static void
+the_syntax_of_pcre_is_taken_too(void **state)
+{
+	static const struct example examples[] = {
+	    {"^(a(?1)?b)$", "aabb", "aab"},
+	    {"^(a)\\g1$", "aa", "ab"},
+	    {"^a(*ACCEPT)b", "ac", "ca"},
+	    {"^a(?C100)(?C1)b", "ab", "ac"},
+	};
+
+	(void)state;
+	check(examples, COUNT(examples));
 }
 
 static void
@@ -237,6 +249,7 @@ main(void)
 	    cmocka_unit_test(options_comments_and_groups_keep_their_meaning),
 	    cmocka_unit_test(
 		what_cannot_be_translated_is_refused_with_its_place),
+	    cmocka_unit_test(the_syntax_of_pcre_is_taken_too),
 	    cmocka_unit_test(nesting_has_an_end),
 	    cmocka_unit_test(
 		hundreds_of_names_are_matched_with_the_longest_type),
