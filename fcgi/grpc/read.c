@@ -49,20 +49,6 @@ adapt_page_size(struct read_call *c, const struct page *pg)
 		    n > SUBSCRIBER_PAGE ? SUBSCRIBER_PAGE : n + (n == 0);
 }
 
-/*
- * Fail if the stream that is missing is one that KurrentDB keeps in memory: a
- * client would wait for its events in vain.
- */
-static bool
-check_missing(struct request *r, struct slice stream)
-{
-	return !(slice_is(stream, "$mem-gossip") ||
-		   slice_is(stream, "$mem-node-state")) ||
-	       fail_because(r, ERR_NO_ROUTE,
-		   "Rill does not have the streams $mem-gossip and "
-		   "$mem-node-state. Call Gossip.Read, or GET /gossip.");
-}
-
 /* Send a checkpoint if the place has advanced by at least this much. */
 static void
 print_checkpoint(struct request *r, int64_t place, uint64_t least)
@@ -123,9 +109,7 @@ serve_subscription(struct request *r, struct read_call *c)
 {
 	struct subscriber *s = &c->subscriber;
 
-	if (subscriber_read(r, s) &&
-	    (!s->is_missing || check_missing(r, c->stream)) &&
-	    streaming_take_place(r, PARKING_LIVE)) {
+	if (subscriber_read(r, s) && streaming_take_place(r, PARKING_LIVE)) {
 		callers_begin(r, &(struct clients_about){.stream = c->stream});
 		subscriber_send(r, s);
 	}
@@ -164,8 +148,7 @@ read_range(
 		return false;
 	p->is_last = p->is_missing = read.outcome == ERR_NO_STREAM;
 	if (read.outcome != ERR_OK)
-		return p->is_missing ? check_missing(r, c->stream)
-				     : read_fail(r, read.outcome);
+		return p->is_missing || read_fail(r, read.outcome);
 	if (!streaming_reserve_or_wait(r, page_bytes(r->page)))
 		return false;
 	adapt_page_size(c, r->page);

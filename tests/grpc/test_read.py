@@ -270,11 +270,3 @@ def test_an_empty_uuid_option_means_structured(client):
     request = read_request(stream, count=1)
     request.options.uuid_form.ClearField("text")
     assert next(client.call_read(request)).event.event.id.HasField("bits")
-
-
-@pytest.mark.parametrize("stream", ["$mem-gossip", "$mem-node-state"])
-@pytest.mark.parametrize("count", [1, None], ids=["read", "subscription"])
-def test_a_stream_that_kurrentdb_keeps_in_memory_is_refused(client, stream, count):
-    code, _, details = refused(next, client.call_read(
-        read_request(stream, count=count), SIGNED_IN))
-    assert code == grpc.StatusCode.UNIMPLEMENTED and "Gossip.Read" in details
