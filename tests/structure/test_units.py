@@ -29,6 +29,7 @@ APART = {
         "compression": "the only code that sees zlib's streams",
         "group_info": "a message of its own",
         "group_settings": "a message of its own",
+        "memory_streams": "streams that are not in the store",
         "record": "a message of its own",
         "status_details": "a format of its own",
     },
@@ -49,6 +50,7 @@ APART = {
         "streaming": "all layers use it, by request.h",
     },
     "fcgi/worker": {
+        "anonymous": "the list of what is open to everybody",
         "crew": "the threads, not the process",
     },
     "gateway": {
