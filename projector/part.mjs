@@ -7,7 +7,7 @@ import { say } from "./say.mjs";
 const MOST_HELD = 1000; // entries
 const AGAIN_MS = 5000; // until a closed stream is tried again
 const CLOSED = 401;
-const GONE = 410;
+export const GONE = 410;
 const ANSWERS = [200, CLOSED, 404, GONE];
 
 /** @typedef {{ number: number, position: number }} Entry */

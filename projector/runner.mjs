@@ -9,7 +9,7 @@ import { Feed, Unreadable } from "./feed.mjs";
 import { followLinks, readLinks } from "./links.mjs";
 import { Merge } from "./merge.mjs";
 import { pause } from "./node.mjs";
-import { positionOf } from "./part.mjs";
+import { GONE, positionOf } from "./part.mjs";
 import { explain, say } from "./say.mjs";
 import { feedOf } from "./source.mjs";
 import { Stamp } from "./stamp.mjs";
@@ -91,7 +91,7 @@ export class Runner {
     this.#name = name;
     this.#number = number;
     this.#stored = stored;
-    this.#feedOf = feedOf(stored.definition, { isTransient: stored.mode === "Transient" });
+    this.#feedOf = feedOf(stored.definition);
     this.#ends = stored.mode !== "Continuous";
     this.ended = stored.mode === "Transient" ? this.#runInTurn(turns) : this.#run();
   }
@@ -220,8 +220,10 @@ export class Runner {
   async #follow() {
     const feed = /** @type {Feed | Merge} */ (this.#feed);
     while (this.#progress?.printed === undefined) {
-      const { lines, ids, last } = await feed.take(this.#careful > 0 ? 1 : this.#most);
+      const taken = await this.#take(feed);
       this.#abort.signal.throwIfAborted();
+      if (taken === null) break;
+      const { lines, ids, last } = taken;
       // An imported category lacks the entries of events that had been removed: what was handled comes again.
       if (feed instanceof Feed && feed.startsOver) this.#after = Math.max(this.#after, this.#progress?.last ?? -1);
       if (lines.length > 0) await this.#handle(lines, ids);
@@ -229,7 +231,17 @@ export class Runner {
       if (this.#ends && feed.isLive && feed.isEmpty) break;
     }
     await this.#tell();
-    await this.#finish();
+    await (this.#ends ? this.#finish() : this.#writing);
+  }
+
+  /** null: its stream was deleted for good, which in KurrentDB is no fault. @param {Feed | Merge} feed */
+  async #take(feed) {
+    try {
+      return await feed.take(this.#careful > 0 ? 1 : this.#most);
+    } catch (error) {
+      if (error instanceof Unreadable && error.status === GONE && this.#stored.definition.dialect) return null;
+      throw error;
+    }
   }
 
   /** @param {string[]} told @param {number[]} ids */
@@ -308,7 +320,8 @@ export class Runner {
   async #rest(feed, id) {
     await this.#tell();
     await this.#writing;
-    if (typeof id !== "number") return;
+    // Of a source without events it is told once that all has been read.
+    if (typeof id !== "number") return this.#progress === null && feed.isLive ? this.#write(NOTHING, {}) : undefined;
     const passed = id - (this.#progress?.id ?? -1);
     const isBehind = feed.isLive && (this.#progress?.progress ?? 0) < 100;
     if (isBehind || passed > MOST_PASSED || passed < 0) await this.#write(NOTHING, { id });

@@ -128,10 +128,13 @@ export function feedOf(definition, { isDry = false, isTransient = false, categor
   if (!isDry && definition.options.handlesDeletedNotifications)
     return { ...part("$all"), takes: takesDeletions(definition, categoryOf), isRaw: true };
   const types = definition.events.some((type) => type.endsWith("*")) ? null : list(definition.events);
-  if (definition.allStreams) return part("$all", ["stream", "*"], ["type", types]);
+  // By these rules a feed that has caught up misses no event that $maxCount hides a moment later.
+  const rules = definition.dialect === "kurrentdb" ? "kurrentdb" : null;
+  if (definition.allStreams) return part("$all", ["stream", "*"], ["type", types], ["rules", rules]);
   const names = namesOf(definition);
   // The entries of $category-... are events of their own, but are chosen by the type of the one that began the stream.
-  const one = (/** @type {string} */ name) => part(name, ["type", name.startsWith("$category-") ? null : types]);
+  const one = (/** @type {string} */ name) =>
+    part(name, ["type", name.startsWith("$category-") ? null : types], ["rules", name.startsWith("$") ? null : rules]);
   if (names.length === 1) return one(names[0]);
   const parts = names.length > MOST_APART ? manyParts(names, categoryOf) : names.map(one);
   return parts.length === 1 ? parts[0] : { ...part("$all", ["stream", "*"]), parts };

@@ -34,6 +34,9 @@ answer_done(struct request *r, bool is_done)
 	} else if (r->failure.err == ERR_CONFLICT) {
 		r->failure.err = ERR_PROJECTION_REFUSED;
 		r->failure.title = TITLE_OF_CONFLICT;
+	} else if (r->failure.err == ERR_PROJECTION_EXISTS) {
+		/* The clients' manuals have applications look for this word. */
+		r->failure.title = "Conflict";
 	}
 }
 

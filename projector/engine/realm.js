@@ -21,6 +21,7 @@
   const MOST_MS = 200;
   const MOST_EVENTS = 19000; // to be written, of the 20000 that the node takes
   const MOST_CHARACTERS = 3 << 20;
+  const MOST_STATE = 15 << 20; // characters; a request to the node has 16 MiB by default
   // States that are remembered, in characters; beyond it all are asked for again.
   const MOST_REMEMBERED = 64 << 20;
   const ENTRY = 40; // what a partition counts beside its name and state
@@ -354,7 +355,7 @@
       throw new Error("handlers cannot be asynchronous");
     const text = toJson(value === undefined ? null : value);
     if (text === undefined) throw new Error(`${what} cannot be converted to JSON`);
-    if (text.length > MOST_CHARACTERS) throw new Error(`${what} has more than ${MOST_CHARACTERS} characters`);
+    if (text.length > MOST_STATE) throw new Error(`${what} has more than ${MOST_STATE} characters`);
     return text;
   }
 

@@ -90,6 +90,8 @@ open_all(struct txn *tx, struct source *s, enum err found)
 	if (s->filter->with_system)
 		return open_for_expression(tx, s);
 	s->scope = names_tombstones(s->filter) ? VIEW_TOMBSTONES : VIEW_STREAMS;
+	if (s->is_live && s->filter->keeps_links)
+		s->scope = VIEW_HIDDEN;
 	if (filter_chooses(s->filter))
 		return access_read_chosen(tx, s->who, st);
 	return access_read(tx, s->who, st);

@@ -96,12 +96,38 @@ def test_from_all_gets_hidden_events_metadata_and_tombstones(projecting, client,
     command(projecting, name, "disable")
 
 
+@pytest.mark.parametrize("selector", ["fromStream('{0}')", "fromStreams('{0}', 'none')", "fromAll()"])
+def test_one_that_has_caught_up_gets_what_is_hidden_at_once(projecting, client, selector):
+    name, stream = new_name(), new_name()
+    set_metadata(projecting, stream, {"$maxCount": 1})
+    create(client, name, selector.format(stream) + f".when({{$init: () => 0, '{stream}': (n) => n + 1}})")
+    wait_until(lambda: status(projecting, name)["progress"] == 100, SECONDS, "it has caught up")
+    write(projecting, stream, [event({}, stream) for _ in range(5)])
+    await_state(projecting, name, 5)
+
+
+def test_a_stream_that_was_deleted_for_good_is_one_without_events(projecting, client, stream):
+    name = new_name()
+    projecting.request("DELETE", f"/streams/{stream}", headers={"ES-HardDelete": "True"})
+    create(client, name, f"fromStream('{stream}')" + COUNT, kind="transient")
+    wait_until(lambda: status(projecting, name)["status"] != "Running", SECONDS, "it has ended")
+    assert status(projecting, name)["status"].startswith("Completed")
+
+
 def test_a_removed_result_is_an_empty_event(projecting, client, stream):
     name = new_name()
     create(client, name, f"fromStream('{stream}')" + COUNT + ".filterBy(s => s.n == 1)")
     await_state(projecting, name, {"n": 2})
     assert [(each["eventType"], each["data"]) for each in events_of(projecting, f"$projections-{name}-result")] == [
         ("Result", {"n": 1}), ("ResultRemoved", "")]
+
+
+def test_an_emitted_event_and_a_state_can_be_nearly_as_large_as_any_event(projecting, client, stream):
+    name, target, size = new_name(), new_name(), 15 << 20
+    create(client, name, f"fromStream('{stream}').when({{$any(s, e) {{ const text = 'x'.repeat({size - 2});"
+           f"return e.data.n === 0 ? emit('{target}', 'large', {{text}}) : text }} }})", emits=True)
+    wait_until(lambda: status(projecting, name)["eventsProcessedAfterRestart"] == 2, SECONDS, "both are handled")
+    assert [len(state(projecting, name)), *(len(each["text"]) for each in data_of(projecting, target))] == [size - 2] * 2
 
 
 def emitting(stream, target):

@@ -139,7 +139,8 @@ def test_a_one_time_projection_gets_a_name(client, stream):
 def test_a_name_is_taken_once(client):
     name = new_name()
     create(client, name, "fromAll()" + COUNT)
-    assert refused(create, client, name, "fromAll()").code() == CODE.ALREADY_EXISTS
+    error = refused(create, client, name, "fromAll()")
+    assert (error.code(), "Conflict" in error.details()) == (CODE.ALREADY_EXISTS, True)
 
 
 @pytest.mark.parametrize("do", [

@@ -5,7 +5,7 @@ import random
 
 import pytest
 
-from events import ADMIN, event, new_id, new_name, write
+from events import ADMIN, await_accounts, event, new_id, new_name, write
 from node import wait_until
 from projections import (
     COUNT, SECONDS, await_state, command, data_of, make, quote, state, status,
@@ -155,3 +155,18 @@ def test_types_that_begin_with_a_dollar_have_handlers(projecting, source, kind, 
     make(projecting, name, source)
     await_state(projecting, name, {"n": wanted})
     assert try_out(projecting, source).json()["states"][0]["state"] == {"n": wanted}
+
+
+def test_categories_end_where_by_category_says(node_factory):
+    """Also where the projector itself chooses their events from $all."""
+    node = node_factory(projector=True)
+    await_accounts(node)
+    assert node.request("PUT", "/projection/%24by_category/query", "last\n-", {
+        "Content-Type": "application/javascript", **ADMIN}).status == 200
+    for n, stream in enumerate(["bank-1", "bank-account-1", "bank-account-2"]):
+        node.append(stream, {"n": n})
+    others = [f"other{n}" for n in range(20)]
+    make(node, "many", f"fromCategories({json.dumps(['bank-account', *others])})" + SEEN)
+    make(node, "deleting", "fromCategory('bank-account').foreachStream()" + SEEN.replace("}})", "}, $deleted() {}})"))
+    await_state(node, "many", {"n": [1, 2]})
+    await_state(node, "deleting", {"n": [2]}, partition="bank-account-2")
