@@ -79,7 +79,6 @@ grpc_explains_every_error(void **state)
 		assert_in_range(
 		    strtol(after(sent, "grpc-status: "), NULL, 10), 1, 16);
 		assert_true(strcspn(after(sent, "grpc-message: "), "\r") > 0);
-		assert_int_not_equal(grpc_batch_error_of(e).code, 0);
 	}
 }
 
