@@ -1,7 +1,8 @@
 """SIGKILL for each program of a node, while clients append by BatchAppend.
 
 Who hears nothing of an append sends it again, with the ids that it had.  In the end
-each stream has what its client wrote, once and in order.
+each stream has what its client wrote, once and in order.  Only an append that timed out,
+because the store was away for longer than a worker waits, may have been overtaken.
 """
 
 import collections
@@ -32,6 +33,7 @@ class Writer(threading.Thread):
         self.stream = f"written-{number}"
         self.left = collections.deque()  # the requests that no answer came to
         self.count = self.answered = self.outages = 0
+        self.timed_out = set()  # the data of what was under way then
         self.is_stopped = threading.Event()
         self.trouble = None
 
@@ -50,6 +52,7 @@ class Writer(threading.Thread):
             answer = batch.answer()
             if answer.WhichOneof("result") == "error":
                 assert answer.error.message == "Timeout", answer
+                self.timed_out |= {b"%d" % number for number in range(self.answered, self.count)}
                 return  # nobody knows what came of it
             assert answer.correlation == self.left.popleft().correlation
             self.answered += 1
@@ -94,5 +97,8 @@ def test_each_append_is_there_once_and_in_order(parts):
     assert sum(each.outages for each in writers) > 0
     with Client(address, SECONDS) as client:
         for each in writers:
-            assert events_of(client.read(each.stream)) == [
-                b"%d" % number for number in range(each.count)]
+            stored = events_of(client.read(each.stream))
+            sent = [b"%d" % number for number in range(each.count)]
+            assert sorted(stored, key=int) == sent
+            assert [data for data in stored if data not in each.timed_out] == \
+                [data for data in sent if data not in each.timed_out]
