@@ -95,7 +95,7 @@ static const char *const sign_ins[] = {"optional", "required", NULL};
 static const char *const rule_sets[] = {"rill", "kurrentdb", NULL};
 static const char *const readers[] = {"all", "ops", NULL};
 
-enum kind { TEXT, NUMBER, BYTES, ADDRESSES, HOSTS, NODES, WORD, READERS };
+enum kind { TEXT, NUMBER, BYTES, FLAG, ADDRESSES, HOSTS, NODES, WORD, READERS };
 
 /*
  * What rill.json says, for /info/options, in the order in which it is told.
@@ -145,6 +145,8 @@ static const struct option {
 	"Maximum size of an append by gRPC or TCP, in bytes."),
     OPTION(max_input_mb, NUMBER, "http",
 	"Memory for requests that a worker holds, in MiB."),
+    OPTION(strict_schemas, FLAG, "http",
+	"Whether records must follow KurrentDB's rules for schemas."),
     OPTION(tcp_port, NUMBER, "tcp", "TCP port advertised to clients; 0: none."),
     OPTION(secure_tcp_port, NUMBER, "tcp",
 	"TCP port with TLS advertised to clients; 0: none."),
@@ -220,6 +222,9 @@ add_value(struct buf *b, const struct option *o, const struct request *r)
 		break;
 	case BYTES:
 		buf_add_int(b, (int64_t)((const size_t *)p)[0]);
+		break;
+	case FLAG:
+		buf_add_str(b, *(const bool *)p ? "true" : "false");
 		break;
 	case ADDRESSES:
 		add_addresses(b, p);

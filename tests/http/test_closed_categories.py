@@ -59,7 +59,8 @@ def test_neither_feeds_nor_conditions_nor_lists_tell_of_it(closed, eve, name):
     assert answer.status == 401 and b"number" not in answer.body
     for where in "/indexes/categories", "/streams":
         assert b"pay" not in get(closed, where, headers=eve).body
-    assert get(closed, f"/subscriptions/{name}", headers=eve).status == 401
+    _, outside_ops = make_user(closed, "others")
+    assert get(closed, f"/subscriptions/{name}", headers=outside_ops).status == 401
 
 
 def test_its_own_list_comes_first(closed, eve):

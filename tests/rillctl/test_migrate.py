@@ -466,11 +466,11 @@ def test_groups_have_what_rill_has_of_their_settings(node, old):
 
 def test_what_cannot_come_is_no_difference(node, old):
     """Though only its bytes tell, which no page has."""
-    for stream, number, size in ("large", 0, 5000000), ("$$closed", 1, 7):
+    for stream, number, data in ("large", 0, 5000000 * b"\xff"), ("$$closed", 1, b'\xff"$acl"'):
         old.append(streamId=stream, eventNumber=number, isJson=False,
                    eventId=str(uuid.uuid4()), eventType="t",
                    updated="2026-12-20T00:00:00Z",
-                   bytes=base64.b64encode(size * b"\xff").decode())
+                   bytes=base64.b64encode(data).decode())
     said = migrate(node, old, "--verify", status=65)
     assert 'event 0 of "large" was not copied' in said
     assert 'event 1 of "$$closed" gets an access list' in said
