@@ -120,6 +120,15 @@ def test_projections_come_along_disabled(node, old):
     assert 'copied, but disabled: "sums"\n' in migrate(node, old)
 
 
+def test_projections_keep_the_dialect_of_the_server_that_wrote_them(node, old):
+    for name, more in (("older", {}), ("newer", {"projectionSubsystemVersion": 4})):
+        old.append(**event(f"$projections-{name}", 0, "$ProjectionUpdated", {
+            "handlerType": "JS", "query": "fromAll()", "mode": "Continuous", **more}))
+    migrate(node, old)
+    assert [node.request("GET", f"/projection/{name}/query?config=yes", headers=ADMIN).json()["dialect"]
+            for name in ("older", "newer")] == ["eventstore4", "kurrentdb"]
+
+
 def split_categories(old, number, query):
     old.append(**event("$projections-$by_category", number, "$ProjectionUpdated", {
         "handlerType": "native:CategorizeEventsByStreamPath", "query": query}))
