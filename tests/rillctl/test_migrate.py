@@ -169,11 +169,11 @@ def test_a_server_that_follows_links_is_not_read(node, old):
 def test_it_is_killed_at_any_moment_and_goes_on(node, old):
     old.most = 5
     for n in range(8):
-        old.faults = ["slow"] * 3
+        old.faults = ["slow"] * (3 + n % 4)
         before = len(old.asked)
         with subprocess.Popen([BUILD / "store/rillctl",
                                *command(node, old)]) as running:
-            wait_until(lambda: len(old.asked) > before + 1 + n % 4 or
+            wait_until(lambda: sum("forward" in p for p in old.asked[before:]) > n % 4 or
                        running.poll() is not None, 30, "it reads")
             running.kill()
     old.faults = []
