@@ -14,10 +14,17 @@
 #define DIGEST_SIZE 16
 #define KEY_MOST    (sizeof(((struct index_key *)0)->raw) + VARINT_MOST)
 
+/* Stands before the length in the supplement.  All marks sort below it. */
+static const unsigned char supplement[] = {0, 255};
+
 /* Write what stands before the length; returns how many bytes that is. */
 static size_t
 put_prefix(unsigned char *raw, enum index_kind kind, uint64_t rule)
 {
+	if (kind == INDEX_SUPPLEMENT_KIND && rule == INDEX_SUPPLEMENT_ID) {
+		memcpy(raw, supplement, sizeof(supplement));
+		return sizeof(supplement);
+	}
 	raw[0] = (unsigned char)kind;
 	if (rule == 0)
 		return 1;
@@ -29,6 +36,8 @@ put_prefix(unsigned char *raw, enum index_kind kind, uint64_t rule)
 static size_t
 prefix_size(unsigned char first)
 {
+	if (first == supplement[0])
+		return sizeof(supplement);
 	return first >= HAS_RULE ? INDEX_PREFIX_MOST : 1;
 }
 
@@ -55,6 +64,8 @@ index_key_make(struct index_key *k, const struct index_name *name)
 bool
 tbl_indexes_key_has_kind(const struct index_key *k)
 {
+	if (k->raw[0] == supplement[0])
+		return k->raw[1] == supplement[1];
 	return k->raw[0] % HAS_RULE > 0 && k->raw[0] % HAS_RULE < INDEX_KINDS;
 }
 
@@ -149,7 +160,8 @@ read_key(struct slice raw, struct index_key *k, uint64_t *number)
 	unsigned char length;
 	size_t at;
 
-	if (raw.n > 0 && raw.p[0] == '\0')
+	if (raw.n > 0 && raw.p[0] == '\0' &&
+	    !slice_begins(raw, slice(supplement, sizeof(supplement))))
 		return ERR_NO_EVENT;
 	if (raw.n == 0 || raw.n <= (at = prefix_size((unsigned char)raw.p[0])))
 		return ERR_CORRUPT;
@@ -295,7 +307,7 @@ tbl_indexes_next(
 enum err
 tbl_indexes_each(struct txn *tx, const struct tbl_indexes_walk *w)
 {
-	unsigned char key[KEY_MOST] = {1}; /* behind the marks */
+	unsigned char key[KEY_MOST];
 	struct index_block b;
 	struct index_key k;
 	struct tbl_cursor c;
@@ -304,7 +316,7 @@ tbl_indexes_each(struct txn *tx, const struct tbl_indexes_walk *w)
 	c.value = tbl_dbt(b.raw, sizeof(b.raw));
 	e = tbl_cursor_begin(&c, tx, TABLE_INDEXES,
 	    w->key.n > 0 ? make_key(key, &w->key, w->number + 1)
-			 : slice(key, 1));
+			 : slice(supplement, sizeof(supplement)));
 	while (e == ERR_OK) {
 		if ((e = take_block(&c, &k, &b)) == ERR_OK)
 			e = w->each(w->arg, &k, &b);

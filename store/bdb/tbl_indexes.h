@@ -17,6 +17,8 @@
  *   128 + kind 1 | rule 8
  *
  * in place of the kind, and the rule's own mark has that behind a NUL as key.
+ * The supplement (index_entry.h) has NUL and 255 there: versions that know
+ * nothing of it do not look at keys that begin with a NUL.
  */
 #ifndef STORE_BDB_TBL_INDEXES_H
 #define STORE_BDB_TBL_INDEXES_H
@@ -31,6 +33,10 @@
 #define INDEX_BLOCK_BYTES (INDEX_BLOCK * 3 * VARINT_MOST)
 #define INDEX_NAME_MOST   31
 #define INDEX_PREFIX_MOST 9 /* bytes of a key before the length */
+
+/* The supplement is kept as a rule of $et-, for which none can be set. */
+#define INDEX_SUPPLEMENT_KIND INDEX_TYPE
+#define INDEX_SUPPLEMENT_ID   1
 
 struct index_key {
 	unsigned char raw[INDEX_PREFIX_MOST + 1 + INDEX_NAME_MOST];

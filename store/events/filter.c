@@ -239,8 +239,7 @@ names_system(const struct filter_list *l)
 }
 
 bool
-filter_takes_system(const struct filter *f)
+filter_names_system(const struct filter *f)
 {
-	return f->with_system || names_system(&f->types) ||
-	       names_system(&f->streams);
+	return names_system(&f->types) || names_system(&f->streams);
 }

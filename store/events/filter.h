@@ -88,10 +88,10 @@ enum err filter_check_indexes(const struct filter *, const char **why);
 bool filter_takes(const struct filter_list *, struct slice name);
 
 /*
- * Whether it takes system streams and links from $all: if it is with_system, or
- * one of its names begins with $.
+ * Whether one of its names begins with $.  Then it takes system streams and
+ * links from $all, as one that is with_system does.
  */
-bool filter_takes_system(const struct filter *);
+bool filter_names_system(const struct filter *);
 
 /*
  * Take the next name off a list that rest begins as the whole of; *is_prefix:

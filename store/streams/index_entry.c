@@ -109,6 +109,48 @@ follow_link(
 	return e == ERR_NO_STREAM ? ERR_NO_EVENT : e;
 }
 
+void
+index_entry_supplement_key(struct index_key *key, struct slice of)
+{
+	struct index_name name = {.kind = INDEX_SUPPLEMENT_KIND,
+	    .rule = INDEX_SUPPLEMENT_ID,
+	    .of = of};
+
+	index_key_make(key, &name);
+}
+
+/* False: the event has no entry in the supplement. */
+static bool
+find_supplement_name(const struct indexing_event *ie, struct slice *of)
+{
+	const struct event *ev = ie->event;
+	bool has_system_type = slice_starts(ev->type, "$");
+
+	if (name_is_system(ie->stream)) {
+		*of = ev->type;
+		return !has_system_type;
+	}
+	if (ev->number == EVENT_NUMBER_TOMB && !has_system_type) {
+		*of = slice("", 0);
+		return true;
+	}
+	*of = name_category(ie->stream);
+	return of->n > 0 && (ev->number == EVENT_NUMBER_TOMB ||
+				(slice_is(ev->type, LINK_TYPE) &&
+				    (ev->flags & EVENT_LINK_COUNTS) == 0));
+}
+
+static enum err
+find_in_supplement(const struct indexing_event *ie, struct index_placing *out)
+{
+	if (!find_supplement_name(ie, &out->of))
+		return ERR_NO_EVENT;
+	index_entry_supplement_key(&out->key, out->of);
+	out->entry = (struct index_entry){
+	    ie->event->position, ie->stream_id, ie->event->number};
+	return ERR_OK;
+}
+
 enum err
 index_entry_find(struct txn *tx, const struct index_rule *rule,
     const struct indexing_event *ie, struct index_placing *out)
@@ -116,6 +158,8 @@ index_entry_find(struct txn *tx, const struct index_rule *rule,
 	const struct event *ev = ie->event;
 	struct index_name name = {.kind = rule->kind, .rule = rule->id};
 
+	if (index_entry_is_supplement(rule))
+		return find_in_supplement(ie, out);
 	if (!index_entry_may_be_of(ie->stream) ||
 	    !find_name(rule, ie, out->text, &name.of))
 		return ERR_NO_EVENT;

@@ -10,6 +10,14 @@
  * from the events.  So what an earlier version left out is indexed only if the
  * event has EVENT_LINK_COUNTS, which it gets when it is written: links,
  * metadata, tombstones, and correlation ids that are not strings.
+ *
+ * The supplement has what a filter on $all would miss in the default indexes of
+ * a category, or of a type that does not begin with $.  No feed shows it, so it
+ * has old events too.
+ *
+ *   under the category   tombstones, and links without EVENT_LINK_COUNTS
+ *   under the type       events of system streams and metastreams
+ *   under no name        tombstones that were imported with such a type
  */
 #ifndef STORE_STREAMS_INDEX_ENTRY_H
 #define STORE_STREAMS_INDEX_ENTRY_H
@@ -24,6 +32,16 @@ struct event;
 
 /* The type under which deletions are indexed. */
 #define INDEX_TYPE_DELETED "$deleted"
+
+static inline bool
+index_entry_is_supplement(const struct index_rule *rule)
+{
+	return rule->kind == INDEX_SUPPLEMENT_KIND &&
+	       rule->id == INDEX_SUPPLEMENT_ID;
+}
+
+/* The key of the supplement for a category or a type, or for no name. */
+void index_entry_supplement_key(struct index_key *, struct slice of);
 
 /*
  * Added to the number in the entry of a metadata event; a tombstone's has this
@@ -45,7 +63,7 @@ struct indexing_event {
 	const struct event *event;
 };
 
-/* Whether events of this stream can have entries. */
+/* Whether events of this stream can have entries outside the supplement. */
 bool index_entry_may_be_of(struct slice stream);
 
 /* Whether an event that is no link needs EVENT_LINK_COUNTS for an entry. */

@@ -12,7 +12,10 @@
 
 struct all_row;
 
-#define INDEX_MERGE_MOST 16
+#define INDEX_MERGE_NAMES 16 /* of a filter; one that has more scans */
+
+/* For each name an index and its supplement, and the supplement of no name. */
+#define INDEX_MERGE_MOST (2 * INDEX_MERGE_NAMES + 1)
 
 struct index_merge {
 	struct index_key keys[INDEX_MERGE_MOST]; /* some may be the same */

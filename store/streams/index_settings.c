@@ -6,8 +6,12 @@
 #include "store/base/json_string.h"
 #include "store/bdb/tbl_indexes.h"
 #include "store/events/page.h"
+#include "store/streams/index_entry.h"
 #include "store/streams/index_settings.h"
 #include "store/streams/stream.h"
+
+static const struct index_rule supplement = {
+    .kind = INDEX_SUPPLEMENT_KIND, .id = INDEX_SUPPLEMENT_ID};
 
 struct slice
 index_settings_stream(char out[INDEX_SETTINGS_NAME_SIZE], enum index_kind kind)
@@ -102,6 +106,12 @@ index_settings_complete(
 	return mark < end ? ERR_BEHIND : ERR_OK;
 }
 
+enum err
+index_settings_supplement_mark(struct txn *tx, uint64_t *position)
+{
+	return tbl_indexes_get_mark(tx, &supplement, position);
+}
+
 void
 index_settings_default(struct index_rules *all)
 {
@@ -131,5 +141,8 @@ index_settings_read(struct txn *tx, struct index_rules *all)
 			e = tbl_indexes_get_mark(
 			    tx, rule, &all->marks[all->n++]);
 	}
-	return e;
+	if (e != ERR_OK)
+		return e;
+	all->rules[all->n] = supplement;
+	return index_settings_supplement_mark(tx, &all->marks[all->n++]);
 }

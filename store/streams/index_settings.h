@@ -49,7 +49,13 @@ enum err index_settings_rule(
 enum err index_settings_complete(
     struct txn *, enum index_kind, struct index_rule *);
 
-/* All rules whose indexes are kept: the default ones, then those set. */
+/* The mark of the supplement (index_entry.h).  Fails as tbl_mark_get(). */
+enum err index_settings_supplement_mark(struct txn *, uint64_t *position);
+
+/*
+ * All rules whose indexes are kept: the default ones, then those set, then the
+ * supplement, which has the room that a rule set for $et- would take.
+ */
 #define INDEX_DEFAULT_RULES (INDEX_KINDS - 1)
 #define INDEX_MOST_RULES    (2 * INDEX_DEFAULT_RULES)
 struct index_rules {

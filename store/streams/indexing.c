@@ -327,8 +327,6 @@ catch_up_with(struct indexing *ix, const struct all_row *row, struct page *pg)
 
 	page_reset(pg);
 	e = tbl_streams_name(ix->tx, row->stream_id, name, &n);
-	if (e == ERR_OK && !index_entry_may_be_of(slice(name, n)))
-		return ERR_OK;
 	if (e == ERR_OK)
 		e = tbl_events_get(ix->tx, pg, row->stream_id, &ev);
 	if (e == ERR_NO_EVENT || e == ERR_CORRUPT)
@@ -371,7 +369,7 @@ indexing_catch_up(struct txn *tx, const struct all_row *rows, size_t n)
 	return add_rows(tx, &rules, rows, n);
 }
 
-/* The rules that have been set, and whose marks lie below a position. */
+/* The rules that have marks of their own, if those lie below a position. */
 static enum err
 read_rules_below(struct txn *tx, uint64_t position, struct index_rules *all)
 {

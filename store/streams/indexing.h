@@ -53,7 +53,9 @@ struct all_row;
 /* The upgrade step for the default rules, see upgrade.h. */
 enum err indexing_catch_up(struct txn *, const struct all_row *, size_t n);
 
-/* The step for the rules that have been set; its mark is the least of theirs.
+/*
+ * The step for the rules that have been set, and for the supplement; its mark
+ * is the least of theirs.
  */
 enum err indexing_rebuild(struct txn *, const struct all_row *, size_t n);
 enum err indexing_get_rebuilt(struct txn *, uint64_t *position);

@@ -6,8 +6,10 @@
 #include "store/events/page.h"
 #include "store/events/secondary_index.h"
 #include "store/streams/access.h"
+#include "store/streams/index_entry.h"
 #include "store/streams/index_links.h"
 #include "store/streams/index_merge.h"
+#include "store/streams/index_settings.h"
 #include "store/streams/link.h"
 #include "store/streams/source_kind.h"
 #include "store/streams/view.h"
@@ -21,6 +23,7 @@ struct walk {
 	struct index_merge indexes; /* none: all rows are looked at */
 	struct index_links *links;  /* NULL: the filter names none */
 	bool with_system;
+	bool with_supplement; /* among the indexes */
 	struct all_row rows[ROWS];
 };
 
@@ -97,41 +100,80 @@ open_all(struct txn *tx, struct source *s, enum err found)
 	return access_read(tx, s->who, st);
 }
 
+static void
+add_index(struct walk *w, enum index_kind kind, struct slice of)
+{
+	struct index_merge *m = &w->indexes;
+	struct index_name index = {.kind = kind, .of = of};
+
+	index_key_make(&m->keys[m->n++], &index);
+	if (w->with_supplement)
+		index_entry_supplement_key(&m->keys[m->n++], of);
+}
+
 /* False: not every one of these is the name of an index. */
 static bool
-choose_types(struct index_merge *m, const struct filter_list *types)
+choose_types(struct walk *w, const struct filter_list *types)
 {
 	struct slice rest = filter_list_text(types);
-	struct index_name index = {.kind = INDEX_TYPE};
 	struct filter_name name;
+	size_t n;
 
-	for (m->n = 0; filter_next(&rest, &name); m->n++) {
-		if (name.is_prefix || m->n == INDEX_MERGE_MOST)
+	for (n = w->indexes.n = 0; filter_next(&rest, &name); n++) {
+		if (name.is_prefix || n == INDEX_MERGE_NAMES)
 			return false;
-		index.of = name.text;
-		index_key_make(&m->keys[m->n], &index);
+		add_index(w, INDEX_TYPE, name.text);
 	}
-	return m->n > 0;
+	return n > 0;
 }
 
 /* The same for streams that are all of some category. */
 static bool
-choose_categories(struct index_merge *m, const struct filter_list *streams)
+choose_categories(struct walk *w, const struct filter_list *streams)
 {
-	struct slice rest = filter_list_text(streams);
-	struct index_name index = {.kind = INDEX_CATEGORY};
+	struct slice rest = filter_list_text(streams), category;
 	struct filter_name name;
-	const char *dash;
+	size_t n;
 
-	for (m->n = 0; filter_next(&rest, &name); m->n++) {
-		dash = memchr(name.text.p, '-', name.text.n);
-		if (dash == NULL || dash == name.text.p ||
-		    m->n == INDEX_MERGE_MOST)
+	for (n = w->indexes.n = 0; filter_next(&rest, &name); n++) {
+		category = name_category(name.text);
+		if (category.n == 0 || n == INDEX_MERGE_NAMES)
 			return false;
-		index.of = slice(name.text.p, (size_t)(dash - name.text.p));
-		index_key_make(&m->keys[m->n], &index);
+		add_index(w, INDEX_CATEGORY, category);
 	}
-	return m->n > 0;
+	return n > 0;
+}
+
+static bool
+choose_by_names(struct walk *w)
+{
+	const struct filter *filter = w->source->filter;
+
+	if (choose_types(w, &filter->types) ||
+	    choose_categories(w, &filter->streams))
+		return true;
+	w->indexes.n = 0;
+	return false;
+}
+
+/*
+ * An expression also takes system streams, tombstones and links, so it needs
+ * the supplement (index_entry.h).
+ */
+static enum err
+choose_for_expression(struct walk *w)
+{
+	struct index_merge *m = &w->indexes;
+	uint64_t mark;
+	enum err e = index_settings_supplement_mark(w->view.tx, &mark);
+
+	if (e != ERR_OK || mark < w->source->end)
+		return e == ERR_UNAVAILABLE ? ERR_OK : e;
+	w->with_supplement = true;
+	if (choose_by_names(w))
+		index_entry_supplement_key(&m->keys[m->n++], slice("", 0));
+	w->with_supplement = m->n > 0;
+	return ERR_OK;
 }
 
 /* No category has the stream that is named like it, so that must not exist. */
@@ -149,8 +191,8 @@ choose_for_secondary(struct walk *w, const struct index_name *index)
 }
 
 /*
- * Indexes are of no use if they do not reach to the end, or if the reader wants
- * what they lack: system streams, tombstones and links.
+ * Indexes are of no use if they do not reach to the end, or if the filter names
+ * something that begins with $.
  */
 static enum err
 choose_indexes(struct walk *w)
@@ -164,11 +206,12 @@ choose_indexes(struct walk *w)
 		return e;
 	if (secondary_index_source(filter_secondary_index(filter), &index))
 		return choose_for_secondary(w, &index);
-	if (w->with_system ||
-	    !(choose_types(&w->indexes, &filter->types) ||
-		choose_categories(&w->indexes, &filter->streams)))
-		w->indexes.n = 0;
-	return e;
+	if (filter_names_system(filter))
+		return ERR_OK;
+	if (filter->with_system)
+		return choose_for_expression(w);
+	choose_by_names(w);
+	return ERR_OK;
 }
 
 /* The next rows of the walk, which goes on at this place. */
@@ -233,6 +276,22 @@ show_row(struct walk *w, const struct all_row *row)
 	return ERR_OK;
 }
 
+/*
+ * The entry of a link or a notice does not name the event at its position, so
+ * $all is asked.  A position that was scavenged counts as passed over.
+ */
+static enum err
+show_position(struct walk *w, uint64_t position)
+{
+	struct all_row row;
+	enum err e = tbl_all_get(w->view.tx, position, &row);
+
+	if (e != ERR_NO_EVENT)
+		return e == ERR_OK ? show_row(w, &row) : e;
+	w->view.passed++;
+	return ERR_OK;
+}
+
 static bool
 is_within(const struct source *s, uint64_t position)
 {
@@ -257,10 +316,13 @@ walk_rows(struct walk *w, struct source_walk *a, size_t most)
 	for (i = 0; i < n && e == ERR_OK && is_within(s, w->rows[i].position) &&
 		    page_count(w->view.page) < most &&
 		    w->view.passed <= a->most_hidden;
-	     i++)
-		if ((e = show_row(w, &w->rows[i])) == ERR_OK)
+	     i++) {
+		e = w->with_supplement ? show_position(w, w->rows[i].position)
+				       : show_row(w, &w->rows[i]);
+		if (e == ERR_OK)
 			a->next = (int64_t)w->rows[i].position +
 				  (a->is_back ? -1 : 1);
+	}
 	if (e == ERR_OK &&
 	    (i < n ? !is_within(s, w->rows[i].position) : n < ROWS))
 		a->next = behind_all(s, a);
@@ -277,7 +339,8 @@ read_chosen(
 		.filter = s->filter,
 		.scope = s->scope,
 		.page = pg},
-	    .with_system = filter_takes_system(s->filter)};
+	    .with_system =
+		s->filter->with_system || filter_names_system(s->filter)};
 	size_t most = page_count(pg) + a->n;
 	int64_t begin = a->next;
 	enum err e = choose_indexes(&w);

@@ -14,7 +14,6 @@
 #include "store/streams/index_entry.h"
 #include "store/streams/index_merge.h"
 #include "store/streams/index_settings.h"
-#include "store/streams/indexing.h"
 #include "store/streams/link.h"
 #include "store/streams/source_kind.h"
 #include "store/streams/view.h"
@@ -54,11 +53,18 @@ enum err
 source_progress(struct txn *tx, void *reach)
 {
 	struct index_reach *r = reach;
+	struct index_rules all;
+	size_t i;
 	enum err e = source_reach(tx, r);
 
-	return e == ERR_OK && r->position > 0
-		   ? indexing_get_rebuilt(tx, &r->position)
-		   : e;
+	if (e != ERR_OK || r->position == 0 ||
+	    (e = index_settings_read(tx, &all)) != ERR_OK)
+		return e;
+	for (i = INDEX_DEFAULT_RULES; i < all.n; i++)
+		if (!index_entry_is_supplement(&all.rules[i]) &&
+		    all.marks[i] < r->position)
+			r->position = all.marks[i];
+	return ERR_OK;
 }
 
 static bool

@@ -255,7 +255,10 @@ compare_sums(struct check *c)
 		verify_fault(c->v,
 		    "The %s indexes have %" PRIu64
 		    " entries for existing events, but %s %" PRIu64 ".",
-		    names[c->rules.rules[i].kind], found->n,
+		    index_entry_is_supplement(&c->rules.rules[i])
+			? "supplementary"
+			: names[c->rules.rules[i].kind],
+		    found->n,
 		    wanted->n == found->n ? "they are not the expected"
 					  : "there should be",
 		    wanted->n);

@@ -274,7 +274,7 @@ every_expression_sees_system_streams(void **state)
 	(void)state;
 	for (i = 0; i < COUNT(cases); i++) {
 		assert_true(is_understood(cases[i], &f, why));
-		assert_true(filter_takes_system(&f));
+		assert_true(f.with_system);
 		filter_fini(&f);
 	}
 }
