@@ -37,7 +37,8 @@ PROGRAMS_AT = "/srv/rill"
 ELSEWHERE = {"AmbientCapabilities", "EnvironmentFile", "ExecReload", "Group",
              "KillSignal", "Restart", "RestartPreventExitStatus", "RestartSec",
              "RuntimeDirectory", "StandardError", "StandardInput",
-             "StandardOutput", "StateDirectoryMode", "TimeoutStopSec"}
+             "StandardOutput", "StateDirectoryMode", "SuccessExitStatus",
+             "TimeoutStopSec"}
 
 libc = ctypes.CDLL(None, use_errno=True)
 

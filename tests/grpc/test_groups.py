@@ -206,6 +206,6 @@ def test_a_filter_is_told_over_http_as_an_expression(node, client, how, told):
 
 
 def test_a_filter_that_is_none_is_refused(client):
-    for given in (wanted(regex="("), wanted(), wanted(regex="a" * 3000)):
+    for given in (wanted(regex="("), wanted(), wanted(regex="a" * 20_000)):
         assert refused(client.create, None, new_name("group"), wanted=given)[0] \
             == grpc.StatusCode.INVALID_ARGUMENT

@@ -67,6 +67,7 @@ def test_a_scavenge_that_is_not_running_cannot_be_stopped(client, name):
 def test_a_scavenge_is_stopped(tmp_path, by_id):
     """A pass may end by itself before the stop arrives; then there is the next one."""
     def stopped():
+        client.append("hidden", *(event() for _ in range(2000)))
         begun = operate(client, "StartScavenge", pb.ScavengeResponse)
         with contextlib.suppress(grpc.RpcError):
             return begun.id, stop_scavenge(client, begun.id if by_id else b"current")
@@ -74,8 +75,6 @@ def test_a_scavenge_is_stopped(tmp_path, by_id):
 
     with started(Node(tmp_path / "node", password_cost=1)) as node, \
             Client(f"{node.host}:{node.port}") as client:
-        for _ in range(5):
-            client.append("hidden", *(event() for _ in range(2000)))
         set_metadata(node, "hidden", {"$maxCount": 1})
         name, answer = wait_until(stopped, START_SECONDS, "a pass is caught running")
         assert (answer.id, answer.state) == (name, SCAVENGE_STOPPED)
