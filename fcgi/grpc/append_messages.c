@@ -54,15 +54,17 @@ append_event_has_type(const Pb__ProposedEvent *p)
 enum err
 append_add_event(struct new_events *b, const Pb__ProposedEvent *p)
 {
+	const Pb__Pair *type = find_pair(p, "type"),
+		       *content = find_pair(p, "content-type");
 	char id[GUID_TEXT_LEN + 1];
 	struct sent_event ev = {.id = message_guid_text(p->id, id),
-	    .type = message_text(find_pair(p, "type")->value),
 	    .data = message_text(p->data),
 	    .metadata = message_text(p->metadata)};
 
-	return new_events_add_bytes(b, &ev,
-	    slice_is(message_text(find_pair(p, "content-type")->value),
-		"application/json"));
+	assert(type != NULL && content != NULL);
+	ev.type = message_text(type->value);
+	return new_events_add_bytes(
+	    b, &ev, slice_is(message_text(content->value), "application/json"));
 }
 
 static Pb__Position

@@ -297,10 +297,10 @@ print_query(
 	json_out_string_member(o, "query", source);
 	if (json_is_true(json_object_get(config, "emitEnabled")))
 		json_out_bool_member(o, "emitEnabled", true);
+	if (dialect.n == 0)
+		dialect = slice_str(PROJECTION_EVENTSTORE4);
 	if (!s->is_own)
-		json_out_string_member(o, "dialect",
-		    dialect.n > 0 ? dialect
-				  : slice_str(PROJECTION_EVENTSTORE4));
+		json_out_string_member(o, "dialect", dialect);
 	print_member(
 	    o, "definition", json_object_get(definition, "definition"));
 	print_result_stream(o, s);

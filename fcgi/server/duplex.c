@@ -37,7 +37,8 @@ drop_taken(struct duplex *d)
 	d->taken = 0;
 	if (old.size > STEP_BYTES || rest.n == 0) {
 		d->input = (struct buf){0};
-		buf_add_slice(&d->input, rest);
+		if (rest.n > 0 && buf_reserve(&d->input, rest.n))
+			buf_add_slice(&d->input, rest);
 		buf_fini_part(&old, &d->input);
 	} else {
 		memmove(d->input.p, rest.p, rest.n);

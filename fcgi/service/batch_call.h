@@ -21,7 +21,7 @@ struct batch_list {
 struct batch_call {
 	struct request *request;
 	const struct batch_codec *codec;
-	TAILQ_HEAD(, batch_append) all;
+	TAILQ_HEAD(batch_appends, batch_append) all;
 	int64_t due_ms; /* no deadline passes before that, in clock_mono_ms() */
 
 	struct batch_list open; /* parts of these are still to come */

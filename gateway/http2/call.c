@@ -374,8 +374,8 @@ end_turn(struct session *s)
 	struct call *c;
 
 	s->favoured = NULL;
-	LIST_FOREACH(c, &s->calls, link)
-	collect_more(c);
+	for (c = LIST_FIRST(&s->calls); c != NULL; c = LIST_NEXT(c, link))
+		collect_more(c);
 }
 
 static void

@@ -75,7 +75,7 @@ struct mistake {
 };
 
 static struct mistake
-add_part(struct pattern *p, const struct buf *text, uint32_t options)
+add_part(struct pattern *p, struct slice text, uint32_t options)
 {
 	pcre2_compile_context *c = pcre2_compile_context_create(NULL);
 	struct mistake m = {PCRE2_ERROR_HEAP_FAILED, 0};
@@ -86,7 +86,7 @@ add_part(struct pattern *p, const struct buf *text, uint32_t options)
 		return m;
 	pcre2_set_newline(c, PCRE2_NEWLINE_LF);
 	code = pcre2_compile(
-	    (PCRE2_SPTR)text->p, text->n, options, &m.code, &m.at, c);
+	    (PCRE2_SPTR)text.p, text.n, options, &m.code, &m.at, c);
 	pcre2_compile_context_free(c);
 	if (code == NULL)
 		return m;
@@ -122,8 +122,8 @@ add_parts(struct pattern *p, const struct translation *t)
 	size_t i;
 
 	for (i = 0; m.code == 0 && i < t->nlookbehinds; i++)
-		m = add_part(p, &t->lookbehinds[i], options);
-	return m.code == 0 ? add_part(p, &t->text, options) : m;
+		m = add_part(p, buf_slice(&t->lookbehinds[i]), options);
+	return m.code == 0 ? add_part(p, buf_slice(&t->text), options) : m;
 }
 
 /* Say what PCRE2 has found, and where that is in the original. */
@@ -205,18 +205,11 @@ is_of_pcre(struct slice text)
 static bool
 compile_untranslated(struct pattern *p, struct slice text)
 {
-	struct buf copy = {0};
-	bool is_compiled;
-
 	while (p->nparts > 0)
 		pcre2_code_free(p->parts[--p->nparts]);
 	p->size = 0;
-	buf_add_slice(&copy, text);
-	is_compiled =
-	    !buf_failed(&copy) &&
-	    add_part(p, &copy, OPTIONS | PCRE2_AUTO_CALLOUT).code == 0;
-	buf_fini(&copy);
-	return is_compiled && check_parts(p) == NULL;
+	return add_part(p, text, OPTIONS | PCRE2_AUTO_CALLOUT).code == 0 &&
+	       check_parts(p) == NULL;
 }
 
 bool
