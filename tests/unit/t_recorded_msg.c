@@ -217,6 +217,7 @@ appends_are_answered_as_ever(void **state)
 	    .stream = slice_str("s"),
 	    .name = slice_str("n")};
 	struct append list[2] = {{.first = 3,
+				     .last = 5,
 				     .current = 4,
 				     .position = 1u << 30,
 				     .has_position = true,
@@ -233,27 +234,28 @@ appends_are_answered_as_ever(void **state)
 	forward_msg_encode_answer(&b, &c, ERR_OK);
 	expect_answer(&b,
 	    "02010007000000010000000000000003000000000000000400000000"
-	    "40000000");
+	    "400000000000000000000005");
 	forward_msg_encode_answer(
 	    &b, &(struct change){.appends = &list[1]}, ERR_NOT_ACKED);
 	expect_answer(&b,
 	    "02010e00000000000000000000000000ffffffffffffffff00000000"
-	    "00000000");
+	    "000000000000000000000000");
 	list[0].next = &list[1];
 	forward_msg_encode_answer(&b, &c, ERR_WRONG_VERSION);
 	expect_answer(&b,
 	    "02030202010007000000010000000000000003000000000000000400"
-	    "0000004000000002010200000000000000000000000000ffffffffff"
-	    "ffffff0000000000000000");
+	    "00000040000000000000000000000502010200000000000000000000"
+	    "000000ffffffffffffffff00000000000000000000000000000000");
 	done.outcome = ERR_TAKEN;
 	done.missing = fixture_id('i');
 	c.tasks = &done;
 	forward_msg_encode_answer(&b, &c, ERR_TAKEN);
 	expect_answer(&b,
 	    "02031102010007000000010000000000000003000000000000000400"
-	    "0000004000000002010200000000000000000000000000ffffffffff"
-	    "ffffff00000000000000000201110000000000111111111111111111"
-	    "111111111111690000000000000000");
+	    "00000040000000000000000000000502010200000000000000000000"
+	    "000000ffffffffffffffff0000000000000000000000000000000002"
+	    "01110000000000111111111111111111111111111111690000000000"
+	    "0000000000000000000000");
 	buf_fini(&b);
 }
 
