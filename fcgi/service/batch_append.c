@@ -328,8 +328,7 @@ answer_late(struct batch_call *b)
 	if (now < b->due_ms)
 		return;
 	b->due_ms = INT64_MAX;
-	TAILQ_FOREACH(a, &b->all, link)
-	{
+	for (a = TAILQ_FIRST(&b->all); a != NULL; a = TAILQ_NEXT(a, link)) {
 		if (!a->is_answered && now >= a->until_ms)
 			time_out(b, a);
 		else if (!a->is_answered && a->until_ms < b->due_ms)
