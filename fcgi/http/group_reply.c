@@ -5,19 +5,45 @@
 #include "fcgi/http/caching.h"
 #include "fcgi/http/errors.h"
 #include "fcgi/http/group_reply.h"
+#include "fcgi/http/options.h"
 #include "fcgi/http/response.h"
 #include "fcgi/server/request.h"
+#include "fcgi/server/server.h"
 #include "fcgi/service/groups.h"
 #include "fcgi/service/read.h"
+#include "store/base/identity.h"
 #include "store/base/log.h"
+#include "store/node/run.h"
+#include "store/streams/access.h"
 #include "store/subscriptions/task.h"
+
+/* A run_body_f. */
+static enum err
+check_settings(struct txn *tx, void *request)
+{
+	const struct request *r = request;
+
+	return access_check_settings(tx, r->who);
+}
+
+/* By HTTP, being in $ops is enough only with ?rules=kurrentdb. */
+static enum err
+check_manager(struct request *r)
+{
+	if (!identity_is_operator(r->who) || identity_is_admin(r->who) ||
+	    slice_is(request_query(r, "rules"), OPTIONS_KURRENTDB_RULES))
+		return ERR_OK;
+	return run_read(r->server->store, check_settings, r);
+}
 
 enum err
 group_reply_run(struct request *r, struct task *t)
 {
+	enum err e = task_is_management(t->kind) ? check_manager(r) : ERR_OK;
+
 	t->stream = r->args[0];
 	t->name = r->args[1];
-	return groups_run(r, t);
+	return e == ERR_OK ? groups_run(r, t) : e;
 }
 
 struct subscription_doc

@@ -49,10 +49,11 @@ groups_fail(
 		    "total.");
 	if (e == ERR_DENIED)
 		return fail_titled(r, e, NULL,
-		    "Members of $ops can manage groups, but setting an acl "
-		    "requires permission to write to $settings. Using a group "
-		    "requires being in its acl, or, if it has none, "
-		    "permission to read the stream.");
+		    "Members of $ops can manage groups (by HTTP with "
+		    "?rules=kurrentdb), but setting an acl requires permission "
+		    "to write to $settings. Using a group requires being in "
+		    "its acl, or, if it has none, permission to read the "
+		    "stream.");
 	return read_fail(r, e == ERR_NO_EVENT ? ERR_NO_GROUP : e);
 }
 

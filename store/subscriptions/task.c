@@ -16,8 +16,8 @@
 
 #define TICKS_PER_MS (CLOCK_TICKS_PER_S / 1000)
 
-static bool
-is_management(enum task_kind kind)
+bool
+task_is_management(enum task_kind kind)
 {
 	return kind != TASK_TAKE && kind != TASK_ANSWER && kind != TASK_SETTLE;
 }
@@ -59,7 +59,7 @@ check_consumer(const struct handling *h)
 static enum err
 open_origin(struct handling *h)
 {
-	bool is_manager = is_management(h->task->kind),
+	bool is_manager = task_is_management(h->task->kind),
 	     has_acl = h->sub.settings.acl_len > 0;
 	enum err e;
 
@@ -260,7 +260,7 @@ carry_out(struct handling *h)
 
 	if (t->kind == TASK_SETTLE)
 		return settle_late(h);
-	if (is_management(t->kind) && (e = check_manager(h)) != ERR_OK)
+	if (task_is_management(t->kind) && (e = check_manager(h)) != ERR_OK)
 		return e;
 	if (!subscription_key_make(&h->key, t->stream, t->name))
 		return t->kind == TASK_MAKE ? ERR_INVALID : ERR_NO_EVENT;
@@ -269,7 +269,7 @@ carry_out(struct handling *h)
 	e = tbl_subscriptions_get(h->tx, &h->key, &h->sub);
 	if (e == ERR_TAKEN)
 		e = ERR_NO_EVENT;
-	if (e == ERR_NO_EVENT && !is_management(t->kind))
+	if (e == ERR_NO_EVENT && !task_is_management(t->kind))
 		return tell_missing(h);
 	if (e != ERR_OK ||
 	    (t->kind != TASK_DELETE && (e = open_origin(h)) != ERR_OK))

@@ -60,6 +60,9 @@ enum task_answer {
 #define TASK_MOST_IDS      4096 /* to answer for at a time */
 #define TASK_MOST_MS       INT32_MAX
 
+/* Whether it needs the right to manage groups, not that to consume. */
+bool task_is_management(enum task_kind);
+
 struct task {
 	enum task_kind kind;
 	struct slice stream, name; /* of the subscription; TASK_SETTLE: of its

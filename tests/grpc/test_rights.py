@@ -2,6 +2,8 @@
 
 import uuid
 
+import json
+
 import grpc
 import pytest
 
@@ -82,12 +84,23 @@ def test_ops_manage_groups_on_streams_that_they_cannot_read(node, client, name):
     client.remove(name, headers=operator)
 
 
+def status_by_kurrentdbs_rules(node, method, name, who, **settings):
+    return node.request(method, groups.group(name) + "?rules=kurrentdb", json.dumps(settings),
+                        {"Content-Type": "application/json", **who}).status
+
+
+def test_by_http_ops_manage_groups_only_by_kurrentdbs_rules(node, name):
+    _, operator = make_user(node, "$ops")
+    assert groups.command(node, "PUT", name, operator).status == 401
+    assert status_by_kurrentdbs_rules(node, "PUT", name, operator) == 201
+
+
 def test_ops_cannot_open_a_stream_by_a_groups_acl(node, name):
     _, operator = make_user(node, "$ops")
-    assert groups.command(node, "PUT", name, operator, acl="$ops").status == 401
+    assert status_by_kurrentdbs_rules(node, "PUT", name, operator, acl="$ops") == 401
     groups.make(node, name, acl="billing")
-    assert groups.command(node, "POST", name, operator, acl="$ops").status == 401
-    assert groups.command(node, "POST", name, operator, acl="billing", maxRetryCount=3).status == 200
+    assert status_by_kurrentdbs_rules(node, "POST", name, operator, acl="$ops") == 401
+    assert status_by_kurrentdbs_rules(node, "POST", name, operator, acl="billing", maxRetryCount=3) == 200
 
 
 def test_anonymous_callers_do_not_learn_who_consumes(node, client, name):
