@@ -73,6 +73,25 @@ names_its_sources(const json_t *sources)
 		   json_array_size(json_object_get(sources, "categories")) > 0);
 }
 
+/* Whether it is a fromAll() that is given only the events of some types. */
+static bool
+selects_by_type(const json_t *sources)
+{
+	const json_t *types = json_object_get(sources, "events"),
+		     *options = json_object_get(sources, "options");
+	const char *type;
+	size_t i;
+
+	for (i = 0; i < json_array_size(types); i++)
+		if ((type = json_string_value(json_array_get(types, i))) ==
+			NULL ||
+		    strchr(type, '*') != NULL)
+			return false;
+	return i > 0 && json_is_true(json_object_get(sources, "allStreams")) &&
+	       !json_is_true(
+		   json_object_get(options, "handlesDeletedNotifications"));
+}
+
 /* A run_body_f. */
 static enum err
 check_sources(struct txn *tx, void *arg)
@@ -85,6 +104,9 @@ check_sources(struct txn *tx, void *arg)
 	else if ((e = check_each(tx, reader, "streams", access_many_feed)) ==
 		 ERR_OK)
 		e = check_each(tx, reader, "categories", access_many_category);
+	if ((e == ERR_DENIED || e == ERR_TOO_LARGE) &&
+	    selects_by_type(reader->sources))
+		e = check_each(tx, reader, "events", access_many_type);
 	return e == ERR_TOO_LARGE ? ERR_DENIED : e;
 }
 

@@ -2,12 +2,17 @@
 
 #include <ctype.h>
 
+#include "store/bdb/tbl_all.h"
 #include "store/bdb/tbl_streams.h"
 #include "store/events/index_name.h"
 #include "store/events/name.h"
 #include "store/streams/access.h"
 #include "store/streams/access_many.h"
+#include "store/streams/index_merge.h"
+#include "store/streams/source.h"
 #include "store/streams/stream.h"
+
+#define ROWS 256 /* of an index, read at a time */
 
 /* A search among the metastreams: only a stream with one can have an $acl. */
 struct search {
@@ -101,4 +106,49 @@ access_many_feed(struct txn *tx, const struct identity *who, struct slice name)
 		       index.kind == INDEX_CATEGORY_STREAMS
 		   ? access_many_category(tx, who, index.of)
 		   : access_many_ordinary(tx, who);
+}
+
+static enum err
+check_rows(struct txn *tx, const struct identity *who,
+    const struct index_merge_rows *found)
+{
+	char name[STREAM_MAX_META_NAME];
+	enum err e = ERR_OK;
+	size_t i, n;
+
+	for (i = 0; i < found->n && e == ERR_OK; i++) {
+		e = tbl_streams_name(tx, found->rows[i].stream_id, name, &n);
+		if (e == ERR_OK)
+			e = check_stream(tx, who, slice(name, n));
+	}
+	return e == ERR_NO_EVENT ? ERR_DENIED : e;
+}
+
+enum err
+access_many_type(struct txn *tx, const struct identity *who, struct slice type)
+{
+	struct all_row rows[ROWS];
+	struct index_merge_rows found = {.rows = rows, .n = ROWS};
+	struct index_merge index = {.n = 1};
+	struct index_reach reach;
+	size_t examined = 0;
+	enum err e = source_reach(tx, &reach);
+
+	if (e != ERR_OK)
+		return e;
+	if (reach.position < reach.end || type.n > STREAM_MAX_NAME ||
+	    slice_starts(type, "$"))
+		return ERR_DENIED;
+	index_key_make(&index.keys[0],
+	    &(struct index_name){.kind = INDEX_TYPE, .of = type});
+	while (e == ERR_OK && found.n == ROWS) {
+		if ((e = index_merge_read(tx, &index, &found)) != ERR_OK ||
+		    found.n == 0)
+			break;
+		if ((examined += found.n) > ACCESS_MANY_MAX)
+			return ERR_TOO_LARGE;
+		found.at = rows[found.n - 1].position + 1;
+		e = check_rows(tx, who, &found);
+	}
+	return e;
 }

@@ -15,7 +15,7 @@ struct identity;
 struct txn;
 
 /*
- * All three return ERR_OK, ERR_DENIED, or the error that reading the tables
+ * All of these return ERR_OK, ERR_DENIED, or the error that reading the tables
  * ended with.  Whoever may read $all passes the first two.  For others they
  * return ERR_TOO_LARGE beyond ACCESS_MANY_MAX.
  */
@@ -29,5 +29,12 @@ enum err access_many_category(
 /* A stream; or an index, and every stream that it can have events of. */
 enum err access_many_feed(
     struct txn *, const struct identity *who, struct slice name);
+
+/*
+ * Every ordinary stream that has, or had, an event of this type.  The limit is
+ * one of events here.  ERR_DENIED also if the type's index cannot tell.
+ */
+enum err access_many_type(
+    struct txn *, const struct identity *who, struct slice type);
 
 #endif

@@ -41,6 +41,19 @@ def test_the_state_is_for_those_who_may_read_every_source(projecting, source):
     command(projecting, name, "disable")
 
 
+def test_a_closed_stream_hides_a_count_by_type_only_if_it_has_that_type(projecting):
+    kind, name, closed = new_name("kind"), new_name("rights"), new_name("closed")
+    source = "fromAll().when({'%s': () => ({seen: true})})" % kind
+    assert make(projecting, name, source).status == 201
+    set_metadata(projecting, closed, {"$acl": {"$r": "staff"}}, ADMIN)
+    write(projecting, new_name("open"), [{**event(), "eventType": kind} for _ in range(300)])
+    assert readers(projecting, name, {}) == [200]
+    write(projecting, closed, [{**event(), "eventType": kind}])
+    assert readers(projecting, name, {}) == [401]
+    set_metadata(projecting, closed, {}, ADMIN)
+    command(projecting, name, "disable")
+
+
 def test_a_closed_stream_of_another_category_hides_nothing(projecting):
     name = counting(projecting, "fromCategory('cart')")
     set_metadata(projecting, "carts-1", {"$acl": {"$r": "staff"}}, ADMIN)
