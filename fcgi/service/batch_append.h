@@ -89,7 +89,7 @@ struct batch_append *batch_append_find(
 /* Make its result ERR_INVALID, unless it has been refused already. */
 void batch_append_refuse(struct batch_append *, const char *why);
 
-/* All of its messages have arrived. */
+/* All of its messages have arrived, or the rest is not wanted. */
 void batch_append_complete(struct batch_append *);
 
 /* Add a sentence that says why it has failed. */

@@ -110,11 +110,22 @@ batch_append_find(struct batch_call *b, const struct guid *id)
 	return b->current = a;
 }
 
+static void
+skip_message(struct batch_call *b)
+{
+	b->request->protocol->skip(b->request);
+	b->has_peeked = false;
+}
+
 void
 batch_append_complete(struct batch_append *a)
 {
 	struct batch_call *b = a->call;
 
+	/* The options in a message that is still arriving would begin it again.
+	 */
+	if (b->has_peeked && b->current == a)
+		skip_message(b);
 	batch_list_remove(&b->open, a);
 	b->nopen--;
 	a->is_open = false;
@@ -185,13 +196,6 @@ call_codec(struct batch_call *b, batch_decode_f *decode, struct slice bytes)
 	return is_decoded;
 }
 
-static void
-skip_message(struct batch_call *b)
-{
-	b->request->protocol->skip(b->request);
-	b->has_peeked = false;
-}
-
 static enum received
 decode_message(struct batch_call *b, struct slice message)
 {
@@ -217,10 +221,7 @@ screen_message(struct batch_call *b)
 	if (!call_codec(b, b->codec->identify, head) || b->current == NULL)
 		return RECEIVED_NOTHING;
 	check_append(b, b->current);
-	if (b->current->is_open)
-		return RECEIVED_NOTHING;
-	skip_message(b);
-	return RECEIVED_MESSAGE;
+	return b->current->is_open ? RECEIVED_NOTHING : RECEIVED_MESSAGE;
 }
 
 /*

@@ -180,6 +180,17 @@ def test_an_unfinished_append_is_answered_at_its_deadline(batch, client):
     assert client.read(name)[0].WhichOneof("content") == "not_found"
 
 
+def test_an_append_whose_deadline_passes_within_a_message_is_answered_once(batch):
+    """A second answer crashes the Node.js client."""
+    name, large = new_name("batch"), bytes(3 << 20)
+    sent = [batch.send(request) for ms in range(10) for request in (
+        part(name, event(large, json=False), within=pb.Time(nanos=ms * 1_000_000)), part(name, event()))]
+    answers = batch.end()
+    assert sorted(each.correlation.text for each in answers) == sorted(each.text for each in sent)
+    assert error_of(answers[0]) == "Timeout"
+    assert all(each.HasField("appended") for each in answers if each.correlation in sent[1::2])
+
+
 def test_what_was_sent_before_the_end_is_answered(batch):
     name = new_name("batch")
     for _ in range(100):
