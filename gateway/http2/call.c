@@ -26,6 +26,8 @@
 #define SHARE   8
 #define TURN_MS 1000 /* without progress, then another call has its turn */
 
+#define LINGER_MS 1000 /* for a proxy to pass on an early answer */
+
 #define RECORD_HEADS 64 /* bytes that FastCGI adds to a short request */
 
 /* The time that the client gives to a call. */
@@ -603,13 +605,24 @@ static const struct asker_events asker_events = {.ready = on_ready,
     .ended = on_ended,
     .failed = on_failed};
 
+/*
+ * A reset tells the client that nobody wants the rest of its request.  HAProxy
+ * 2.6 then drops the trailers that it has not passed on, even a round trip
+ * later, and its client gets CANCELLED instead of the error.  So proxies get
+ * the reset late, except Apache, which holds the trailers back until it comes.
+ */
 void
 call_sent(struct call *c)
 {
 	if (c->outcome == OUTCOME_CANCELLED)
 		c->outcome = OUTCOME_ANSWERED;
-	/* Nobody wants the rest of the request. */
-	if (!c->is_whole)
+	if (c->is_whole)
+		return;
+	c->since_ms = (int64_t)uv_now(&c->session->gateway->loop);
+	c->lingers =
+	    (c->request.may_be_others || c->session->ends.is_proxied) &&
+	    !c->request.may_be_apache;
+	if (!c->lingers)
 		reset_stream(c, NGHTTP2_NO_ERROR);
 }
 
@@ -618,6 +631,11 @@ call_check(struct call *c, int64_t now)
 {
 	struct gateway *g = c->session->gateway;
 
+	if (c->lingers && now - c->since_ms >= LINGER_MS) {
+		c->lingers = false;
+		reset_stream(c, NGHTTP2_NO_ERROR);
+		output_buffer_flush(&c->session->output);
+	}
 	if (c->session->favoured == c && now - c->since_ms >= TURN_MS)
 		end_turn(c->session);
 	if (is_held_up(c))

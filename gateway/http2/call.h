@@ -58,6 +58,7 @@ struct call {
 	bool is_answered; /* nothing more will come from a worker */
 	bool has_begun;   /* the client was sent the head */
 	bool is_reset;    /* it is sent nothing more */
+	bool lingers;     /* answered at since_ms, and yet to be reset */
 	bool is_due;      /* there is news for the client */
 	TAILQ_ENTRY(call) due;
 
@@ -82,8 +83,9 @@ void call_take_end(struct call *);
 void call_sent(struct call *);
 
 /*
- * Once a second, with now by uv_now(): end the call if its request is overdue,
- * and let it go on if it has been waiting for one that gets no further.
+ * Once a second, with now by uv_now(): end the call if its request is overdue
+ * or it has lingered long enough, and let it go on if it has been waiting for
+ * one that gets no further.
  */
 void call_check(struct call *, int64_t now);
 

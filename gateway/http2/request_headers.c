@@ -92,6 +92,13 @@ take_others(struct request *r, struct slice value)
 }
 
 static void
+take_proxy_name(struct request *r, struct slice value)
+{
+	(void)value;
+	r->may_be_apache = true;
+}
+
+static void
 take_timeout(struct request *r, struct slice timeout)
 {
 	static const struct {
@@ -143,6 +150,7 @@ static const struct known_field {
     {"origin", "HTTP_ORIGIN", take_others},
     {"sec-fetch-site", "HTTP_SEC_FETCH_SITE", take_others},
     {"x-forwarded-for", "HTTP_X_FORWARDED_FOR", take_others},
+    {"x-forwarded-server", "HTTP_X_FORWARDED_SERVER", take_proxy_name},
     {"x-request-id", NULL, take_id},
 };
 

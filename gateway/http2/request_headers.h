@@ -24,6 +24,7 @@ struct request {
 	bool is_grpc;
 	bool is_two_way;    /* answered while it goes on: see call.h */
 	bool may_be_others; /* a web page or another machine may ask */
+	bool may_be_apache; /* it has mod_proxy's X-Forwarded-Server */
 	bool wants_details; /* errors need grpc-status-details-bin */
 	bool is_for_gateway;
 	bool has_path, has_host;

@@ -10,7 +10,7 @@ import grpc
 import pytest
 
 import carriers
-from batches import Batch
+from batches import Batch, part
 from calls import FEATURES, STREAMS, event, events_of, read_request
 from events import ADMIN, basic, new_name
 from front import Apache, Nginx, name_of
@@ -174,6 +174,18 @@ def test_both_sides_talk_at_once(way, client):
             message, = consumer.take()
             assert message.event.data == b"%d" % number
             consumer.ack(message)
+
+
+def test_an_error_reaches_a_client_that_is_still_sending(way, client):
+    if not getattr(way.server, "carries_both_ways", True):
+        return
+    for _ in range(50):
+        with Batch(client, [("requires-leader", "perhaps")]) as batch:
+            batch.send(part(new_name(), event()))
+            assert batch.refusal().code() == grpc.StatusCode.INVALID_ARGUMENT
+        with pytest.raises(grpc.RpcError) as caught, client.consume(new_name()) as consumer:
+            consumer.take()
+        assert caught.value.code() == grpc.StatusCode.NOT_FOUND
 
 
 def test_a_read_that_stands_still_holds_up_no_other_call(client, long_stream):

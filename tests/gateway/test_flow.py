@@ -5,6 +5,7 @@ import threading
 import time
 
 import grpc
+import pytest
 
 from http2 import (ACK, CANCEL, DATA, END_STREAM, HEADERS, NO_ERROR, PING, REFUSED_STREAM,
                    RST_STREAM, WINDOW_UPDATE, Client, fields, frame)
@@ -101,16 +102,27 @@ def test_pings_are_answered_however_many_come(gateway):
         sender.join()
 
 
-def test_a_worker_may_answer_before_it_has_read_the_request(worker, gateway):
+@pytest.mark.parametrize("headers", [{}, {"x_forwarded_for": "127.0.0.9"}], ids=["direct", "proxied"])
+def test_a_worker_may_answer_before_it_has_read_the_request(worker, gateway, headers):
     def refuse(request):
         request.answer(b"Status: 413 Too Large\r\n\r\ntoo large")
 
     worker.handlers[TWO_WAY] = refuse
     with Client(gateway) as client:
-        client.call(1, TWO_WAY, flags=0)
+        client.call(1, TWO_WAY, flags=0, **headers)
         client.send(*[frame(DATA, 0, 1, bytes(16000)) for _ in range(5)])
         assert client.await_frame(DATA, 1) == b"too large"
         assert client.reset_code(1) == NO_ERROR
+
+
+@pytest.mark.parametrize("headers", [{}, {"x_forwarded_for": "127.0.0.9", "x_forwarded_server": "a"}],
+                         ids=["direct", "apache"])
+def test_the_reset_follows_an_early_answer_before_any_other_frame(gateway, headers):
+    with Client(gateway) as client:
+        client.call(1, "/gateway/metrics", flags=0, **headers)
+        client.await_frame(DATA, 1, END_STREAM)
+        client.call(3, "/gateway/metrics")
+        assert client.read() == (RST_STREAM, 0, 1, NO_ERROR.to_bytes(4, "big"))
 
 
 def test_what_comes_after_a_call_was_cancelled_ends_no_other(gateway):
