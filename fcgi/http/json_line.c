@@ -106,10 +106,13 @@ print_link(struct buf *b, const struct entry *e)
 	    .text = e->via.metadata,
 	    .is_json = json_is_container(e->via.metadata) ||
 		       event_metadata_is_json(&e->via)};
+	char updated[CLOCK_TEXT_SIZE];
 
+	clock_print(updated, e->via.created);
 	print_text(b, ",\"link\":{\"streamId\":", e->via_stream);
 	print_int(b, ",\"eventNumber\":", e->via.number);
 	print_int(b, ",\"position\":", (int64_t)e->via.position);
+	print_text(b, ",\"updated\":", slice_str(updated));
 	if (metadata.text.n == 0)
 		buf_add_str(b, ",\"metadata\":null");
 	else

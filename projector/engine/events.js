@@ -163,7 +163,7 @@
   function forKurrentDB(record, partition, category, notJson) {
     const { told } = record;
     const link = linkText(record);
-    const event = { [RECORD]: record, partition, created: padTime(told.updated) };
+    const event = { [RECORD]: record, partition, created: padTime(told.link?.updated ?? told.updated) };
     defineProperty(event, "bodyRaw", BODY_OR_NULL);
     defineProperty(event, "metadataRaw", METADATA_OR_NULL);
     event.streamId = told.streamId;

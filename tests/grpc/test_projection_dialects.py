@@ -86,6 +86,16 @@ def test_the_content_type_decides_what_a_handler_gets(projecting, client):
     await_state(projecting, name, [[2, "undefined", "{}"], [3, "undefined", None], [4, "number", "1"]])
 
 
+@pytest.mark.parametrize("dialect", ["kurrentdb", "eventstore4"])
+def test_the_dialect_decides_whose_time_a_linked_event_has(projecting, stream, dialect):
+    name, links = new_name(), new_name()
+    write(projecting, links, [event(f"0@{stream}", "$>")])
+    make(projecting, name, f"fromStream('{links}').when({{$any: (s, e) => [e.created.replace(/[0.Z]+$/, '')]}})",
+         dialect=dialect)
+    wanted = events_of(projecting, links if dialect == "kurrentdb" else stream)[0]
+    await_state(projecting, name, [wanted["updated"].rstrip("0.Z")])
+
+
 def test_from_all_gets_hidden_events_metadata_and_tombstones(projecting, client, stream):
     name = new_name()
     set_metadata(projecting, stream, {"$maxCount": 1})

@@ -106,10 +106,12 @@ def test_who_reads_it_needs_both_rights(node, kind, target, guarded):
 def test_a_line_tells_by_which_link_its_event_came(node, kind, target):
     write(node, f"{kind}-x", [
         event(f"0@{target}", "$>", metadata={"by": "me", "data": 1})])
+    raw, = lines(get(node, path(f"{kind}-x"), NDJSON, RAW))
     for stream in f"{kind}-x", f"$ce-{kind}":
         found, = lines(get(node, path(stream), NDJSON))
         said = found["link"]
         assert said.pop("position") > found["position"]
+        assert said.pop("updated") == raw["updated"]
         assert said == {"streamId": f"{kind}-x", "eventNumber": 0,
                         "metadata": {"by": "me", "data": 1}}
 
