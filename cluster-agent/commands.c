@@ -70,18 +70,29 @@ follow_pass(struct control_client *cl, struct scavenger *sc, uint64_t number)
 }
 
 static void
+name_pass(
+    struct control_client *cl, const struct scavenger_pass *pass, bool is_new)
+{
+	control_result(
+	    cl, json_pack("{s:I, s:s, s:b}", "pass", (json_int_t)pass->number,
+		    "id", pass->id, "isNew", is_new));
+}
+
+static void
 scavenge(struct control_client *cl, const json_t *request, void *arg)
 {
 	const struct commands *c = arg;
-	const json_t *wait = json_object_get(request, "wait");
-	uint64_t number;
+	const json_t *wait = json_object_get(request, "wait"),
+		     *record = json_object_get(request, "record");
+	struct scavenger_pass pass = {.is_recorded = json_is_true(record)};
 	enum err e;
 
-	if (json_object_size(request) != (wait == NULL ? 1 : 2) ||
-	    (wait != NULL && !json_is_boolean(wait)))
+	if (json_object_size(request) !=
+	    1U + json_is_boolean(wait) + json_is_boolean(record))
 		control_refuse(cl, ERR_INVALID,
-		    "This command takes one member, \"wait\", true or false.");
-	else if ((e = scavenger_ask(c->scavenger, &number)) == ERR_NOT_MASTER)
+		    "This command takes \"wait\" and \"record\", true or "
+		    "false.");
+	else if ((e = scavenger_ask(c->scavenger, &pass)) == ERR_NOT_MASTER)
 		control_refuse(cl, e,
 		    "This node is not the master: scavenge on the master.");
 	else if (e == ERR_DISK_FULL)
@@ -89,31 +100,30 @@ scavenge(struct control_client *cl, const json_t *request, void *arg)
 	else if (e == ERR_BUSY)
 		control_refuse(cl, e,
 		    "An export is in progress: scavenge when it has finished.");
-	else if (e != ERR_OK)
+	else if (e != ERR_OK && !json_is_true(record))
 		control_refuse(
 		    cl, ERR_TAKEN, "The store is already being scavenged.");
 	else if (json_is_true(wait))
-		follow_pass(cl, c->scavenger, number);
+		follow_pass(cl, c->scavenger, pass.number);
 	else
-		control_result(
-		    cl, json_pack("{s:I}", "pass", (json_int_t)number));
+		name_pass(cl, &pass, e == ERR_OK);
 }
 
 static void
 stop_scavenge(struct control_client *cl, const json_t *request, void *arg)
 {
 	const struct commands *c = arg;
-	struct scavenger_pass pass = {.number = (uint64_t)json_integer_value(
-					  json_object_get(request, "pass"))};
+	const char *id = json_string_value(json_object_get(request, "id"));
+	struct scavenger_pass pass;
 
-	if (!scavenger_cancel(c->scavenger, &pass.number)) {
+	if (!scavenger_cancel(c->scavenger, id, &pass)) {
 		control_refuse(cl, ERR_INVALID, "No such scavenge is running.");
 		return;
 	}
 	log_info("scavenge", "pass=%llu is stopped on request",
 	    (unsigned long long)pass.number);
 	scavenger_look(c->scavenger, &pass, STOP_MS);
-	control_result(cl, json_pack("{s:I}", "pass", (json_int_t)pass.number));
+	name_pass(cl, &pass, false);
 }
 
 /* The answer comes first: the client could not get it afterwards. */

@@ -11,14 +11,15 @@
  *              folder is configured.
  *   note_backup  {}: who held the logs has made a backup, which was begun at
  *              {"begun": TICKS}, and has "bytes" and "isIncrement".
- *   scavenge   begin a pass; {"pass": N}.  With {"wait": true} it is told how
- *              the pass gets on, and the result comes when it is over, with
- *              the members of scavenger_report().  Refused as "taken": there
- *              is one already; as "busy": an export is being made; as
- *              "not master": ask the master's agent.
- *   stop_scavenge  {"pass": N}: that pass has been stopped; without a number
- *              in the request, whichever ran.  Refused as "invalid": it is not
- *              running.
+ *   scavenge   begin a pass; {"pass": N, "id", "isNew"}.  With {"wait": true}
+ *              it is told how the pass gets on, and the result comes when it
+ *              is over, with the members of scavenger_report().  Refused as
+ *              "taken": there is one already; as "busy": an export is being
+ *              made; as "not master": ask the master's agent.  With {"record":
+ *              true} it is in scavenge_history.h, and a running one will do.
+ *   stop_scavenge  {"pass": N, "id"}: the pass with the request's "id" has been
+ *              stopped; without one, whichever ran.  Refused as "invalid": it
+ *              is not running.
  *   scavenging what scavenger_status() says.
  *   cluster    {"members": [...]}: those of "nodes", the other members, and
  *              other nodes that are heard.  Each has "listen", "isSelf",

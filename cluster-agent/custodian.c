@@ -28,6 +28,7 @@
 #include "store/bdb/tbl_counters.h"
 #include "store/node/custody.h"
 #include "store/node/role.h"
+#include "store/node/store.h"
 #include "store/node/tally.h"
 #include "store/upkeep/keeper.h"
 #include "store/upkeep/restore.h"
@@ -38,6 +39,7 @@
 #define WORD_MS  350  /* more in a cluster, for a hung one to answer clients */
 #define REST_MS  1000 /* for them to finish what they do there */
 #define RETIRE_S 20   /* for all of a stop */
+#define WRITE_MS 2000 /* for the store to take an event of the agent's own */
 #define LEAVE_MS 3000 /* for workers to leave when the agent stops */
 
 /*
@@ -59,8 +61,9 @@ struct custodian {
 	struct commands commands;
 	struct tally *tally;
 	struct role *role;
-	struct cluster *cluster; /* NULL: the node is alone */
-	bool was_copied;         /* the store, from another node */
+	struct cluster *cluster;  /* NULL: the node is alone */
+	struct store *lone_store; /* NULL in a cluster, which has its own */
+	bool was_copied;          /* the store, from another node */
 };
 
 /* A lone store must not look like a cluster's: that one could replace it. */
@@ -112,6 +115,8 @@ recover_store(struct custodian *c)
 static enum err
 reign(struct custodian *c)
 {
+	const struct store_options o = {
+	    .program = "rill-agent", .conf = c->conf, .patience_ms = WRITE_MS};
 	enum err e;
 
 	role_reset(c->role, false);
@@ -122,7 +127,7 @@ reign(struct custodian *c)
 	if (e != ERR_OK)
 		return e;
 	log_info("agent", "master at %s", c->conf->url);
-	return ERR_OK;
+	return store_adopt(&c->lone_store, &o, c->env);
 }
 
 static enum err
@@ -152,8 +157,9 @@ check_restore(const char *dir)
 static void
 start_services(struct custodian *c)
 {
-	const struct scavenger_plan plan = {
-	    c->conf->scavenge_hours, SCAVENGE_GRACE_MS, c->tally};
+	const struct scavenger_plan plan = {c->conf->scavenge_hours,
+	    SCAVENGE_GRACE_MS, c->tally,
+	    c->cluster == NULL ? c->lone_store : cluster_store(c->cluster)};
 
 	c->scavenger = scavenger_start(c->env, c->conf->data, plan, c->role);
 	c->archivist = archivist_start(c->conf, c->env,
@@ -268,6 +274,7 @@ retire(struct custodian *c)
 	cluster_hand_over(c->cluster);
 	control_stop(&c->control);
 	scavenger_stop(&c->scavenger);
+	store_close(&c->lone_store);
 	archivist_stop(&c->archivist);
 	chronicler_stop(&c->chronicler);
 	cluster_stop(c->cluster);

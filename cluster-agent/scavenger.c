@@ -9,6 +9,7 @@
 #include <time.h>
 
 #include "cluster-agent/mark.h"
+#include "cluster-agent/scavenge_history.h"
 #include "cluster-agent/scavenger.h"
 #include "store/base/alloc.h"
 #include "store/base/clock.h"
@@ -41,8 +42,10 @@ struct scavenger {
 	struct env *env;
 	const char *dir; /* the data folder */
 	unsigned int every_hours;
-	int64_t first_ms;  /* no pass is due before, in clock_mono_ms() */
-	struct role *role; /* or NULL */
+	int64_t first_ms;      /* no pass is due before, in clock_mono_ms() */
+	struct role *role;     /* or NULL */
+	struct store *history; /* or NULL */
+	enum err recorded;     /* what the last write to it ended with */
 	struct tidying tidying;
 	/* How many events were removed: at the last look, and the last
 	 * compaction. */
@@ -260,6 +263,26 @@ compact_replica(struct scavenger *sc)
 		sc->compacted = now.removed;
 }
 
+/*
+ * Open or close the record of a pass.  What a node that stops or is deposed
+ * leaves open, the next master closes between its passes.
+ */
+static void
+record_pass(struct scavenger *sc,
+    enum err (*record)(struct store *, const struct scavenger_pass *),
+    const struct scavenger_pass *pass)
+{
+	enum err e;
+
+	if (sc->history == NULL || !may_scavenge(sc))
+		return;
+	if ((e = record(sc->history, pass)) != ERR_OK && e != sc->recorded &&
+	    e != ERR_UNAVAILABLE)
+		log_warn(
+		    "scavenge", "cannot update $scavenges: %s", err_text(e));
+	sc->recorded = e;
+}
+
 /* Between passes.  The mutex is unlocked meanwhile. */
 static void
 upgrade_and_tidy(struct scavenger *sc)
@@ -267,6 +290,7 @@ upgrade_and_tidy(struct scavenger *sc)
 	assert(mutex_is_held(&sc->loop.mutex));
 	sc->is_running = true;
 	mutex_unlock(&sc->loop.mutex);
+	record_pass(sc, scavenge_history_close, NULL);
 	if (may_scavenge(sc))
 		upgrade(sc);
 	else
@@ -280,9 +304,13 @@ upgrade_and_tidy(struct scavenger *sc)
 static void
 begin_pass(struct scavenger *sc, bool compact)
 {
+	struct guid id;
+
 	assert(mutex_is_held(&sc->loop.mutex));
 	sc->compact = compact;
 	sc->pass = (struct scavenger_pass){.number = sc->pass.number + 1};
+	guid_random(&id);
+	guid_print(sc->pass.id, &id);
 }
 
 /* False when it is time to stop. */
@@ -336,6 +364,14 @@ log_pass(const struct scavenge *s, enum err e)
 	    (unsigned long long)s->bytes_after, (long long)s->ms);
 }
 
+/* Whether it ended because the agent stops, or the node is no longer master. */
+static bool
+was_interrupted(enum err e, bool is_cancelled)
+{
+	return !is_cancelled && (e == ERR_UNAVAILABLE || e == ERR_NOT_MASTER ||
+				    e == ERR_NOT_ACKED);
+}
+
 static void
 make_pass(struct scavenger *sc)
 {
@@ -349,8 +385,7 @@ make_pass(struct scavenger *sc)
 	mutex_unlock(&sc->loop.mutex);
 	log_pass(&s, is_cancelled ? ERR_OK : e);
 	/* After a failure, too, or it would be tried again and again. */
-	if (is_cancelled ||
-	    (e != ERR_UNAVAILABLE && e != ERR_NOT_MASTER && e != ERR_NOT_ACKED))
+	if (!was_interrupted(e, is_cancelled))
 		mark_note(sc->dir, FILE_NAME, scavenger_report(&s), "scavenge");
 	mutex_lock(&sc->loop.mutex);
 	sc->is_running = false;
@@ -360,6 +395,29 @@ make_pass(struct scavenger *sc)
 	sc->last = sc->pass;
 	pthread_cond_broadcast(&sc->loop.changed);
 	mutex_unlock(&sc->loop.mutex);
+}
+
+/*
+ * A client may ask for the record while the pass runs.  It is closed once the
+ * pass is over, so that whoever sees the end can start the next.
+ */
+static void
+make_recorded_pass(struct scavenger *sc)
+{
+	const struct scavenger_pass *done = &sc->last;
+	struct scavenger_pass begun;
+
+	mutex_lock(&sc->loop.mutex);
+	begun = sc->pass;
+	mutex_unlock(&sc->loop.mutex);
+	if (begun.is_recorded)
+		record_pass(sc, scavenge_history_open, &begun);
+	make_pass(sc);
+	if (done->is_recorded && !begun.is_recorded)
+		record_pass(sc, scavenge_history_open, done);
+	if (done->is_recorded &&
+	    !was_interrupted(done->outcome, done->is_cancelled))
+		record_pass(sc, scavenge_history_close, done);
 }
 
 static void
@@ -379,7 +437,7 @@ scavenge_on(void *arg)
 
 	note_compacted(sc);
 	while (await_pass(sc)) {
-		make_pass(sc);
+		make_recorded_pass(sc);
 		note_compacted(sc);
 	}
 	return NULL;
@@ -396,6 +454,7 @@ scavenger_start(struct env *env, const char *dir, struct scavenger_plan plan,
 	sc->every_hours = plan.every_hours;
 	sc->first_ms = clock_mono_ms() + plan.grace_ms;
 	sc->role = role;
+	sc->history = plan.history;
 	sc->tidying.tidy =
 	    (struct tidy){.go_on = may_tidy, .arg = sc, .tally = plan.tally};
 	sc->tidying.noted_ms = clock_mono_ms();
@@ -420,7 +479,7 @@ scavenger_stop(struct scavenger **scp)
 }
 
 enum err
-scavenger_ask(struct scavenger *sc, uint64_t *number)
+scavenger_ask(struct scavenger *sc, struct scavenger_pass *pass)
 {
 	enum err e = ERR_OK;
 
@@ -437,22 +496,24 @@ scavenger_ask(struct scavenger *sc, uint64_t *number)
 		begin_pass(sc, true);
 		pthread_cond_broadcast(&sc->loop.changed);
 	}
-	*number = sc->pass.number;
+	sc->pass.is_recorded |= pass->is_recorded;
+	*pass = sc->pass;
 	mutex_unlock(&sc->loop.mutex);
 	return e;
 }
 
 bool
-scavenger_cancel(struct scavenger *sc, uint64_t *number)
+scavenger_cancel(
+    struct scavenger *sc, const char *id, struct scavenger_pass *pass)
 {
 	bool is_running;
 
 	mutex_lock(&sc->loop.mutex);
 	is_running =
-	    !sc->pass.is_over && (*number == 0 || *number == sc->pass.number);
+	    !sc->pass.is_over && (id == NULL || strcmp(id, sc->pass.id) == 0);
 	if (is_running) {
 		sc->pass.is_cancelled = true;
-		*number = sc->pass.number;
+		*pass = sc->pass;
 	}
 	mutex_unlock(&sc->loop.mutex);
 	return is_running;
@@ -479,6 +540,7 @@ describe_pass(const struct scavenger_pass *pass)
 
 	json_object_set_new(
 	    report, "pass", json_integer((json_int_t)pass->number));
+	json_object_set_new(report, "id", json_string(pass->id));
 	if (pass->is_over)
 		json_object_set_new(report, "error",
 		    pass->outcome == ERR_OK

@@ -16,19 +16,22 @@
 #include <stdint.h>
 
 #include "store/base/err.h"
+#include "store/base/guid.h"
 #include "store/upkeep/scavenge.h"
 
 struct env;
 struct json_t; /* jansson's */
 struct role;
 struct scavenger;
+struct store;
 struct tally;
 
-/* When work is done that nobody asks for. */
+/* When work is done that nobody asks for, and where passes are recorded. */
 struct scavenger_plan {
 	unsigned int every_hours; /* from one to the next; 0: never */
 	int64_t grace_ms;         /* from the start, in which none begins */
-	struct tally *tally; /* of the requests that tidying makes way for */
+	struct tally *tally;   /* of the requests that tidying makes way for */
+	struct store *history; /* see scavenge_history.h; NULL: nowhere */
 };
 
 /* Only a master scavenges; without a role it is one.  All must stay. */
@@ -40,7 +43,9 @@ void scavenger_stop(struct scavenger **);
 
 /* How a pass gets on. */
 struct scavenger_pass {
-	uint64_t number;
+	uint64_t number;            /* counted from the agent's start */
+	char id[GUID_TEXT_LEN + 1]; /* unique across nodes and restarts */
+	bool is_recorded;           /* in the history */
 	bool is_over;
 	bool is_cancelled;
 	enum err outcome; /* if it is over */
@@ -48,18 +53,20 @@ struct scavenger_pass {
 };
 
 /*
- * Begin a pass, without waiting for it; *number names it.
- * ERR_TAKEN: there is one already, whose number that is.  ERR_BUSY: see
- * scavenger_hold().  ERR_NOT_MASTER.  ERR_DISK_FULL: see compact_has_room().
+ * Begin a pass, without waiting for it.  pass->is_recorded says whether it is
+ * to be in the history; the rest is filled in.  ERR_TAKEN: there is one
+ * already, and all this applies to that one.  ERR_BUSY: see scavenger_hold().
+ * ERR_NOT_MASTER.  ERR_DISK_FULL: see compact_has_room().
  */
-enum err scavenger_ask(struct scavenger *, uint64_t *number);
+enum err scavenger_ask(struct scavenger *, struct scavenger_pass *pass);
 
 /*
  * Have the running pass end after its current transaction, with
- * ERR_UNAVAILABLE; what it has removed stays removed.  *number names it, or is
- * 0 for whichever runs, and gets its number.  False: no such pass is running.
+ * ERR_UNAVAILABLE; what it has removed stays removed.  id names it, or is NULL
+ * for whichever runs; *pass gets it.  False: no such pass is running.
  */
-bool scavenger_cancel(struct scavenger *, uint64_t *number);
+bool scavenger_cancel(
+    struct scavenger *, const char *id, struct scavenger_pass *pass);
 
 /*
  * How the pass named by pass->number, one of the last two, gets on: waits at
@@ -81,8 +88,9 @@ struct json_t *scavenger_report(const struct scavenge *);
 
 /*
  * {"running": null or an object, "last": likewise}; the caller's to drop.  The
- * objects are reports with the number of the "pass"; "last" also has "error",
- * null or a phrase.  Passes before the agent's start are not known.
+ * objects are reports with the number of the "pass" and its "id"; "last" also
+ * has "error", null or a phrase.  Passes before the agent's start are not
+ * known.
  */
 struct json_t *scavenger_status(struct scavenger *);
 

@@ -23,13 +23,12 @@
 #define MOST_PERIOD  86400000
 
 static void
-add_scavenge(struct request *r, Pb__ScavengeState state, int64_t pass)
+add_scavenge(struct request *r, Pb__ScavengeState state, const char *id)
 {
 	Pb__ScavengeResponse m = PB__SCAVENGE_RESPONSE__INIT;
-	char id[BUF_INT_SIZE];
 
 	m.state = state;
-	m.id = message_bytes(slice(id, buf_print_int(id, pass)));
+	m.id = message_bytes(slice_str(id));
 	message_add(&r->reply.body, &m.base);
 }
 
@@ -37,15 +36,13 @@ add_scavenge(struct request *r, Pb__ScavengeState state, int64_t pass)
 static void
 start_scavenge(struct request *r)
 {
-	int64_t pass;
+	struct operations_pass pass;
 
-	if (!call_read_only(r, MOST_BYTES) || !operations_scavenge(r, &pass))
-		return;
-	if (pass == 0)
-		add_scavenge(r, PB__SCAVENGE_STATE__SCAVENGE_UNDER_WAY,
-		    operations_latest_scavenge(r));
-	else
-		add_scavenge(r, PB__SCAVENGE_STATE__SCAVENGE_BEGUN, pass);
+	if (call_read_only(r, MOST_BYTES) && operations_scavenge(r, &pass))
+		add_scavenge(r,
+		    pass.is_new ? PB__SCAVENGE_STATE__SCAVENGE_BEGUN
+				: PB__SCAVENGE_STATE__SCAVENGE_UNDER_WAY,
+		    pass.id);
 }
 
 static void
@@ -54,7 +51,7 @@ stop_scavenge(struct request *r)
 	const Pb__StopScavengeRequest *m =
 	    call_message(r, &pb__stop_scavenge_request__descriptor, MOST_BYTES);
 	struct slice id = slice_str("");
-	int64_t pass;
+	struct operations_pass pass;
 
 	if (m == NULL)
 		return;
@@ -62,7 +59,7 @@ stop_scavenge(struct request *r)
 		id = message_text(m->options->id);
 	r->failure.scavenge_id = id;
 	if (operations_stop_scavenge(r, id, &pass))
-		add_scavenge(r, PB__SCAVENGE_STATE__SCAVENGE_STOPPED, pass);
+		add_scavenge(r, PB__SCAVENGE_STATE__SCAVENGE_STOPPED, pass.id);
 }
 
 /*

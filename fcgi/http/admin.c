@@ -12,6 +12,7 @@
 #include "fcgi/server/header.h"
 #include "fcgi/server/request.h"
 #include "fcgi/service/members.h"
+#include "fcgi/http/options.h"
 #include "fcgi/service/operations.h"
 #include "store/node/control.h"
 
@@ -22,9 +23,15 @@
 static void
 scavenge(struct request *r)
 {
-	int64_t pass;
+	struct operations_pass pass;
+	bool as_kurrentdb = false;
 
-	operations_scavenge(r, &pass);
+	if (!options_read_rules(r, &as_kurrentdb) ||
+	    !operations_scavenge(r, as_kurrentdb ? &pass : NULL) ||
+	    !as_kurrentdb)
+		return;
+	r->http->content_type = "application/json; charset=utf-8";
+	buf_printf(&r->reply.body, "{\n  \"scavengeId\": \"%s\"\n}", pass.id);
 }
 
 /* Answer with the agent's report. */

@@ -1,8 +1,8 @@
 #include "config.h"
 
 #include <jansson.h>
+#include <stdio.h>
 
-#include "fcgi/server/header.h"
 #include "fcgi/server/request.h"
 #include "fcgi/server/server.h"
 #include "fcgi/service/members.h"
@@ -32,54 +32,50 @@ operations_refuse(struct request *r, const char *why)
 	return fail_because(r, ERR_UNAVAILABLE, why);
 }
 
+static void
+read_pass(struct operations_pass *pass, const json_t *result)
+{
+	const char *id = json_string_value(json_object_get(result, "id"));
+
+	snprintf(pass->id, sizeof(pass->id), "%s", id == NULL ? "" : id);
+	pass->is_new = json_is_true(json_object_get(result, "isNew"));
+}
+
 bool
-operations_scavenge(struct request *r, int64_t *pass)
+operations_scavenge(struct request *r, struct operations_pass *pass)
 {
 	struct control_call call = {.patience_ms = OPERATIONS_PATIENCE_MS};
 	enum err e;
 
-	*pass = 0;
 	if (!operations_check_right(r))
 		return false;
-	e = members_ask(r, &call, json_pack("{s:s}", "command", "scavenge"));
-	if (e == ERR_OK)
-		*pass =
-		    json_integer_value(json_object_get(call.result, "pass"));
+	e = members_ask(r, &call,
+	    json_pack("{s:s, s:o*}", "command", "scavenge", "record",
+		pass == NULL ? NULL : json_true()));
+	if (pass != NULL)
+		read_pass(pass, call.result);
 	json_decref(call.result);
 	return e == ERR_OK || e == ERR_TAKEN || operations_refuse(r, call.why);
 }
 
-int64_t
-operations_latest_scavenge(struct request *r)
-{
-	struct control_call call = {.patience_ms = OPERATIONS_PATIENCE_MS};
-	const json_t *report;
-	int64_t pass;
-
-	members_ask(r, &call, json_pack("{s:s}", "command", "scavenging"));
-	report = json_object_get(call.result, "running");
-	if (!json_is_object(report))
-		report = json_object_get(call.result, "last");
-	pass = json_integer_value(json_object_get(report, "pass"));
-	json_decref(call.result);
-	return pass;
-}
-
 bool
-operations_stop_scavenge(struct request *r, struct slice id, int64_t *pass)
+operations_stop_scavenge(
+    struct request *r, struct slice id, struct operations_pass *pass)
 {
 	struct control_call call = {.patience_ms = OPERATIONS_PATIENCE_MS};
+	bool is_current = slice_is(id, "current");
+	struct guid named = {0};
 	enum err e;
 
-	*pass = 0;
 	if (!operations_check_right(r))
 		return false;
-	if (!slice_is(id, "current") && (!header_int64(id, pass) || *pass < 1))
+	if (!is_current && !guid_parse(&named, id))
 		return fail_with(r, ERR_NO_SCAVENGE);
+	guid_print(pass->id, &named);
 	e = members_ask(r, &call,
-	    json_pack("{s:s, s:I}", "command", "stop_scavenge", "pass",
-		(json_int_t)*pass));
-	*pass = json_integer_value(json_object_get(call.result, "pass"));
+	    json_pack("{s:s, s:s*}", "command", "stop_scavenge", "id",
+		is_current ? NULL : pass->id));
+	read_pass(pass, call.result);
 	json_decref(call.result);
 	if (e == ERR_INVALID)
 		return fail_with(r, ERR_NO_SCAVENGE);

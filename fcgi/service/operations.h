@@ -10,6 +10,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "store/base/guid.h"
 #include "store/base/slice.h"
 
 struct request;
@@ -22,20 +23,23 @@ bool operations_check_right(struct request *);
 /* Log the agent's reason for a refusal, and fail with it.  Returns false. */
 bool operations_refuse(struct request *, const char *why);
 
-/*
- * Start scavenging.  *pass gets the number of the new pass, or 0 if one is
- * already running.
- */
-bool operations_scavenge(struct request *, int64_t *pass);
-
-/* The number of the running pass, or else of the last one; 0: not known. */
-int64_t operations_latest_scavenge(struct request *);
+struct operations_pass {
+	char id[GUID_TEXT_LEN + 1];
+	bool is_new; /* false: it was running already */
+};
 
 /*
- * Stop the pass that id names: its number, or "current".  *pass gets the
- * number.  ERR_NO_SCAVENGE: it is not running.
+ * Start scavenging, unless a pass is running.  If pass is not NULL, it gets
+ * that pass, which clients can then follow in the stream $scavenges-ID.
  */
-bool operations_stop_scavenge(struct request *, struct slice id, int64_t *pass);
+bool operations_scavenge(struct request *, struct operations_pass *pass);
+
+/*
+ * Stop the pass that has this id, or the "current" one.  ERR_NO_SCAVENGE: it is
+ * not running.
+ */
+bool operations_stop_scavenge(
+    struct request *, struct slice id, struct operations_pass *);
 
 /* Stop the agent, and with it all that rill(1) has started. */
 bool operations_shut_down(struct request *);

@@ -152,17 +152,16 @@ static void
 start_scavenge(struct request *r, const struct relay *m)
 {
 	Pb__TcpScavenged answer = PB__TCP_SCAVENGED__INIT;
-	char id[BUF_INT_SIZE];
-	int64_t pass = 0;
+	struct operations_pass pass = {0};
 
 	if (!identity_is_operator(r->who))
 		answer.result = PB__TCP_SCAVENGED__RESULT__DENIED;
 	else if (!operations_scavenge(r, &pass))
 		return;
-	else if (pass == 0)
+	else if (!pass.is_new)
 		answer.result = PB__TCP_SCAVENGED__RESULT__UNDER_WAY;
-	answer.has_text = pass != 0;
-	answer.text = message_bytes(slice(id, buf_print_int(id, pass)));
+	answer.has_text = pass.id[0] != '\0';
+	answer.text = message_bytes(slice_str(pass.id));
 	tcp_message_add(&r->reply.body, tcp_response_head(m), &answer.base);
 }
 

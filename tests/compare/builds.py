@@ -44,6 +44,7 @@ MASKS = [
     ("GET /(stats|metrics)", rb"(?<=[ >])[\d.]+(?=,?$|<)|\d+%"),
     ("Monitoring/Stats", rb"^\0.{4}|\n.(?=\n)|\x12.[\d.]+"),
     ("GET /admin/scavenge", rb'(?:Length|"milliseconds"|"bytes\w+"): \d+'),
+    (".", rb"timeTaken\W+[\d:.]+"),  # of a scavenge, wherever $all is read
     ("GET /clients", rb"^Content-Length.*|^[\[\] ].*"),  # who has called in the last seconds
     # Positions in $all, since the projector writes at its own pace.
     ("projector", rb'C:\d+/P:\d+|osition"?: ?\d+'),

@@ -46,6 +46,9 @@ class PinnedNode(Node):
         """Wait for what a step has set off, so that the next one meets the same store."""
         if any("scavenge" in each.operation.lower() for each in step.exchanges):
             self.await_document("/admin/scavenge", lambda report: not report["running"])
+            wait_until(lambda: b"$scavengeStarted" not in get(
+                self, path("$scavenges", "head"), "application/vnd.eventstore.atom+json", ADMIN).body,
+                START_SECONDS, "its record is complete")
         if self.projector:
             self.await_document("/projections/any",
                                 lambda found: all(map(self.is_idle, found["projections"])))

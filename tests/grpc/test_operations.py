@@ -4,6 +4,7 @@ import contextlib
 import itertools
 import threading
 import time
+import uuid
 
 import grpc
 import pytest
@@ -47,7 +48,7 @@ def ask_statistics(client, period_ms, headers=SIGNED_IN):
 def test_scavenging_begins_or_is_under_way(client):
     answer = operate(client, "StartScavenge", pb.ScavengeResponse)
     assert answer.state in (SCAVENGE_BEGUN, SCAVENGE_UNDER_WAY)
-    assert int(answer.id) > 0
+    assert uuid.UUID(answer.id.decode())
 
 
 def stop_scavenge(client, name):

@@ -14,6 +14,8 @@ TOLD_OTHERWISE = {
     ("cluster-agent/consensus.c", "list_entries", "data"): "raft_log_read()",
     ("cluster-agent/peers.c", "peers_announce", "old"): "it is only for a swap",
     ("cluster-agent/peers.c", "send_queued", "empty"): "it is only for a swap",
+    ("cluster-agent/scavenge_history.c", "complete_record", "newest"): "own_event_read()",
+    ("cluster-agent/scavenge_history.c", "scavenge_history_close", "link"): "own_event_read()",
     ("fcgi/grpc/projections.c", "create_projection", "properties"): "print_properties()",
     ("fcgi/grpc/projections.c", "update_projection", "properties"): "print_properties()",
     ("fcgi/service/projection_owner.c", "print_for_older_nodes", "text"): "make_string()",

@@ -18,7 +18,7 @@ static struct scavenger *
 start(struct fixture *f, unsigned every_hours)
 {
 	return scavenger_start(f->env, f->dir,
-	    (struct scavenger_plan){every_hours, 0, NULL}, NULL);
+	    (struct scavenger_plan){.every_hours = every_hours}, NULL);
 }
 
 static void
@@ -64,18 +64,17 @@ one_pass_is_made_at_a_time(void **state)
 {
 	struct fixture *f = *state;
 	struct scavenger *sc;
-	struct scavenger_pass pass;
-	uint64_t first, second;
+	struct scavenger_pass pass = {0}, second = {.is_recorded = true};
 	int64_t age;
 
 	hide_events(f, "s", 4000);
 	sc = start(f, 0);
-	assert_int_equal(scavenger_ask(sc, &first), ERR_OK);
+	assert_int_equal(scavenger_ask(sc, &pass), ERR_OK);
 	assert_int_equal(scavenger_ask(sc, &second), ERR_TAKEN);
-	assert_int_equal(first, second);
-	pass.number = first;
+	assert_string_equal(pass.id, second.id);
 	scavenger_look(sc, &pass, 0);
-	assert_int_equal(pass.number, first);
+	assert_int_equal(pass.number, second.number);
+	assert_true(pass.is_recorded);
 	do
 		scavenger_look(sc, &pass, WAIT_MS);
 	while (!pass.is_over);
@@ -83,7 +82,8 @@ one_pass_is_made_at_a_time(void **state)
 	assert_int_equal(pass.did.events, 4000);
 	assert_int_equal(events_in_file(f, &age), 4000);
 	assert_int_equal(scavenger_ask(sc, &second), ERR_OK);
-	assert_int_equal(second, first + 1);
+	assert_int_equal(second.number, pass.number + 1);
+	assert_string_not_equal(second.id, pass.id);
 	/* How the one before came out is still known. */
 	scavenger_look(sc, &pass, 0);
 	scavenger_stop(&sc);
@@ -95,17 +95,15 @@ only_the_running_pass_is_cancelled(void **state)
 {
 	struct fixture *f = *state;
 	struct scavenger *sc;
-	struct scavenger_pass pass = {0};
-	uint64_t other, current = 0;
+	struct scavenger_pass pass = {0}, current;
 
 	hide_events(f, "s", 4000);
 	sc = start(f, 0);
-	assert_false(scavenger_cancel(sc, &current));
-	assert_int_equal(scavenger_ask(sc, &pass.number), ERR_OK);
-	other = pass.number + 1;
-	assert_false(scavenger_cancel(sc, &other));
-	assert_true(scavenger_cancel(sc, &current));
-	assert_int_equal(current, pass.number);
+	assert_false(scavenger_cancel(sc, NULL, &current));
+	assert_int_equal(scavenger_ask(sc, &pass), ERR_OK);
+	assert_false(scavenger_cancel(sc, "other", &current));
+	assert_true(scavenger_cancel(sc, NULL, &current));
+	assert_string_equal(current.id, pass.id);
 	while (!pass.is_over)
 		scavenger_look(sc, &pass, WAIT_MS);
 	assert_int_equal(pass.outcome, ERR_UNAVAILABLE);
@@ -120,12 +118,10 @@ a_stop_breaks_it_off(void **state)
 	struct fixture *f = *state;
 	struct scavenger *sc;
 	struct scavenger_pass pass = {0};
-	uint64_t number;
 
 	hide_events(f, "s", 4000);
 	sc = start(f, 0);
-	assert_int_equal(scavenger_ask(sc, &number), ERR_OK);
-	pass.number = number;
+	assert_int_equal(scavenger_ask(sc, &pass), ERR_OK);
 	while (pass.did.events == 0 && !pass.is_over)
 		scavenger_look(sc, &pass, 1);
 	scavenger_stop(&sc);
@@ -165,8 +161,8 @@ one_that_is_overdue_is_made_after_the_grace(void **state)
 
 	hide_events(f, "s", 10);
 	set_age(f, 2 * 3600 + 10);
-	sc = scavenger_start(
-	    f->env, f->dir, (struct scavenger_plan){2, 500, NULL}, NULL);
+	sc = scavenger_start(f->env, f->dir,
+	    (struct scavenger_plan){.every_hours = 2, .grace_ms = 500}, NULL);
 	wait_for_pass(f, 10);
 	scavenger_stop(&sc);
 }
@@ -177,19 +173,19 @@ it_is_not_made_before(void **state)
 {
 	struct fixture *f = *state;
 	struct scavenger *sc;
-	struct scavenger_pass pass;
+	struct scavenger_pass pass = {0};
 	int64_t age;
 
 	hide_events(f, "s", 10);
 	set_age(f, 2 * 3600 - 600);
 	sc = start(f, 2);
-	assert_int_equal(scavenger_ask(sc, &pass.number), ERR_OK);
+	assert_int_equal(scavenger_ask(sc, &pass), ERR_OK);
 	assert_int_equal(pass.number, 1); /* the first one */
 	wait_for_pass(f, 10);
 	scavenger_stop(&sc);
 	set_age(f, 1000 * 3600);
 	sc = start(f, 0);
-	assert_int_equal(scavenger_ask(sc, &pass.number), ERR_OK);
+	assert_int_equal(scavenger_ask(sc, &pass), ERR_OK);
 	assert_int_equal(pass.number, 1);
 	wait_for_pass(f, 0);
 	assert_int_equal(events_in_file(f, &age), 0);
