@@ -78,8 +78,6 @@ consume(struct request *r)
 }
 
 const struct grpc_method grpc_consumer_methods[] = {
-    {"/event_store.client.persistent_subscriptions.PersistentSubscriptions/"
-     "Read",
-	consume, HANDLER_WAITS, false},
+    {GRPC_GROUPS "Read", consume, HANDLER_WAITS, false},
     {.path = NULL},
 };

@@ -240,18 +240,14 @@ restart_subsystem(struct request *r)
 		fail_with(r, ERR_DENIED);
 }
 
-#define GROUPS                                          \
-	"/event_store.client.persistent_subscriptions." \
-	"PersistentSubscriptions/"
-
 const struct grpc_method grpc_groups_methods[] = {
-    {GROUPS "Create", create_group, HANDLER_WAITS, true},
-    {GROUPS "Update", update_group, HANDLER_WAITS, true},
-    {GROUPS "Delete", delete_group, HANDLER_WAITS, true},
-    {GROUPS "GetInfo", get_info, HANDLER_WAITS, false},
-    {GROUPS "List", list_groups, HANDLER_WAITS, false},
-    {GROUPS "ReplayParked", replay_parked, HANDLER_WAITS, true},
-    {GROUPS "TruncateParked", truncate_parked, HANDLER_WAITS, true},
-    {GROUPS "RestartSubsystem", restart_subsystem, HANDLER_WAITS, false},
+    {GRPC_GROUPS "Create", create_group, HANDLER_WAITS, true},
+    {GRPC_GROUPS "Update", update_group, HANDLER_WAITS, true},
+    {GRPC_GROUPS "Delete", delete_group, HANDLER_WAITS, true},
+    {GRPC_GROUPS "GetInfo", get_info, HANDLER_WAITS, false},
+    {GRPC_GROUPS "List", list_groups, HANDLER_WAITS, false},
+    {GRPC_GROUPS "ReplayParked", replay_parked, HANDLER_WAITS, true},
+    {GRPC_GROUPS "TruncateParked", truncate_parked, HANDLER_WAITS, true},
+    {GRPC_GROUPS "RestartSubsystem", restart_subsystem, HANDLER_WAITS, false},
     {.path = NULL},
 };

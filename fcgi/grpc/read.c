@@ -13,7 +13,9 @@
 #include "fcgi/grpc/services.h"
 #include "fcgi/server/callers.h"
 #include "fcgi/server/request.h"
+#include "fcgi/server/server.h"
 #include "fcgi/service/export.h"
+#include "store/base/conf.h"
 #include "store/streams/reading.h"
 
 /* Of a page: a client that does not read holds it in the worker's memory. */
@@ -269,6 +271,14 @@ free_call(void *call)
 	read_call_free(&c);
 }
 
+/* KurrentDB's followers do serve a subscription that needs no past events. */
+static bool
+check_strict_leader(struct request *r, const struct read_call *c)
+{
+	return !r->server->conf->strict_leader ||
+	       (c->subscribes && c->at_end) || grpc_check_leader(r);
+}
+
 static bool
 begin_call(struct request *r)
 {
@@ -294,7 +304,7 @@ begin_call(struct request *r)
 	/* With flags, $all includes the accounts, which it otherwise hides. */
 	return (!c->tells_flags || export_check_admin(r)) &&
 	       read_check_name(r, c->stream) &&
-	       read_check_filter(r, &c->filter);
+	       read_check_filter(r, &c->filter) && check_strict_leader(r, c);
 }
 
 static void

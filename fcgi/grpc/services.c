@@ -3,8 +3,10 @@
 #include "fcgi/grpc/services.h"
 #include "fcgi/server/header.h"
 #include "fcgi/server/request.h"
+#include "fcgi/server/server.h"
 #include "fcgi/service/master.h"
 #include "fcgi/service/read.h"
+#include "store/base/conf.h"
 
 extern const struct grpc_method grpc_batch_append_methods[],
     grpc_consumer_methods[], grpc_export_methods[], grpc_groups_methods[],
@@ -56,6 +58,16 @@ grpc_check_leader(struct request *r)
 	return read_requires_leader(r, &required) &&
 	       (!required || !master_is_elsewhere(r, NULL) ||
 		   master_redirect(r));
+}
+
+bool
+grpc_check_role(struct request *r, const struct grpc_method *m)
+{
+	if (r->server->conf->strict_leader && r->context == NULL &&
+	    slice_starts(slice_str(m->path), GRPC_GROUPS) &&
+	    master_is_elsewhere(r, NULL))
+		return master_redirect(r);
+	return !m->writes || grpc_check_leader(r);
 }
 
 bool

@@ -14,6 +14,10 @@
 
 struct read_options;
 
+#define GRPC_GROUPS                                     \
+	"/event_store.client.persistent_subscriptions." \
+	"PersistentSubscriptions/"
+
 struct grpc_method {
 	const char *path; /* see uri_match(); NULL ends a table */
 	void (*handle)(struct request *);
@@ -42,7 +46,13 @@ const struct grpc_method *grpc_find_service(struct request *);
 bool grpc_check_leader(struct request *);
 
 /*
- * For a read with that header, which most clients send unasked: as
+ * Whether this node may run the method: as grpc_check_leader() if it writes.
+ * With strict_leader, a replica fails every new call about a group that way.
+ */
+bool grpc_check_role(struct request *, const struct grpc_method *);
+
+/*
+ * For a read with requires-leader, which most clients send unasked: as
  * read_catch_up().
  */
 bool grpc_await_leader(struct request *, struct read_options *);

@@ -145,6 +145,8 @@ static const struct option {
 	"Maximum size of an append by gRPC or TCP, in bytes."),
     OPTION(max_input_mb, NUMBER, "http",
 	"Memory for requests that a worker holds, in MiB."),
+    OPTION(strict_leader, FLAG, "http",
+	"Whether replicas send gRPC clients to the master as KurrentDB does."),
     OPTION(strict_schemas, FLAG, "http",
 	"Whether records must follow KurrentDB's rules for schemas."),
     OPTION(tcp_port, NUMBER, "tcp", "TCP port advertised to clients; 0: none."),

@@ -100,7 +100,7 @@ route_request(struct request *r, const struct route *to)
 		routes_refuse_path(r);
 	else if (to->call == NULL)
 		to->method->handle(r);
-	else if (!to->call->writes || grpc_check_leader(r))
+	else if (grpc_check_role(r, to->call))
 		to->call->handle(r);
 }
 

@@ -24,7 +24,7 @@
 #define FOLDER \
 	"the path of a folder, of 1 to 1023 bytes without control characters"
 #define ADDRESSES "an array of at most 100 IP addresses, as in [\"127.0.0.1\"]"
-#define MEMBERS   28 /* rows of members[] */
+#define MEMBERS   29 /* rows of members[] */
 
 /* A file while it is read. */
 struct file {
@@ -158,6 +158,7 @@ static const struct conf_member members[MEMBERS] = {
 	.read = read_stats,
 	.must = "\"all\" or \"ops\"",
 	.words = {"all", "ops"}},
+    {FIELD(strict_leader), .read = conf_read_bool, .must = "true or false"},
     {FIELD(strict_schemas), .read = conf_read_bool, .must = "true or false"},
     NUMBER(tcp_port, 0, 65535),
     NUMBER(secure_tcp_port, 0, 65535),

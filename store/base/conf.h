@@ -65,6 +65,7 @@ struct conf {
 	enum conf_permissions
 	    permissions;     /* "rill", the default, or "kurrentdb" */
 	bool stats_public;   /* "stats" is "all", the default, not "ops" */
+	bool strict_leader;  /* replicas refuse what KurrentDB's do; false */
 	bool strict_schemas; /* KurrentDB's rules for records; false */
 	struct conf_cluster *cluster; /* NULL: a lone node */
 };

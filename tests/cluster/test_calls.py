@@ -1,5 +1,6 @@
 """gRPC clients at the nodes of a cluster."""
 
+import json
 import re
 from concurrent.futures import ThreadPoolExecutor
 
@@ -9,7 +10,10 @@ import pytest
 import record_calls
 from batches import Batch, error_of, part
 from calls import Client, event, events_of, pb, read_request, trailers
+from group_calls import GroupClient
+from lab import CALM
 from node import START_SECONDS, wait_until
+from user_calls import SIGNED_IN
 
 LEADER = [("requires-leader", "true")]
 TIMES = 50
@@ -125,6 +129,44 @@ def test_each_call_that_manages_something_can_require_the_leader(lab):
                     client.one(f"/event_store.client.{service}/{method}",
                                pb.Nothing(), pb.Nothing, LEADER)
                 assert leader_named_by(caught.value) == (master.host, master.port)
+
+
+def test_with_strict_leader_a_replica_refuses_what_kurrentdbs_would(make_lab):
+    def consume(client):
+        with client.consume("led") as consumer:
+            consumer.take()
+
+    lab = make_lab(**CALM)
+    for node in lab.nodes:
+        node.configure([each.member for each in lab.nodes], strict_leader=True)
+    lab.start()
+    master, node = lab.master, lab.followers[0]
+    with GroupClient(f"{master.host}:{master.port}") as leader, \
+            GroupClient(f"{node.host}:{node.port}") as replica:
+        replica.append("led", event(b"0"))
+        assert events_of(replica.read("led")) == [b"0"]
+        assert next(replica.call_read(read_request("led", "end"), LEADER)).HasField("confirmation")
+        for call in (lambda client: client.read("led", headers=LEADER),
+                     lambda client: next(client.call_read(read_request("led"), LEADER)),
+                     lambda client: client.create("led", headers=SIGNED_IN),
+                     lambda client: client.info("led"), GroupClient.list, consume):
+            with pytest.raises(grpc.RpcError) as caught:
+                call(replica)
+            assert leader_named_by(caught.value) == (master.host, master.port)
+            call(leader)
+
+
+def test_the_next_master_reports_an_interrupted_scavenge(lab):
+    with connected(lab.master) as leader, connected(lab.followers[0]) as replica:
+        leader.append("hidden", *(event() for _ in range(100000)))
+        leader.delete("hidden")
+        call = replica.call_read(read_request("$scavenges", links=True), SIGNED_IN)
+        data = (json.loads(each.event.event.data) for each in call if each.HasField("event"))
+        leader.one("/event_store.client.operations.Operations/StartScavenge",
+                   pb.Nothing(), pb.ScavengeResponse, SIGNED_IN)
+        begun = next(data)
+        lab.master.crash()
+        assert next(data).items() >= {**begun, "result": "Interrupted"}.items()
 
 
 def test_a_write_that_does_not_require_the_leader_is_forwarded(lab):

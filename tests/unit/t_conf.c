@@ -302,7 +302,7 @@ an_unknown_key_is_refused_with_the_known_ones(void **state)
 	    "max_input_mb, durability, scavenge_hours, "
 	    "backup_log_mb, backup_folder, password_cost, "
 	    "trusted_auth, trusted_proxies, sign_in, permissions, "
-	    "stats, strict_schemas, tcp_port, secure_tcp_port, "
+	    "stats, strict_leader, strict_schemas, tcp_port, secure_tcp_port, "
 	    "cluster";
 	static const char *const names[] = {
 	    "clusters", "Threads", "thread", "threads ", ""};
@@ -495,7 +495,8 @@ what_editors_add_is_read_over(void **state)
 	    "max_input_mb, durability, scavenge_hours, "
 	    "backup_log_mb, backup_folder, password_cost, trusted_auth, "
 	    "trusted_proxies, sign_in, permissions, "
-	    "stats, strict_schemas, tcp_port, secure_tcp_port, cluster");
+	    "stats, strict_leader, strict_schemas, tcp_port, secure_tcp_port, "
+	    "cluster");
 }
 
 static void
