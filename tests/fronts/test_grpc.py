@@ -177,10 +177,14 @@ def test_both_sides_talk_at_once(way, client):
 
 
 def test_an_error_reaches_a_client_that_is_still_sending(way, client):
+    invalid = [("requires-leader", "perhaps")]
+    with pytest.raises(grpc.RpcError) as caught:
+        client.append(new_name(), event(), headers=invalid)
+    assert caught.value.code() == grpc.StatusCode.INVALID_ARGUMENT
     if not getattr(way.server, "carries_both_ways", True):
         return
     for _ in range(50):
-        with Batch(client, [("requires-leader", "perhaps")]) as batch:
+        with Batch(client, invalid) as batch:
             batch.send(part(new_name(), event()))
             assert batch.refusal().code() == grpc.StatusCode.INVALID_ARGUMENT
         with pytest.raises(grpc.RpcError) as caught, client.consume(new_name()) as consumer:
