@@ -63,7 +63,7 @@ grpc_check_leader(struct request *r)
 bool
 grpc_check_role(struct request *r, const struct grpc_method *m)
 {
-	if (r->server->conf->strict_leader && r->context == NULL &&
+	if (r->server->conf->strict_leader && r->duplex.state == NULL &&
 	    slice_starts(slice_str(m->path), GRPC_GROUPS) &&
 	    master_is_elsewhere(r, NULL))
 		return master_redirect(r);

@@ -131,16 +131,34 @@ def test_each_call_that_manages_something_can_require_the_leader(lab):
                 assert leader_named_by(caught.value) == (master.host, master.port)
 
 
-def test_with_strict_leader_a_replica_refuses_what_kurrentdbs_would(make_lab):
-    def consume(client):
-        with client.consume("led") as consumer:
-            consumer.take()
-
+@pytest.fixture
+def strict_lab(make_lab):
     lab = make_lab(**CALM)
     for node in lab.nodes:
         node.configure([each.member for each in lab.nodes], strict_leader=True)
     lab.start()
-    master, node = lab.master, lab.followers[0]
+    return lab
+
+
+def test_with_strict_leader_a_consumer_stays_when_its_node_steps_down(strict_lab):
+    old = strict_lab.master
+    with GroupClient(f"{old.host}:{old.port}", START_SECONDS) as client:
+        client.create("led", headers=SIGNED_IN)
+        client.append("led", event(b"0"))
+        with client.consume("led") as consumer:
+            consumer.ack(*consumer.take())
+            old.rillctl("step-down")
+            wait_until(lambda: old.state() == "slave", START_SECONDS, "it is a replica")
+            client.append("led", event(b"1"))
+            wait_until(lambda: consumer.take()[0].event.data == b"1", START_SECONDS, "the next one comes")
+
+
+def test_with_strict_leader_a_replica_refuses_what_kurrentdbs_would(strict_lab):
+    def consume(client):
+        with client.consume("led") as consumer:
+            consumer.take()
+
+    master, node = strict_lab.master, strict_lab.followers[0]
     with GroupClient(f"{master.host}:{master.port}") as leader, \
             GroupClient(f"{node.host}:{node.port}") as replica:
         replica.append("led", event(b"0"))
