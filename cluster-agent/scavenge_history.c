@@ -101,8 +101,8 @@ describe_duration(int64_t ms)
 static json_t *
 describe_end(struct slice started, const struct scavenger_pass *pass)
 {
-	const struct scavenge did =
-	    pass == NULL ? (struct scavenge){0} : pass->did;
+	static const struct scavenge nothing;
+	const struct scavenge *did = pass == NULL ? &nothing : &pass->did;
 	const char *result = "Success", *error = NULL;
 	json_t *data;
 
@@ -116,8 +116,8 @@ describe_end(struct slice started, const struct scavenger_pass *pass)
 		error = err_text(pass->outcome);
 	}
 	data = json_pack("{s:s, s:s?, s:o, s:I, s:i}", "result", result,
-	    "error", error, "timeTaken", describe_duration(did.ms),
-	    "spaceSaved", (json_int_t)did.bytes, "maxChunkScavenged", 0);
+	    "error", error, "timeTaken", describe_duration(did->ms),
+	    "spaceSaved", (json_int_t)did->bytes, "maxChunkScavenged", 0);
 	json_object_update_missing_new(
 	    data, json_loadb(started.p, started.n, 0, NULL));
 	return data;

@@ -122,8 +122,7 @@ batch_append_complete(struct batch_append *a)
 {
 	struct batch_call *b = a->call;
 
-	/* The options in a message that is still arriving would begin it again.
-	 */
+	/* A message that is still arriving must not begin it again. */
 	if (b->has_peeked && b->current == a)
 		skip_message(b);
 	batch_list_remove(&b->open, a);

@@ -45,9 +45,12 @@ def ask_statistics(client, period_ms, headers=SIGNED_IN):
                 metadata=headers)
 
 
-def test_scavenging_begins_or_is_under_way(client):
-    answer = operate(client, "StartScavenge", pb.ScavengeResponse)
-    assert answer.state in (SCAVENGE_BEGUN, SCAVENGE_UNDER_WAY)
+def test_scavenging_begins(tmp_path):
+    """On a node of its own: the events of its record would surprise other tests."""
+    with started(Node(tmp_path / "node", password_cost=1)) as node, \
+            Client(f"{node.host}:{node.port}") as client:
+        answer = operate(client, "StartScavenge", pb.ScavengeResponse)
+    assert answer.state == SCAVENGE_BEGUN
     assert uuid.UUID(answer.id.decode())
 
 

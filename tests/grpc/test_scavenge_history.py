@@ -59,8 +59,9 @@ def test_a_subscriber_learns_the_result(node, client):
 
 def test_a_tcp_client_gets_the_id_too(node, client):
     with tcp.Connection(node.tcp_port, tcp.ADMIN) as connection:
-        name = connection.call(tcp.SCAVENGE).text.decode()
-    assert follow(client, "$scavenges")[1]["scavengeId"] == name
+        answer = connection.call(tcp.SCAVENGE)
+    assert answer.result == pb.TcpScavenged.BEGUN
+    assert follow(client, "$scavenges")[1]["scavengeId"] == answer.text.decode()
 
 
 def test_http_records_one_only_when_asked_to(node, client):
