@@ -60,13 +60,26 @@ grpc_check_leader(struct request *r)
 		   master_redirect(r));
 }
 
+/*
+ * "Not leader" has the code NOT_FOUND, which Python's client takes for an empty
+ * list of groups.  It recognizes a follower's refusal of a query by these
+ * words.
+ */
+static bool
+refuse_group_call(struct request *r, const struct grpc_method *m)
+{
+	if (m->writes || m == grpc_consumer_methods)
+		return master_redirect(r);
+	return fail_titled(r, ERR_NOT_MASTER, "Server Is Not Ready", NULL);
+}
+
 bool
 grpc_check_role(struct request *r, const struct grpc_method *m)
 {
 	if (r->server->conf->strict_leader && r->duplex.state == NULL &&
 	    slice_starts(slice_str(m->path), GRPC_GROUPS) &&
 	    master_is_elsewhere(r, NULL))
-		return master_redirect(r);
+		return refuse_group_call(r, m);
 	return !m->writes || grpc_check_leader(r);
 }
 

@@ -47,7 +47,8 @@ bool grpc_check_leader(struct request *);
 
 /*
  * Whether this node may run the method: as grpc_check_leader() if it writes.
- * With strict_leader, a replica fails every new call about a group that way.
+ * With strict_leader, a replica fails every new call about a group: a
+ * change or a consumer with ERR_REDIRECT, any other with ERR_NOT_MASTER.
  */
 bool grpc_check_role(struct request *, const struct grpc_method *);
 

@@ -166,12 +166,17 @@ def test_with_strict_leader_a_replica_refuses_what_kurrentdbs_would(strict_lab):
         assert next(replica.call_read(read_request("led", "end"), LEADER)).HasField("confirmation")
         for call in (lambda client: client.read("led", headers=LEADER),
                      lambda client: next(client.call_read(read_request("led"), LEADER)),
-                     lambda client: client.create("led", headers=SIGNED_IN),
-                     lambda client: client.info("led"), GroupClient.list, consume):
+                     lambda client: client.create("led", headers=SIGNED_IN), consume):
             with pytest.raises(grpc.RpcError) as caught:
                 call(replica)
             assert leader_named_by(caught.value) == (master.host, master.port)
             call(leader)
+        for query in GroupClient.info, GroupClient.list:
+            with pytest.raises(grpc.RpcError) as caught:
+                query(replica, "led")
+            assert (caught.value.code(), caught.value.details()) == (
+                grpc.StatusCode.UNAVAILABLE, "Server Is Not Ready")
+            assert query(leader, "led")
 
 
 def test_the_next_master_reports_an_interrupted_scavenge(lab):
