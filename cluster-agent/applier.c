@@ -15,6 +15,7 @@
 #include "store/bdb/write_set.h"
 #include "store/node/role.h"
 #include "store/node/store.h"
+#include "store/bdb/tbl_consumers.h"
 #include "store/node/wakeup.h"
 
 #define BATCH_BYTES ((size_t)512 << 10) /* then a transaction ends */
@@ -83,18 +84,21 @@ take_entry(struct applying *a, struct txn *tx, uint64_t index)
 		   : buf_error(&a->rows);
 }
 
-/* Take the name of the next stream that the rows write to. */
+/* Take the name of the next stream that the rows write to, or wake. */
 static bool
 next_stream(struct slice *rows, struct slice *name)
 {
 	struct written_row row;
 
-	while (write_set_next(rows, &row))
+	while (write_set_next(rows, &row)) {
+		if (tbl_consumers_woken(&row, name))
+			return true;
 		if (row.table == TABLE_STREAMS && row.key.n > 0 &&
 		    row.key.p[0] != '\0') {
 			*name = row.key;
 			return true;
 		}
+	}
 	return false;
 }
 

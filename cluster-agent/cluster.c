@@ -116,6 +116,12 @@ cluster_store(struct cluster *c)
 	return c->node.store;
 }
 
+int64_t
+cluster_silence_ms(struct cluster *c, uint64_t node)
+{
+	return peers_silence_ms(c->node.peers, node);
+}
+
 enum err
 cluster_command(struct cluster *c, struct cluster_call *call)
 {

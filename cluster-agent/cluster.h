@@ -12,6 +12,7 @@
 #define CLUSTER_AGENT_CLUSTER_H
 
 #include <stdbool.h>
+#include <stdint.h>
 
 #include "store/base/err.h"
 #include "store/node/control.h"
@@ -45,6 +46,9 @@ enum err cluster_start(struct cluster *, const struct cluster_options *);
 
 /* The store that it keeps, from cluster_start() on; borrowed. */
 struct store *cluster_store(struct cluster *);
+
+/* How long ago another node was last heard.  INT64_MAX: never. */
+int64_t cluster_silence_ms(struct cluster *, uint64_t node);
 
 /* One of the commands of commands.h that are about the cluster. */
 struct cluster_call {

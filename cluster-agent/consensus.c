@@ -89,6 +89,7 @@ tell_role(struct consensus *c, enum role_kind kind, uint64_t master)
 	char url[CONF_TEXT_MAX + 1] = "";
 	const uint64_t term = raft_current_term(&c->raft);
 
+	role_set_node(c->role, c->raft.id);
 	if (kind == c->told_role && master == c->told_master &&
 	    (term == c->told_term || kind == ROLE_NONE))
 		return;

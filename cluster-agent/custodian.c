@@ -31,6 +31,7 @@
 #include "store/node/store.h"
 #include "store/node/tally.h"
 #include "store/upkeep/keeper.h"
+#include "cluster-agent/group_timer.h"
 #include "store/upkeep/restore.h"
 
 #define WATCH_MS 20
@@ -57,6 +58,7 @@ struct custodian {
 	struct scavenger *scavenger;
 	struct archivist *archivist;
 	struct chronicler *chronicler; /* NULL: there is no history */
+	struct group_timer *group_timer;
 	struct control *control;
 	struct commands commands;
 	struct tally *tally;
@@ -157,14 +159,16 @@ check_restore(const char *dir)
 static void
 start_services(struct custodian *c)
 {
-	const struct scavenger_plan plan = {c->conf->scavenge_hours,
-	    SCAVENGE_GRACE_MS, c->tally,
-	    c->cluster == NULL ? c->lone_store : cluster_store(c->cluster)};
+	struct store *store =
+	    c->cluster == NULL ? c->lone_store : cluster_store(c->cluster);
+	const struct scavenger_plan plan = {
+	    c->conf->scavenge_hours, SCAVENGE_GRACE_MS, c->tally, store};
 
 	c->scavenger = scavenger_start(c->env, c->conf->data, plan, c->role);
 	c->archivist = archivist_start(c->conf, c->env,
 	    c->cluster == NULL ? NULL : cluster_store(c->cluster), c->keeper);
 	c->chronicler = chronicler_start(c->conf->data, c->tally, c->role);
+	c->group_timer = group_timer_start(store, c->conf->data, c->cluster);
 	c->commands = (struct commands){.scavenger = c->scavenger,
 	    .archivist = c->archivist,
 	    .keeper = c->keeper,
@@ -274,6 +278,7 @@ retire(struct custodian *c)
 	cluster_hand_over(c->cluster);
 	control_stop(&c->control);
 	scavenger_stop(&c->scavenger);
+	group_timer_stop(&c->group_timer);
 	store_close(&c->lone_store);
 	archivist_stop(&c->archivist);
 	chronicler_stop(&c->chronicler);

@@ -48,6 +48,13 @@ cluster_store(struct cluster *c)
 	abort();
 }
 
+int64_t
+cluster_silence_ms(struct cluster *c, uint64_t node)
+{
+	(void)c, (void)node;
+	abort();
+}
+
 enum err
 cluster_command(struct cluster *c, struct cluster_call *call)
 {

@@ -404,6 +404,19 @@ peers_survey(struct peers *ps, struct survey *s)
 	mutex_unlock(&ps->mutex);
 }
 
+int64_t
+peers_silence_ms(struct peers *ps, uint64_t id)
+{
+	const struct peer *p;
+	int64_t ms = INT64_MAX;
+
+	mutex_lock(&ps->mutex);
+	if ((p = find_peer(ps, id)) != NULL)
+		ms = clock_mono_ms() - p->heard_ms;
+	mutex_unlock(&ps->mutex);
+	return ms;
+}
+
 bool
 peers_url(struct peers *ps, uint64_t id, char url[CONF_TEXT_MAX + 1])
 {

@@ -46,6 +46,9 @@ void peers_survey(struct peers *, struct survey *);
 /* False: the node has not been heard. */
 bool peers_url(struct peers *, uint64_t id, char url[CONF_TEXT_MAX + 1]);
 
+/* How long ago its last status came.  INT64_MAX: none has. */
+int64_t peers_silence_ms(struct peers *, uint64_t id);
+
 /* Whether a frame to this node would be sent, and not dropped at once. */
 bool peers_can_send(struct peers *, uint64_t id);
 

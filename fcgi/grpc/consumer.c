@@ -39,7 +39,8 @@ note_answers(struct consumer *c, const Pb__Answers *a, enum task_answer answer)
 
 	for (i = 0; i < a->n_ids && why == NULL; i++)
 		why = message_guid_read(&id, a->ids[i])
-			  ? consumer_answer(c, answer, id)
+			  ? consumer_answer(
+				c, answer, id, message_text(a->reason))
 			  : "The ids in an ack or nack must be UUIDs.";
 	return why;
 }
@@ -68,11 +69,14 @@ print_confirmation(struct request *r, struct slice stream, const char *id)
 	read_response_consumer(&r->reply.body, id);
 }
 
+/* If a deleted group were "not found", .NET's loop would end without an error.
+ */
 static void
 consume(struct request *r)
 {
-	static const struct consumer_codec codec = {
-	    decode_request, print_confirmation, read_response_message};
+	static const struct consumer_codec codec = {decode_request,
+	    print_confirmation, read_response_message, CONSUMER_GRPC,
+	    ERR_GROUP_CHANGED};
 
 	consumer_serve(r, &codec);
 }

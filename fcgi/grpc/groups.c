@@ -14,7 +14,6 @@
 #include "protocol/groups.pb-c.h"
 #include "store/base/identity.h"
 #include "store/events/message.h"
-#include "store/node/clients_list.h"
 #include "store/node/submit.h"
 #include "store/subscriptions/status.h"
 
@@ -137,46 +136,18 @@ truncate_parked(struct request *r)
 	empty_parked(r, TASK_DISCARD);
 }
 
-/* A list of groups, with the consumers that this node knows of. */
-struct listing {
-	struct buf *body;
-	struct clients_list clients;
-};
-
-static void
-begin_listing(void *listing)
-{
-	group_info_begin(((struct listing *)listing)->body);
-}
-
-/* A status_each_f. */
-static enum err
-add_group(void *listing, const struct status *s)
-{
-	struct listing *t = listing;
-
-	group_info_add(t->body, s, &t->clients);
-	return ERR_OK;
-}
-
 /* Print one group; without its name, a stream's groups; without either, all. */
 static void
 print_groups(struct request *r, const struct task *of)
 {
-	struct listing t = {.body = &r->reply.body};
 	struct status_query q = {.stream = of->stream,
 	    .name = of->name,
 	    .who = r->who,
-	    .begin = begin_listing,
-	    .each = add_group,
-	    .arg = &t};
-	enum err e;
+	    .begin = group_info_begin,
+	    .each = group_info_add,
+	    .arg = &r->reply.body};
+	enum err e = submit_query(r->server->store, &q);
 
-	/* If the list cannot be read, the groups show no consumers. */
-	if (groups_list_consumers(r, &t.clients) != ERR_OK)
-		t.clients.ncalls = 0;
-	e = submit_query(r->server->store, &q);
-	clients_list_fini(&t.clients);
 	if (e == ERR_OK)
 		group_info_end(&r->reply.body);
 	else

@@ -43,14 +43,21 @@ repair_zone(char *room, struct slice text)
 	return slice(room, text.n);
 }
 
+bool
+filtering_parse_time(struct slice text, int64_t *ticks)
+{
+	char room[LONGEST_TIME];
+
+	return filter_since_parse(ticks, repair_zone(room, text));
+}
+
 static bool
 read_since(struct request *r, int64_t *since)
 {
 	struct slice text = request_query(r, "since");
-	char room[LONGEST_TIME];
 
 	*since = 0;
-	if (text.n == 0 || filter_since_parse(since, repair_zone(room, text)))
+	if (text.n == 0 || filtering_parse_time(text, since))
 		return true;
 	return fail_because(r, ERR_INVALID,
 	    "since must be a time with a time zone, such as "

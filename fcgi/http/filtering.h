@@ -8,11 +8,17 @@
 #define FCGI_HTTP_FILTERING_H
 
 #include <stdbool.h>
+#include <stdint.h>
+
+#include "store/base/slice.h"
 
 struct buf;
 struct etag;
 struct filter;
 struct request;
+
+/* As filter_since_parse(), where a query has turned a + into a space. */
+bool filtering_parse_time(struct slice, int64_t *ticks);
 
 /* False: the reply says what is wrong with it. */
 bool filtering_read(struct request *, struct filter *);

@@ -78,7 +78,7 @@ group_reply_result(struct request *r, enum err e)
 	while (i < n && outcomes[i].from != e)
 		i++;
 	if (i == n) {
-		read_fail(r, e);
+		group_reply_error(r, e);
 		http_report(r); /* before the caller adds headers */
 		return;
 	}
@@ -96,5 +96,17 @@ group_reply_result(struct request *r, enum err e)
 void
 group_reply_error(struct request *r, enum err e)
 {
-	read_fail(r, e == ERR_NO_EVENT ? ERR_NO_GROUP : e);
+	char stream[LOG_QUOTE_SIZE], group[LOG_QUOTE_SIZE];
+
+	if (e == ERR_GROUP_SETTINGS)
+		fail_because(r, ERR_INVALID,
+		    "\"startFrom\" is beyond the end of $all. Use -1 for new "
+		    "events only.");
+	else if (e == ERR_NO_EVENT)
+		fail_format(r, ERR_NO_GROUP,
+		    "The stream %s has no such consumer group: %s.",
+		    log_quote(stream, r->args[0]),
+		    log_quote(group, r->args[1]));
+	else
+		read_fail(r, e);
 }

@@ -20,16 +20,14 @@
 #include "fcgi/server/server.h"
 #include "fcgi/service/pending.h"
 #include "store/base/alloc.h"
-#include "store/base/clock.h"
 #include "store/events/name.h"
 #include "store/node/consume.h"
-#include "store/node/role.h"
-#include "store/node/store.h"
 #include "store/node/submit.h"
+#include "fcgi/server/callers.h"
+#include "store/base/json.h"
 #include "store/streams/source.h"
 
 #define MOST_SETTINGS 65536 /* bytes */
-#define LOOK_AGAIN_MS 1000  /* on a replica */
 
 /*
  * How long a thread looks for a message where the group's filter leaves much
@@ -102,6 +100,9 @@ read_settings(struct request *r, struct task *task)
 	else if (e != ERR_OK)
 		fail_with(r, e);
 	buf_fini(&json);
+	if (slice_is(request_query(r, "rules"), OPTIONS_KURRENTDB_RULES))
+		s->numbers[SUBSCRIPTION_AS_KURRENTDB] = 1;
+	task->named = t.named;
 	task->removes_acl = t.has_acl && s->acl_len == 0;
 	return e == ERR_OK && check_acl(r, s) && check_filter(r, s);
 }
@@ -189,6 +190,7 @@ show_status(struct request *r)
 	struct status_query q = {.stream = r->args[0],
 	    .name = r->args[1],
 	    .who = r->who,
+	    .wants_oldest = !sh.is_list,
 	    .begin = begin_reading,
 	    .each = add_status,
 	    .arg = &sh};
@@ -290,22 +292,6 @@ print_lines(struct request *r, const struct task *t)
 	}
 }
 
-/*
- * In how many milliseconds there may be something, without a new event.  A
- * replica is not told when somebody gives a message back.
- */
-static int64_t
-time_to_look(struct request *r, const struct task *t)
-{
-	int64_t now = clock_now_ticks() / (CLOCK_TICKS_PER_S / 1000);
-	int64_t ms = t->next_ms == INT64_MAX ? INT64_MAX : t->next_ms - now;
-
-	if (ms > LOOK_AGAIN_MS &&
-	    !role_is_master(store_role(r->server->store), NULL))
-		return LOOK_AGAIN_MS;
-	return ms;
-}
-
 static void
 take_messages(struct request *r, int64_t count)
 {
@@ -314,18 +300,20 @@ take_messages(struct request *r, int64_t count)
 	    .name = r->args[1],
 	    .who = r->who,
 	    .n = (size_t)count,
-	    .page = r->page};
+	    .page = r->page,
+	    .keeps_order = header_is(request_query(r, "inOrder"), "true")};
 	struct read_options o;
 	enum err e;
 
 	if (!options_for_poll(r, &o))
 		return;
+	callers_describe(r, &t.consumer.profile);
 	poll_look(r, source_wakes(t.stream));
 	poll_look_also(r, task_parked_stream(&t));
 	e = consume_take(
 	    r->server->store, &t, o.poll_s > 0 ? SEEK_OFTEN_MS : SEEK_MS);
 	if (e == ERR_OK && page_count(t.page) == 0 && o.poll_s > 0 &&
-	    poll_wait_or_look(r, o.poll_s, time_to_look(r, &t)))
+	    poll_wait_or_look(r, o.poll_s, t.wait_ms))
 		return;
 	if (e != ERR_OK)
 		group_reply_error(r, e);
@@ -405,8 +393,12 @@ leave_answer(struct request *r, enum task_answer what, int64_t after_ms)
 	    .name = r->args[1],
 	    .who = r->who,
 	    .answer = what,
-	    .after_ms = after_ms};
+	    .after_ms = after_ms,
+	    .reason = json_utf8_prefix(
+		request_query(r, "reason"), VERDICT_MOST_REASON)};
 
+	if (t.reason.n == 0)
+		t.reason = slice_str("Nacked from HTTP");
 	if (read_ids(
 		r, &t, r->args[2].n > 0 ? r->args[2] : request_query(r, "ids")))
 		pending_leave_task(r, &t, reply_accepted);

@@ -5,6 +5,8 @@
 #include "fcgi/http/subscription_doc.h"
 #include "fcgi/http/xml_out.h"
 #include "fcgi/server/uri.h"
+#include "fcgi/service/timings.h"
+#include "store/base/clock.h"
 #include "store/base/guid.h"
 
 /* Nobody reads this member, which clients expect to be there. */
@@ -136,8 +138,10 @@ add_link(struct subscription_doc *d, const struct status *s, const char *path,
 }
 
 static void
-add_settings(struct subscription_doc *d, const struct subscription_settings *s)
+add_settings(struct subscription_doc *d, const struct status *st)
 {
+	const struct subscription_settings *s = st->settings;
+	char start[CHECKPOINT_TEXT_SIZE];
 	struct slice acl = subscription_settings_acl(s),
 		     filter = subscription_settings_filter(s);
 	const struct subscription_member *m;
@@ -145,6 +149,8 @@ add_settings(struct subscription_doc *d, const struct subscription_settings *s)
 
 	open_member(d, "config", '{');
 	for (i = 0; i < SUBSCRIPTION_SETTINGS; i++) {
+		if (!subscription_settings_show(s, i))
+			continue;
 		m = subscription_member(i);
 		if (m->is_flag)
 			add_bare(d, m->name,
@@ -154,6 +160,9 @@ add_settings(struct subscription_doc *d, const struct subscription_settings *s)
 	}
 	add_text(d, "namedConsumerStrategy",
 	    slice_str(subscription_strategy_name(s->strategy)));
+	if (!d->is_xml)
+		add_text(
+		    d, "startPosition", slice_str(status_start(start, st)));
 	if (acl.n > 0 && !d->is_xml) {
 		json_out_name(&d->out, "acl");
 		buf_add_slice(d->out.buf, acl);
@@ -166,14 +175,13 @@ add_settings(struct subscription_doc *d, const struct subscription_settings *s)
 }
 
 static void
-add_average(struct subscription_doc *d, const struct status *s)
+add_average(struct subscription_doc *d, struct rate_sample recent)
 {
-	double seconds = s->age_ms > 0 ? (double)s->age_ms / 1000 : 1;
 	char text[64];
 
 	snprintf(text, sizeof(text),
-	    d->is_xml && s->delivered == 0 ? "%.0f" : "%.1f",
-	    (double)s->delivered / seconds);
+	    d->is_xml && recent.count == 0 ? "%.0f" : "%.1f",
+	    rate_per_second(recent));
 	add_bare(d, "averageItemsPerSecond", slice_str(text));
 }
 
@@ -195,11 +203,132 @@ add_places(struct subscription_doc *d, const struct status *s)
 static void
 add_more(struct subscription_doc *d, const struct status *s)
 {
+	char text[CHECKPOINT_TEXT_SIZE];
+
 	if (d->is_xml)
 		return;
+	if (s->processed >= 0)
+		add_text(d, "lastCheckpointedEventPosition",
+		    slice_str(checkpoint_print(text, s->stream, s->processed)));
+	if (s->known >= 0)
+		add_text(d, "lastKnownEventPosition",
+		    slice_str(checkpoint_print(text, s->stream, s->known)));
+	add_number(d, "outstandingMessagesCount", s->out);
 	add_number(d, "parkedMessageCount", (int64_t)s->parked);
 	add_number(
 	    d, "unansweredMessageCount", (int64_t)(status_backlog(s) + s->out));
+}
+
+static void
+open_item(struct subscription_doc *d, const char *name)
+{
+	if (!d->is_xml)
+		json_out_item(&d->out);
+	open_object(d, name, '{');
+}
+
+static void
+add_since(struct subscription_doc *d, int64_t ms)
+{
+	char text[CLOCK_TEXT_SIZE];
+
+	clock_print(text, ms * (CLOCK_TICKS_PER_S / 1000));
+	add_text(d, "since", slice_str(text));
+}
+
+static void
+add_profile(struct subscription_doc *d, const struct consumer_profile *p)
+{
+	static const char *const protocols[] = {[CONSUMER_HTTP] = "http",
+	    [CONSUMER_GRPC] = "grpc",
+	    [CONSUMER_TCP] = "tcp"};
+
+	add_text(d, "from", slice_str(p->from));
+	add_text(d, "username", slice_str(p->login));
+	add_text(d, "connectionName", slice_str(p->name));
+	add_text(d, "protocol", slice_str(protocols[p->protocol]));
+}
+
+static void
+add_connection(struct subscription_doc *d, const struct status_consumer *c)
+{
+	size_t i;
+
+	open_item(d, "ConnectionInfo");
+	add_profile(d, &c->profile);
+	add_since(d, c->since);
+	add_average(d, c->recent);
+	add_number(d, "totalItemsProcessed", c->delivered);
+	add_number(d, "countSinceLastMeasurement", c->recent.count);
+	open_member(d, "extraStatistics", '[');
+	for (i = 0; c->profile.has_timings && i < CONSUMER_TIMINGS; i++) {
+		open_item(d, "Measurement");
+		add_text(d, "key", slice_str(timings_name(i)));
+		add_number(d, "value", c->profile.timings[i]);
+		close_part(d, "Measurement", '}');
+	}
+	close_part(d, "extraStatistics", ']');
+	add_number(d, "availableSlots", c->free);
+	add_number(d, "inFlightMessages", c->out);
+	close_part(d, "ConnectionInfo", '}');
+}
+
+/* As a JSON value. */
+static void
+add_message(struct subscription_doc *d, const struct status_message *m)
+{
+	char id[GUID_TEXT_LEN + 1];
+
+	guid_print(id, &m->id);
+	json_out_open(&d->out, '{');
+	add_number(d, "number", m->place);
+	add_text(d, "messageId", slice_str(id));
+	if (m->stream.n > 0) {
+		add_text(d, "streamId", m->stream);
+		add_number(d, "eventNumber", m->number);
+		add_text(d, "eventType", m->type);
+	}
+	add_number(d, "retryCount", m->retries);
+	if (m->since > 0)
+		add_since(d, m->since);
+	if (m->has_holder) {
+		json_out_open_member(&d->out, "consumer", '{');
+		add_profile(d, &m->holder);
+		json_out_close(&d->out, '}');
+	}
+	json_out_close(&d->out, '}');
+}
+
+void
+subscription_doc_in_flight(struct subscription_doc *d, const struct status *s)
+{
+	size_t i;
+
+	json_out_open(&d->out, '{');
+	json_out_open_member(&d->out, "inFlight", '[');
+	for (i = 0; i < s->nmessages; i++) {
+		json_out_item(&d->out);
+		add_message(d, &s->messages[i]);
+	}
+	json_out_close(&d->out, ']');
+	if (s->next_message > 0)
+		add_number(d, "next", s->next_message);
+	json_out_close(&d->out, '}');
+}
+
+static void
+add_holders(struct subscription_doc *d, const struct status *s)
+{
+	size_t i;
+
+	if (s->nmessages > 0 && !d->is_xml) {
+		json_out_name(&d->out, "oldestInFlight");
+		add_message(d, &s->messages[0]);
+	}
+	open_member(d, "connections", '[');
+	for (i = 0; i < s->nconsumers; i++)
+		add_connection(d, &s->consumers[i]);
+	close_part(d, "connections", ']');
 }
 
 void
@@ -210,22 +339,21 @@ subscription_doc_detail(struct subscription_doc *d, const struct status *s)
 	add_link(d, s, "/info", "detail");
 	add_link(d, s, "/replayParked", "replayParked");
 	close_part(d, "links", ']');
-	add_settings(d, s->settings);
+	add_settings(d, s);
 	add_names(d, s);
 	add_text(d, "status", slice_str(status_word(s)));
-	add_average(d, s);
+	add_average(d, s->recent);
 	add_parked_url(d, s);
 	add_url(d, "getMessagesUri", s, "/1");
 	add_number(d, "totalItemsProcessed", (int64_t)s->delivered);
-	add_number(d, "countSinceLastMeasurement", (int64_t)s->delivered);
+	add_number(d, "countSinceLastMeasurement", s->recent.count);
 	add_places(d, s);
 	add_number(d, "readBufferCount", (int64_t)s->behind);
 	add_number(d, "liveBufferCount", 0);
 	add_number(d, "retryBufferCount", s->waiting);
 	add_number(d, "totalInFlightMessages", s->out);
 	add_more(d, s);
-	open_member(d, "connections", '[');
-	close_part(d, "connections", ']');
+	add_holders(d, s);
 	close_part(d, "SubscriptionInfo", '}');
 }
 
@@ -238,9 +366,7 @@ subscription_doc_begin_list(struct subscription_doc *d)
 void
 subscription_doc_add(struct subscription_doc *d, const struct status *s)
 {
-	if (!d->is_xml)
-		json_out_item(&d->out);
-	open_object(d, "SubscriptionSummary", '{');
+	open_item(d, "SubscriptionSummary");
 	open_member(d, "links", '[');
 	add_link(d, s, "/info", "detail");
 	close_part(d, "links", ']');
@@ -248,10 +374,10 @@ subscription_doc_add(struct subscription_doc *d, const struct status *s)
 	add_parked_url(d, s);
 	add_url(d, "getMessagesUri", s, "/1");
 	add_text(d, "status", slice_str(status_word(s)));
-	add_average(d, s);
+	add_average(d, s->recent);
 	add_number(d, "totalItemsProcessed", (int64_t)s->delivered);
 	add_places(d, s);
-	add_number(d, "connectionCount", 0);
+	add_number(d, "connectionCount", (int64_t)s->nconsumers);
 	add_number(d, "totalInFlightMessages", s->out);
 	if (!d->is_xml)
 		add_number(d, "retryBufferCount", s->waiting);

@@ -25,6 +25,10 @@ void subscription_doc_url(
 /* All of one group, as a document. */
 void subscription_doc_detail(struct subscription_doc *, const struct status *);
 
+/* Its messages in flight, in JSON. */
+void subscription_doc_in_flight(
+    struct subscription_doc *, const struct status *);
+
 /* A list, with a summary of each. */
 void subscription_doc_begin_list(struct subscription_doc *);
 void subscription_doc_add(struct subscription_doc *, const struct status *);

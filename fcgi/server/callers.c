@@ -1,5 +1,6 @@
 #include "config.h"
 
+#include <stdio.h>
 #include <string.h>
 
 #include "fcgi/server/callers.h"
@@ -8,6 +9,8 @@
 #include "fcgi/server/request.h"
 #include "fcgi/server/server.h"
 #include "store/base/conf.h"
+#include "store/bdb/tbl_consumers.h"
+#include "store/base/json.h"
 #include "store/base/identity.h"
 
 struct caller {
@@ -85,4 +88,29 @@ void
 callers_move(const struct request *r, uint64_t sent, int64_t held)
 {
 	clients_move(r->server->clients, r->caller, sent, held);
+}
+
+/* Into an array of zeros. */
+static void
+copy_text(char *out, size_t size, struct slice text)
+{
+	text = json_utf8_prefix(text, size - 1);
+	if (text.n > 0)
+		memcpy(out, text.p, text.n);
+}
+
+void
+callers_describe(const struct request *r, struct consumer_profile *p)
+{
+	struct caller c;
+	size_t n;
+
+	find_caller(r, &c);
+	copy_text(p->name, sizeof(p->name), c.is.name);
+	copy_text(p->login, sizeof(p->login), c.is.login);
+	copy_text(p->from, CLIENTS_ADDRESS_SIZE, c.is.address);
+	n = strlen(p->from);
+	if (p->protocol != CONSUMER_HTTP)
+		snprintf(p->from + n, sizeof(p->from) - n, ":%u", c.is.port);
+	buf_fini(&c.name);
 }

@@ -8,6 +8,7 @@
 
 #include "store/node/clients.h"
 
+struct consumer_profile;
 struct request;
 
 /* Each call is noted once, when its answer is complete or begins. */
@@ -22,5 +23,11 @@ void callers_end(struct request *);
 
 /* For such a call: as clients_move(). */
 void callers_move(const struct request *, uint64_t sent, int64_t held);
+
+/*
+ * Set the texts of a profile that has only its protocol.  An HTTP client's port
+ * is left out, since it changes with each connection.
+ */
+void callers_describe(const struct request *, struct consumer_profile *);
 
 #endif

@@ -22,10 +22,6 @@ static const struct {
     [ERR_NO_STREAM] = {NULL, "There is no such stream.", false},
     [ERR_NO_EVENT] = {NULL, "There is no such event.", false},
     [ERR_NO_GROUP] = {NULL, "The stream has no such consumer group.", false},
-    [ERR_GROUP_CHANGED] = {NULL, "The group was changed: subscribe again.",
-	false},
-    /* Python's client looks for these words. */
-    [ERR_GROUP_FULL] = {.title = "Maximum subscriptions reached"},
     [ERR_NO_INDEX] = {NULL, "There is no index with this name.", false},
     [ERR_NO_SCAVENGE] = {NULL, "No scavenge with this id is running.", false},
     [ERR_NO_PROJECTION] = {NULL, "There is no projection with this name.",

@@ -35,7 +35,7 @@ struct place {
 	uint64_t ticket; /* a connection's number may soon be another's */
 	struct wakeup_mark marks[WAIT_MARKS];
 	unsigned int nmarks;
-	bool for_room, for_share, hears;
+	bool for_room, for_share, hears, has_urgent_mark;
 	int64_t deadline, rests_until;
 	int64_t stalls_ms; /* when its share may be reclaimed; 0: it has none */
 };
@@ -105,6 +105,7 @@ place_of(struct request *r)
 	struct place p = {.request = r,
 	    .nmarks = w->nmarks,
 	    .hears = w->hears,
+	    .has_urgent_mark = w->has_urgent_mark && w->nmarks > 0,
 	    .deadline = w->deadline,
 	    .rests_until = w->rests_until};
 
@@ -176,6 +177,8 @@ look_at(struct lookout *l, const struct place *p, int64_t now, int64_t *left)
 	if (p->stalls_ms != 0 && p->stalls_ms <= now &&
 	    output_budget_reclaims(l->server->output_budget, now))
 		return DUE_STALL;
+	if (p->has_urgent_mark && wakeup_has_moved(l->wakeup, &p->marks[0]))
+		return DUE_MOVED;
 	if (p->rests_until > p->deadline || !has_moved(l, p))
 		return DUE_NOT;
 	if (p->rests_until <= now)

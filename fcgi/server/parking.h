@@ -68,6 +68,7 @@ struct waiting {
 	struct wakeup_mark marks[WAIT_MARKS]; /* taken before the last look */
 	int64_t rests_until;                  /* but not before that */
 	int64_t deadline;                     /* both in clock_mono_ms() */
+	bool has_urgent_mark; /* the first mark ends the rest too */
 
 	enum due due;
 	/*

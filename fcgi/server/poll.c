@@ -20,6 +20,7 @@ void
 poll_look(struct request *r, struct slice stream)
 {
 	r->wait.nmarks = 0;
+	r->wait.has_urgent_mark = false;
 	poll_look_also(r, stream);
 }
 

@@ -24,6 +24,7 @@ struct server {
 	struct store *store;
 	struct auth *auth;
 	struct clients *clients;    /* who call; NULL: nobody is noted */
+	int consumer_locks;         /* see consumer_locks.h; may be -1 */
 	atomic_bool has_freed_much; /* since the worker gave back memory */
 	atomic_bool stopping;       /* finish what is in hand */
 	atomic_bool has_accounts;   /* users_begin() is through */

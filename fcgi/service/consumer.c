@@ -14,33 +14,29 @@
 #include "store/base/conf.h"
 #include "store/base/identity.h"
 #include "store/events/index_name.h"
-#include "store/node/clients_list.h"
 #include "store/node/consume.h"
 #include "store/node/role.h"
-#include "store/node/run.h"
 #include "store/node/store.h"
 #include "store/node/submit.h"
+#include "fcgi/service/deliveries.h"
+#include "fcgi/service/timings.h"
+#include "store/node/consumer_locks.h"
+#include "store/node/group_sweep.h"
 #include "store/streams/source.h"
-#include "store/subscriptions/status.h"
-
-#define MAX_IN_FLIGHT 4000 /* messages, whatever the client asks for */
 
 /* Acks and nacks are committed when this many have been received. */
 #define MOST_ANSWERS 500
+
+/* Beyond so many bytes of them, their reasons are dropped. */
+#define MOST_ANSWER_BYTES ((size_t)1 << 20)
 
 /*
  * How long a thread searches at a time when a group's filter skips many events.
  */
 #define SEEK_MS 50
 
-/* A replica has to poll, since it is not woken when a message is given back. */
-#define LOOK_AGAIN_MS 1000
-
-/*
- * A group's consumers are recounted when one joins or leaves.  One can also die
- * with its worker, so they are recounted after this long per consumer too.
- */
-#define COUNT_MS 20
+/* How often new timings go to the group, at most. */
+#define TIMINGS_MS 200
 
 /* The pause after the store has failed. */
 #define TRY_AGAIN_MS 200
@@ -52,18 +48,6 @@
 
 enum { NACK_PARK = 1, NACK_SKIP = 3 };
 
-#define TICKS_PER_MS (CLOCK_TICKS_PER_S / 1000)
-
-/* The kinds of answer that a client can give. */
-#define ANSWERS (TASK_PARK + 1)
-
-/* A message that has been delivered and not yet acknowledged. */
-struct in_flight {
-	struct guid id;     /* as the client knows it ... */
-	struct guid answer; /* ... and the group */
-	int64_t due;        /* see struct task */
-};
-
 struct consumer {
 	struct server *server;
 	struct identity *who;
@@ -72,39 +56,19 @@ struct consumer {
 	const struct consumer_codec *codec;
 	unsigned int form;
 	bool is_index, needs_master, is_confirmed;
-	bool is_counted; /* among the group's consumers */
-	bool has_begun;
-	uint16_t mark; /* see struct task */
-	struct in_flight *in_flight;
-	size_t n_in_flight, most;
-	int64_t limit;        /* of the group's consumers; 0: none */
-	size_t sent, counted; /* for clients.h: messages by this run, and those
-				 that it in_flight after the last one */
-	size_t sharers;       /* consumers of the group, and ... */
-	int64_t sharers_ms;   /* ... when they were counted */
-	struct wakeup_mark
-	    sharers_mark;            /* moves when a consumer joins or leaves */
-	struct buf answers[ANSWERS]; /* ids, for each enum task_answer */
-	int64_t next_ms;             /* see struct task */
-	bool has_more;               /* more messages wait, and it has room */
-	unsigned int idle_reads;     /* in a row, that found no message */
+	bool is_cut_off;             /* by the server, so leaving is no try */
+	struct task_consumer member; /* as the group last told it */
+	struct deliveries sent;
+	int64_t highest; /* the place behind all that were sent */
+	struct buf answers;
+	size_t nanswers;
+	struct timings *timings; /* NULL: the group wants none */
+	int64_t timings_ms; /* when to report them; INT64_MAX: none is new */
+	int64_t reported_ms;
+	int64_t
+	    next_ms; /* when to look again; 0: now.  All in clock_mono_ms() */
+	unsigned int idle_reads; /* in a row, that found no message */
 };
-
-static int64_t
-now_ms(void)
-{
-	return clock_now_ticks() / TICKS_PER_MS;
-}
-
-static size_t
-count_answers(const struct consumer *c)
-{
-	size_t i, n = 0;
-
-	for (i = 0; i < ANSWERS; i++)
-		n += c->answers[i].n / sizeof(struct guid);
-	return n;
-}
 
 const char *
 consumer_join(struct consumer *c, const struct consumer_options *w)
@@ -125,8 +89,9 @@ consumer_join(struct consumer *c, const struct consumer_options *w)
 	c->form = w->form;
 	c->needs_master = w->needs_master;
 	c->is_confirmed = w->is_confirmed;
-	c->most = w->buffer > MAX_IN_FLIGHT ? MAX_IN_FLIGHT : (size_t)w->buffer;
-	c->in_flight = xcalloc(c->most, sizeof(*c->in_flight));
+	c->member.buffer = w->buffer > SEAT_MOST_BUFFER ? SEAT_MOST_BUFFER
+							: (uint32_t)w->buffer;
+	deliveries_init(&c->sent, c->member.buffer);
 	return NULL;
 }
 
@@ -138,34 +103,23 @@ consumer_is_confirmed(const struct request *r)
 	return c->is_confirmed;
 }
 
-/*
- * Take a message off those in flight.  Returns the id by which the group knows
- * it.
- */
-static struct guid
-release_message(struct consumer *c, struct guid id)
-{
-	size_t i = 0;
-
-	while (i < c->n_in_flight && guid_cmp(&c->in_flight[i].id, &id) != 0)
-		i++;
-	if (i == c->n_in_flight)
-		return id; /* the answer is late, but may still count */
-	id = c->in_flight[i].answer;
-	c->in_flight[i] = c->in_flight[--c->n_in_flight];
-	return id;
-}
-
 const char *
-consumer_answer(struct consumer *c, enum task_answer answer, struct guid id)
+consumer_answer(struct consumer *c, enum task_answer what, struct guid id,
+    struct slice reason)
 {
-	struct buf *ids = &c->answers[answer];
+	struct delivery d = {.place = -1}; /* a late answer may still count */
 
-	if (ids->n / sizeof(id) >= TASK_MOST_IDS)
+	if (c->nanswers == TASK_MOST_ANSWERS)
 		return "An ack or nack lists too many ids at once.";
-	id = release_message(c, id);
-	buf_add(ids, id.b, sizeof(id.b));
-	return buf_failed(ids) ? "The server is out of memory." : NULL;
+	if (deliveries_take(&c->sent, id, &d) && c->timings != NULL) {
+		timings_add(c->timings, clock_mono_us() - d.sent_us);
+		c->timings_ms = c->reported_ms + TIMINGS_MS;
+	}
+	if (c->answers.n > MOST_ANSWER_BYTES)
+		reason.n = 0;
+	verdict_add(&c->answers, &(struct verdict){what, id, d.place, reason});
+	c->nanswers++;
+	return buf_failed(&c->answers) ? "The server is out of memory." : NULL;
 }
 
 enum task_answer
@@ -189,190 +143,101 @@ decode_message(struct consumer *c, struct slice message, struct page *pg)
 		   : why;
 }
 
+/* A task that carries the consumer's answers. */
 static struct task
-answer_by(
-    const struct consumer *c, enum task_answer answer, const struct buf *ids)
+make_task(struct consumer *c, enum task_kind kind)
 {
-	return (struct task){.kind = TASK_ANSWER,
+	c->member.sequence++;
+	c->member.answers = buf_slice(&c->answers);
+	return (struct task){.kind = kind,
 	    .stream = c->stream,
 	    .name = c->group,
 	    .who = c->who,
-	    .answer = answer,
-	    .ids = (const struct guid *)(const void *)ids->p,
-	    .nids = ids->n / sizeof(struct guid)};
-}
-
-/*
- * Submit tasks: in one commit on the master, and one by one from a replica.
- * Returns as submit_change().
- */
-static enum err
-submit_tasks(struct consumer *c, struct task *first)
-{
-	struct store *st = c->server->store;
-	struct task *t, *next;
-	enum err e = ERR_OK;
-
-	if (!role_has_peers(store_role(st)) ||
-	    role_is_master(store_role(st), NULL))
-		return submit_change(st, &(struct change){.tasks = first});
-	for (t = first; t != NULL && e == ERR_OK; t = next) {
-		next = t->next;
-		t->next = NULL;
-		e = submit_change(st, &(struct change){.tasks = t});
-		if (e == t->outcome)
-			e = ERR_OK;
-		t->next = next;
-	}
-	return e == ERR_OK ? change_outcome(&(struct change){.tasks = first})
-			   : e;
+	    .consumer = c->member};
 }
 
 static void
 forget_answers(struct consumer *c)
 {
-	size_t i;
-
-	for (i = 0; i < ANSWERS; i++)
-		buf_fini(&c->answers[i]);
+	buf_fini(&c->answers);
+	c->nanswers = 0;
 }
 
 /*
- * Commit all answers, followed by the last task if there is one.  If that fails
- * the answers are kept for the next try.  ERR_OK: each task has its outcome.
- */
-static enum err
-commit_answers(struct consumer *c, struct task *last)
-{
-	struct task tasks[ANSWERS], *first = last, *t;
-	struct change all;
-	size_t i;
-	enum err e;
-
-	for (i = 0; i < ANSWERS; i++) {
-		if (c->answers[i].n == 0)
-			continue;
-		tasks[i] = answer_by(c, (enum task_answer)i, &c->answers[i]);
-		tasks[i].next = first;
-		first = &tasks[i];
-	}
-	if (first == NULL)
-		return ERR_OK;
-	/* A node that has just lost its role forwards only the first. */
-	for (t = first; t != NULL; t = t->next)
-		t->outcome = ERR_NO_MASTER;
-	all = (struct change){.tasks = first};
-	e = submit_tasks(c, first);
-	if (e != change_outcome(&all) || e == ERR_NO_MASTER)
-		return e == ERR_OK ? ERR_NO_MASTER : e;
-	forget_answers(c);
-	return ERR_OK;
-}
-
-/*
- * Give back the first message in flight and those delivered with it.  This
- * needs no rights, which the client may have lost.
+ * Only its answers need rights, which the client may have lost.  If the master
+ * cannot be reached, the agent evicts it later.
  */
 static void
-give_back_some(struct consumer *c)
+leave_group(struct consumer *c)
 {
-	int64_t due = c->in_flight[0].due;
-	struct buf ids = {0};
-	struct task t;
-	size_t i, n = 0;
+	struct task t = make_task(c, c->is_cut_off ? TASK_EVICT : TASK_LEAVE);
+	const struct change change = {.tasks = &t};
 
-	for (i = 0; i < c->n_in_flight; i++)
-		if (c->in_flight[i].due == due)
-			buf_add(&ids, c->in_flight[i].answer.b,
-			    sizeof(c->in_flight[i].answer.b));
-		else
-			c->in_flight[n++] = c->in_flight[i];
-	c->n_in_flight = n;
-	t = answer_by(c, TASK_LEAVE, &ids);
-	t.due = due;
+	if (submit_change(c->server->store, &change) != ERR_DENIED)
+		return;
 	t.who = identity_server();
-	if (!buf_failed(&ids))
-		submit_change(c->server->store, &(struct change){.tasks = &t});
-	buf_fini(&ids);
+	t.consumer.answers.n = 0;
+	submit_change(c->server->store, &change);
 }
 
-/* Messages that have timed out belong to the group again. */
-static void
-drop_timed_out(struct consumer *c)
-{
-	int64_t now = now_ms();
-	size_t i, n = 0;
-
-	for (i = 0; i < c->n_in_flight; i++)
-		if (c->in_flight[i].due > now)
-			c->in_flight[n++] = c->in_flight[i];
-	c->n_in_flight = n;
-}
-
-/* Make the group's other consumers recount each other. */
-static void
-notify_sharers(const struct consumer *c)
-{
-	const struct slice names = buf_slice(&c->names);
-
-	wakeup_bump(store_wakeup(c->server->store), &names, 1);
-}
-
-/* Commit its answers, and give back the messages that it still has. */
+/* The lock goes last, or it could be evicted before its answers count. */
 static void
 free_consumer(struct consumer *c)
 {
-
-	if (c->is_counted)
-		notify_sharers(c);
-	if (c->has_begun) {
-		commit_answers(c, NULL);
-		drop_timed_out(c);
-	}
-	while (c->n_in_flight > 0)
-		give_back_some(c);
+	if (c->member.seat != 0)
+		leave_group(c);
+	if (c->member.profile.token != 0)
+		consumer_locks_release(
+		    c->server->consumer_locks, c->member.profile.token);
 	forget_answers(c);
 	identity_free(&c->who);
 	buf_fini(&c->names);
-	free(c->in_flight);
+	deliveries_fini(&c->sent);
+	free(c->timings);
 	free(c);
 }
 
-/* A status_each_f. */
+/* A client that reconnects after its worker died may find its own seat taken.
+ */
 static enum err
-note_limit(void *limit, const struct status *s)
+take_seat(struct consumer *c)
 {
-	*(int64_t *)limit = s->settings->numbers[SUBSCRIPTION_CONSUMERS];
-	return ERR_OK;
+	struct task t = make_task(c, TASK_JOIN);
+	const struct change change = {.tasks = &t};
+	struct store *st = c->server->store;
+	enum err e;
+
+	t.consumer.profile.node = role_node(store_role(st));
+	if ((e = submit_change(st, &change)) == ERR_GROUP_FULL) {
+		group_sweep_run(&(struct group_sweep){.store = st,
+		    .dir = c->server->conf->data,
+		    .prefix = c->stream});
+		e = submit_change(st, &change);
+	}
+	if (e == ERR_OK) {
+		c->member = t.consumer;
+		c->member.state = CONSUMER_SEATED;
+	}
+	return e;
 }
 
-static void
-forget_limit(void *limit)
-{
-	*(int64_t *)limit = 0;
-}
-
-/* Fails unless the group exists and has room for another consumer. */
 static bool
-find_group(struct consumer *c, struct request *r)
+join_group(struct consumer *c, struct request *r)
 {
-	struct status_query q = {.stream = c->stream,
-	    .name = c->group,
-	    .who = c->who,
-	    .begin = forget_limit,
-	    .each = note_limit,
-	    .arg = &c->limit};
-	enum err e =
-	    c->group.n == 0 ? ERR_NO_EVENT : submit_query(c->server->store, &q);
+	struct consumer_profile *p = &c->member.profile;
+	enum err e;
 
-	if (e != ERR_OK)
+	if (c->needs_master && master_is_elsewhere(r, NULL))
+		return master_redirect(r);
+	p->protocol = c->codec->protocol;
+	callers_describe(r, p);
+	if ((p->token = consumer_locks_take(c->server->consumer_locks)) == 0)
+		return fail_with(r, ERR_IO);
+	if ((e = take_seat(c)) != ERR_OK)
 		return groups_fail(r, c->stream, c->group, e);
-	if (!groups_have_room(r, c->stream, c->group, c->limit))
-		return groups_fail_full(r, c->stream, c->group, c->limit);
 	callers_begin(r, &(struct clients_about){.kind = CLIENTS_CONSUMER,
 			     .stream = c->stream,
 			     .group = c->group});
-	notify_sharers(c);
 	return true;
 }
 
@@ -392,211 +257,129 @@ confirm(struct consumer *c, struct request *r)
 }
 
 static void
-print_messages(struct consumer *c, struct request *r, const struct task *t)
+print_messages(struct consumer *c, struct request *r)
 {
-	size_t i, n = page_count(t->page);
+	struct delivery d = {.sent_us = clock_mono_us()};
+	bool is_all = slice_is(c->stream, "$all");
 	struct entry *e;
+	size_t i;
 
-	for (i = 0; i < n; i++) {
-		e = page_entry(t->page, i);
-		if (c->is_index)
-			e->event.id =
-			    e->answer; /* an index's links have no ids */
-		if (e->retries > 0)
-			release_message(
-			    c, e->event.id); /* it may be a redelivery */
-		c->in_flight[c->n_in_flight++] =
-		    (struct in_flight){e->event.id, e->answer, t->due};
+	for (i = 0; i < page_count(r->page); i++) {
+		e = page_entry(r->page, i);
+		if (c->is_index) /* its links have no ids */
+			e->event.id = e->answer;
+		d.id = e->event.id;
+		d.place = is_all ? (int64_t)e->event.position : e->event.number;
+		if (d.place < c->highest) /* it may be a redelivery */
+			deliveries_forget(&c->sent, d.place);
+		else
+			c->highest = d.place + 1;
+		deliveries_add(&c->sent, &d);
 		c->codec->print(&r->reply.body, c->form, e);
 	}
-	c->sent = n;
-	c->has_more = n > 0 && t->goes_on && c->n_in_flight < c->most;
-	if (n > 0)
-		c->idle_reads = 0;
-	else if (r->wait.due == DUE_MOVED)
-		c->idle_reads++;
 }
 
-/* Fails if the group has been deleted or changed since the last delivery. */
-static bool
-is_same_group(struct consumer *c, struct request *r, const struct task *t)
-{
-	if (t->outcome != ERR_OK) {
-		if (t->outcome == ERR_NO_EVENT)
-			c->n_in_flight = 0;
-		return groups_fail(r, c->stream, c->group, t->outcome);
-	}
-	if (c->has_begun && t->mark != c->mark) {
-		c->n_in_flight = 0; /* the group has taken them back */
-		return groups_fail(r, c->stream, c->group, ERR_GROUP_CHANGED);
-	}
-	c->mark = t->mark;
-	return true;
-}
-
-/*
- * A consumer without room for more messages only waits for changes to the
- * group.
- */
+/* Note what came of a TASK_TAKE, and what to wait for. */
 static void
-choose_marks(struct consumer *c, struct request *r, struct task *t)
+note_result(struct consumer *c, struct request *r, const struct task *t)
 {
-	poll_look(r, task_parked_stream(t));
-	if (t->n > 0)
-		poll_look_also(r, source_wakes(c->stream));
-	r->wait.rests_until = poll_rest(c->idle_reads);
-}
-
-static void
-count_sharers(struct consumer *c)
-{
-	struct wakeup *w = store_wakeup(c->server->store);
+	size_t n = page_count(t->page);
 	int64_t now = clock_mono_ms();
 
-	if (c->sharers > 0 && !wakeup_has_moved(w, &c->sharers_mark) &&
-	    now - c->sharers_ms < COUNT_MS * (int64_t)c->sharers)
-		return;
-	c->sharers_mark = wakeup_mark(w, buf_slice(&c->names));
-	c->sharers =
-	    clients_count_consumers(c->server->conf->data, c->stream, c->group);
-	c->sharers_ms = now;
-}
-
-static bool
-take_messages(struct consumer *c, struct request *r)
-{
-	bool is_paused = output_budget_is_overdrawn(c->server->output_budget);
-	size_t free = is_paused ? 0 : c->most - c->n_in_flight;
-	struct task t = {.kind = TASK_TAKE,
-	    .stream = c->stream,
-	    .name = c->group,
-	    .who = c->who,
-	    .n = free < TASK_MOST_MESSAGES ? free : TASK_MOST_MESSAGES,
-	    .page = r->page,
-	    .sharers = c->sharers,
-	    .held = c->n_in_flight,
-	    .wants_more = true};
-	enum err e;
-
-	choose_marks(c, r, &t);
-	e = commit_answers(c, &t);
-	if (e == ERR_OK && t.outcome == ERR_OK &&
-	    (e = consume_on(c->server->store, &t, SEEK_MS)) == t.outcome)
-		e = ERR_OK;
-	if (e != ERR_OK) {
-		c->next_ms = now_ms() + TRY_AGAIN_MS;
-		return true;
+	forget_answers(c);
+	callers_move(r, n, (int64_t)t->consumer.out - c->member.out);
+	c->member.out = t->consumer.out;
+	c->member.state = t->consumer.state;
+	if (n > 0) {
+		c->member.received = c->member.sequence;
+		c->idle_reads = 0;
+	} else if (r->wait.due == DUE_MOVED) {
+		c->idle_reads++;
 	}
-	if (!is_same_group(c, r, &t))
-		return false;
-	if (!c->is_confirmed)
-		confirm(c, r);
-	c->has_begun = true;
-	c->next_ms = t.n > 0 ? t.next_ms : INT64_MAX;
-	if (is_paused)
-		c->next_ms = now_ms() + TRY_AGAIN_MS;
-	print_messages(c, r, &t);
-	return true;
-}
-
-/* Whether a group is unchanged and has nothing to deliver. */
-struct look {
-	uint16_t mark;
-	bool is_quiet;
-};
-
-/* A status_each_f. */
-static enum err
-note_quiet(void *look, const struct status *s)
-{
-	struct look *l = look;
-
-	l->is_quiet = s->mark == l->mark && status_backlog(s) == 0;
-	return ERR_OK;
+	r->wait.rests_until = poll_rest(c->idle_reads);
+	if (t->n > 0)
+		c->next_ms = t->wait_ms > TASK_MOST_MS ? INT64_MAX
+						       : now + t->wait_ms + 1;
+	if (c->member.out >= c->member.buffer)
+		r->wait.nmarks = 1; /* only its channel */
+	else if (n > 0 && t->goes_on)
+		c->next_ms = 0;
+	if (t->consumer.wants_timings && c->timings == NULL)
+		c->timings = xcalloc(1, sizeof(*c->timings));
 }
 
 static void
-forget_quiet(void *look)
+report_timings(struct consumer *c, struct consumer_profile *p)
 {
-	((struct look *)look)->is_quiet = false;
+	timings_summarize(c->timings, p->timings);
+	p->has_timings = true;
+	c->reported_ms = clock_mono_ms();
+	c->timings_ms = INT64_MAX;
 }
 
-/*
- * Whether a replica can tell from its own tables that asking the master would
- * bring nothing.
- */
+/* Commit its answers, and append its next messages to the reply. */
+static enum err
+take_messages(struct consumer *c, struct request *r)
+{
+	struct task t = make_task(c, TASK_TAKE);
+	enum err e;
+
+	if (!output_budget_is_overdrawn(c->server->output_budget))
+		t.n = TASK_MOST_MESSAGES;
+	t.page = r->page;
+	t.keeps_order = true;
+	if (c->timings_ms <= clock_mono_ms())
+		report_timings(c, &t.consumer.profile);
+	poll_look(r, task_channel(&t, c->member.seat));
+	r->wait.has_urgent_mark = true;
+	poll_look_also(r, task_parked_stream(&t));
+	poll_look_also(r, source_wakes(c->stream));
+	e = consume_take(c->server->store, &t, SEEK_MS);
+	c->member.sequence = t.consumer.sequence;
+	if (e != ERR_OK)
+		return e;
+	note_result(c, r, &t);
+	print_messages(c, r);
+	return c->member.state == CONSUMER_DROPPED ? ERR_GROUP_CHANGED : ERR_OK;
+}
+
+/* Whether an error ends the call.  After any other, the store may come back. */
 static bool
-is_quiet(const struct consumer *c, const struct request *r)
+is_final(enum err e)
 {
-	struct look look = {.mark = c->mark};
-	struct status_query q = {.stream = c->stream,
-	    .name = c->group,
-	    .who = identity_server(),
-	    .begin = forget_quiet,
-	    .each = note_quiet,
-	    .arg = &look};
-
-	return r->wait.due == DUE_TIME && count_answers(c) == 0 &&
-	       c->next_ms > now_ms() &&
-	       !role_is_master(store_role(c->server->store), NULL) &&
-	       run_read(c->server->store, status_read, &q) == ERR_OK &&
-	       look.is_quiet;
+	return e == ERR_NO_EVENT || e == ERR_DENIED || e == ERR_BEHIND ||
+	       e == ERR_TOO_COMPLEX || e == ERR_TOO_LARGE || e == ERR_CORRUPT ||
+	       e == ERR_GROUP_CHANGED || e == ERR_GROUP_FULL;
 }
 
-/*
- * Commit its answers, and append its next messages to the reply.  The request
- * then has the marks to wait for.
- */
+/* Serve it once.  The request then has the marks to wait for. */
 static bool
 deliver(struct consumer *c, struct request *r)
 {
+	enum err e = ERR_OK;
+
 	if (!auth_renew(r))
 		return false;
 	identity_free(&c->who);
 	c->who = identity_keep(r->who);
 	if (c->stream.n == 0)
 		return true;
-	if (!c->is_counted && c->needs_master && master_is_elsewhere(r, NULL))
-		return master_redirect(r);
-	if (!c->is_counted && !find_group(c, r))
+	if (c->member.seat == 0 && !join_group(c, r))
 		return false;
-	c->is_counted = true;
-	drop_timed_out(c);
-	count_sharers(c);
-	if (!identity_is_signed_in(c->who) && c->limit > 0 &&
-	    (int64_t)c->sharers > c->limit)
-		return groups_fail_full(r, c->stream, c->group, c->limit);
-	c->has_more = false;
-	c->sent = 0;
-	if (c->has_begun && is_quiet(c, r))
-		return true;
-	if (!take_messages(c, r))
-		return false;
-	callers_move(r, c->sent, (int64_t)c->n_in_flight - (int64_t)c->counted);
-	c->counted = c->n_in_flight;
-	return true;
-}
-
-/* When to serve it again if nothing happens, in clock_mono_ms(); 0: now. */
-static int64_t
-next_deadline(const struct consumer *c)
-{
-	int64_t now = now_ms(), next = c->next_ms;
-	size_t i;
-
-	if (c->has_more)
-		return 0;
-	if (c->stream.n == 0)
-		return INT64_MAX;
-	if (!role_is_master(store_role(c->server->store), NULL) &&
-	    next > now + LOOK_AGAIN_MS)
-		next = now + LOOK_AGAIN_MS;
-	for (i = 0; i < c->n_in_flight; i++)
-		if (c->in_flight[i].due < next)
-			next = c->in_flight[i].due;
-	if (next == INT64_MAX)
-		return next;
-	return clock_mono_ms() + (next > now ? next - now : 1);
+	if (!c->is_confirmed)
+		confirm(c, r);
+	c->next_ms = clock_mono_ms() + TRY_AGAIN_MS;
+	if (c->member.state == CONSUMER_EVICTED)
+		e = take_seat(c);
+	if (e == ERR_OK)
+		e = take_messages(c, r);
+	if (e != ERR_OK)
+		r->wait.nmarks = 0;
+	else if (c->timings_ms < c->next_ms)
+		c->next_ms = c->timings_ms;
+	return !is_final(e) ||
+	       groups_fail(r, c->stream, c->group,
+		   e == ERR_NO_EVENT ? c->codec->when_deleted : e);
 }
 
 /* A duplex_end_f.  The client may have sent acknowledgements before it left. */
@@ -616,6 +399,8 @@ end_call(struct request *r)
 	page_free(&pg);
 	if (is_revoked)
 		forget_answers(c);
+	if (atomic_load(&c->server->stopping))
+		c->is_cut_off = true;
 	callers_end(r);
 	free_consumer(c);
 }
@@ -630,7 +415,7 @@ receive_answers(struct consumer *c, struct request *r)
 	struct slice message;
 	const char *why = NULL;
 
-	while (why == NULL && count_answers(c) < MOST_ANSWERS &&
+	while (why == NULL && c->nanswers < MOST_ANSWERS &&
 	       (got = r->protocol->receive(r, MAX_MESSAGE, &message)) ==
 		   RECEIVED_MESSAGE)
 		why = decode_message(c, message, r->page);
@@ -655,9 +440,9 @@ take_turn(struct consumer *c, struct request *r)
 			return true;
 		has_room = r->reply.body.n == 0 || streaming_send(r);
 	} while (has_room && clock_mono_ms() < end &&
-		 (got == RECEIVED_MESSAGE || next_deadline(c) == 0));
-	r->wait.gives_way = has_room && next_deadline(c) == 0;
-	return duplex_wait(r, next_deadline(c));
+		 (got == RECEIVED_MESSAGE || c->next_ms == 0));
+	r->wait.gives_way = has_room && c->next_ms == 0;
+	return duplex_wait(r, c->next_ms);
 }
 
 void
@@ -667,7 +452,10 @@ consumer_serve(struct request *r, const struct consumer_codec *codec)
 
 	if (c == NULL) {
 		c = xcalloc(1, sizeof(*c));
-		*c = (struct consumer){.server = r->server, .codec = codec};
+		*c = (struct consumer){.server = r->server,
+		    .codec = codec,
+		    .next_ms = INT64_MAX,
+		    .timings_ms = INT64_MAX};
 		if (!duplex_begin(r, c, end_call)) {
 			free_consumer(c);
 			return;
@@ -676,4 +464,5 @@ consumer_serve(struct request *r, const struct consumer_codec *codec)
 	if (!parking_may_wait(r) || !take_turn(c, r))
 		fail_because(r, ERR_UNAVAILABLE,
 		    "The node is restarting: subscribe again.");
+	c->is_cut_off = r->failure.err != ERR_OK;
 }

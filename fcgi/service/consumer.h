@@ -2,9 +2,8 @@
  * consumer - a client that receives a group's messages and acknowledges them,
  * in one duplex call.
  *
- * Its acknowledgements and its next delivery share a commit.  It never has more
- * messages in flight than it asked for.  When it leaves, those are redelivered
- * to others at once.
+ * Its acknowledgements and its next delivery share a commit.  The group
+ * decides what it gets: see store/subscriptions/consumers.h.
  */
 #ifndef FCGI_SERVICE_CONSUMER_H
 #define FCGI_SERVICE_CONSUMER_H
@@ -32,6 +31,8 @@ struct consumer_codec {
 	/* Append the confirmation to the reply's body; id is STREAM::GROUP. */
 	void (*confirm)(struct request *, struct slice stream, const char *id);
 	void (*print)(struct buf *, unsigned int form, const struct entry *);
+	enum consumer_protocol protocol;
+	enum err when_deleted; /* for groups_fail(), if it had joined */
 };
 
 struct consumer_options {
@@ -56,7 +57,7 @@ bool consumer_is_confirmed(const struct request *);
 /* For codecs.  Both return a sentence on what is wrong, or NULL. */
 const char *consumer_join(struct consumer *, const struct consumer_options *);
 const char *consumer_answer(
-    struct consumer *, enum task_answer, struct guid id);
+    struct consumer *, enum task_answer, struct guid id, struct slice reason);
 
 /* What the action of a nack means; all protocols number them alike. */
 enum task_answer consumer_nack_action(int action);

@@ -6,12 +6,12 @@
 #include "fcgi/server/server.h"
 #include "fcgi/service/groups.h"
 #include "fcgi/service/read.h"
-#include "store/base/conf.h"
-#include "store/base/identity.h"
-#include "store/node/clients_list.h"
 #include "store/node/role.h"
 #include "store/node/store.h"
+#include "store/base/json.h"
 #include "store/node/submit.h"
+
+#define NAME_SHOWN 200 /* bytes, in a sentence */
 
 enum err
 groups_run(struct request *r, struct task *t)
@@ -34,14 +34,36 @@ name_group(struct failure *f, struct slice stream, struct slice group)
 	f->group = group.n > 0 ? group : slice("", 0);
 }
 
+/* Clients compare these sentences, so they have KurrentDB's form. */
+static bool
+fail_named(struct request *r, enum err e, const char *before, const char *after)
+{
+	struct slice stream = json_utf8_prefix(r->failure.stream, NAME_SHOWN),
+		     group = json_utf8_prefix(r->failure.group, NAME_SHOWN);
+
+	return fail_format(r, e, "%s group %.*s on stream %.*s%s.", before,
+	    (int)group.n, group.p, (int)stream.n, stream.p, after);
+}
+
 bool
 groups_fail(
     struct request *r, struct slice stream, struct slice group, enum err e)
 {
 	name_group(&r->failure, stream, group);
 	if (e == ERR_TAKEN)
-		return fail_because(r, ERR_GROUP_EXISTS,
-		    "The stream already has a consumer group with this name.");
+		return fail_named(
+		    r, ERR_GROUP_EXISTS, "Subscription", " exists");
+	if (e == ERR_NO_EVENT)
+		return fail_named(
+		    r, ERR_NO_GROUP, "Subscription", " does not exist");
+	if (e == ERR_GROUP_CHANGED)
+		return fail_named(r, e, "Subscription", " was dropped");
+	if (e == ERR_GROUP_FULL)
+		return fail_named(
+		    r, e, "Maximum subscriptions reached for subscription", "");
+	if (e == ERR_GROUP_SETTINGS)
+		return fail_named(
+		    r, e, "Subscription", " cannot start beyond the end");
 	if (e == ERR_INVALID)
 		return fail_because(r, e,
 		    "The names of the group and its stream must be UTF-8 "
@@ -54,65 +76,13 @@ groups_fail(
 		    "to write to $settings. Using a group requires being in "
 		    "its acl, or, if it has none, permission to read the "
 		    "stream.");
-	return read_fail(r, e == ERR_NO_EVENT ? ERR_NO_GROUP : e);
+	return read_fail(r, e);
 }
 
-enum err
-groups_list_consumers(const struct request *r, struct clients_list *list)
-{
-	enum err e = clients_list_read(list, r->server->conf->data);
-	size_t i;
-
-	if (identity_is_signed_in(r->who))
-		return e;
-	for (i = 0; i < list->ncalls; i++)
-		if (list->calls[i].who.login[0] != '\0')
-			list->calls[i].who = (struct clients_who){.port = 0};
-	return e;
-}
-
-bool
-groups_have_room(const struct request *r, struct slice stream,
-    struct slice group, int64_t limit)
-{
-	const char *dir = r->server->conf->data;
-	struct clients_list list;
-	int64_t signed_in = 0;
-	size_t i;
-
-	if (limit == 0 ||
-	    (int64_t)clients_count_consumers(dir, stream, group) < limit)
-		return true;
-	if (!identity_is_signed_in(r->who) ||
-	    clients_list_read(&list, dir) != ERR_OK)
-		return false;
-	for (i = 0; i < list.ncalls; i++)
-		signed_in += clients_consumes(&list.calls[i], stream, group) &&
-			     list.calls[i].who.login[0] != '\0';
-	clients_list_fini(&list);
-	return signed_in < limit;
-}
-
-bool
-groups_fail_full(
-    struct request *r, struct slice stream, struct slice group, int64_t limit)
-{
-	groups_fail(r, stream, group, ERR_GROUP_FULL);
-	buf_printf(&r->failure.sentence,
-	    "The group's settings allow at most %" PRId64 " consumers.", limit);
-	return false;
-}
-
-/*
- * PinnedByCorrelation is carried out as Pinned, which keeps each stream in
- * order.
- */
 static bool
 check_strategy(
     struct request *r, struct subscription_settings *s, struct slice name)
 {
-	if (slice_is(name, "PinnedByCorrelation"))
-		name = slice_str("Pinned");
 	if (name.n > 0)
 		s->strategy = 0;
 	while (name.n > 0 && s->strategy < SUBSCRIPTION_STRATEGIES &&
@@ -150,6 +120,8 @@ check_numbers(struct request *r, const int64_t *n)
 bool
 groups_check_settings(struct request *r, struct task *t, struct slice strategy)
 {
+	t->named = 1u << SUBSCRIPTION_START;
+	t->settings.numbers[SUBSCRIPTION_AS_KURRENTDB] = 1;
 	if (check_strategy(r, &t->settings, strategy) &&
 	    check_numbers(r, t->settings.numbers))
 		return true;

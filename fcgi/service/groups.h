@@ -11,7 +11,6 @@
 #include "store/base/err.h"
 #include "store/base/slice.h"
 
-struct clients_list;
 struct request;
 struct task;
 
@@ -29,27 +28,9 @@ bool groups_fail(
     struct request *, struct slice stream, struct slice group, enum err);
 
 /*
- * As clients_list_read().  An anonymous client does not get the login, name or
- * address of a consumer that is signed in.
- */
-enum err groups_list_consumers(const struct request *, struct clients_list *);
-
-/*
- * Whether the client can join a group that allows limit consumers; 0: any
- * number.  If it is signed in, anonymous consumers do not count: they leave
- * when they find the group over its limit.
- */
-bool groups_have_room(const struct request *, struct slice stream,
-    struct slice group, int64_t limit);
-
-/* Fail with ERR_GROUP_FULL.  Returns false. */
-bool groups_fail_full(
-    struct request *, struct slice stream, struct slice group, int64_t limit);
-
-/*
  * Complete and check the settings of a task, for protocols that send them as
- * plain numbers.  A strategy's name, unless empty, overrides the one in the
- * settings.  Fails with ERR_GROUP_SETTINGS.
+ * plain numbers and follow KurrentDB's rules.  A strategy's name, unless empty,
+ * overrides the one in the settings.  Fails with ERR_GROUP_SETTINGS.
  */
 bool groups_check_settings(
     struct request *, struct task *, struct slice strategy);

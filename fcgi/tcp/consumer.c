@@ -52,8 +52,9 @@ decode_answers(struct consumer *c, const struct relay *m, struct page *pg)
 	for (i = 0; i < a->n_ids && why == NULL; i++)
 		why = a->ids[i].len != sizeof(struct guid)
 			  ? "An event id must be 16 bytes long."
-			  : consumer_answer(
-				c, answer, tcp_message_guid(a->ids[i].data));
+			  : consumer_answer(c, answer,
+				tcp_message_guid(a->ids[i].data),
+				message_text(a->reason));
 	return why;
 }
 
@@ -109,8 +110,8 @@ print_message(struct buf *b, unsigned int flags, const struct entry *e)
 void
 tcp_serve_consumer(struct request *r)
 {
-	static const struct consumer_codec codec = {
-	    decode_message, confirm_consumer, print_message};
+	static const struct consumer_codec codec = {decode_message,
+	    confirm_consumer, print_message, CONSUMER_TCP, ERR_NO_EVENT};
 
 	consumer_serve(r, &codec);
 	if (!r->duplex.is_open)

@@ -27,6 +27,7 @@
 #include "store/base/conf.h"
 #include "store/base/log.h"
 #include "store/node/clients.h"
+#include "store/node/consumer_locks.h"
 #include "store/node/store.h"
 
 #define BOOTSTRAP_AGAIN_MS 200
@@ -332,6 +333,9 @@ worker_run(const struct conf *conf, int listen_fd)
 	w.server.next_id =
 	    (uint64_t)clock_now_ticks() << 16 | (uint64_t)getpid();
 	open_clients(&w.server);
+	if ((w.server.consumer_locks = consumer_locks_open(conf->data)) < 0)
+		log_error(
+		    "worker", "consumers cannot connect: %s", strerror(errno));
 	w.server.auth = auth_new(conf);
 	w.server.refusals = refusals_new();
 	w.server.responses = response_cache_new();
@@ -341,6 +345,8 @@ worker_run(const struct conf *conf, int listen_fd)
 	output_budget_free(&w.server.output_budget);
 	store_close(&w.server.store);
 	clients_close(&w.server.clients);
+	if (w.server.consumer_locks >= 0)
+		close(w.server.consumer_locks);
 	auth_free(&w.server.auth);
 	refusals_free(&w.server.refusals);
 	response_cache_free(&w.server.responses);

@@ -117,6 +117,14 @@ bool json_utf8_valid(struct slice);
 /* How many bytes of it are that, up to the first that are not. */
 size_t json_utf8_length(struct slice);
 
+/* Those bytes, but no more than most. */
+static inline struct slice
+json_utf8_prefix(struct slice s, size_t most)
+{
+	return slice(
+	    s.p, json_utf8_length(slice(s.p, s.n < most ? s.n : most)));
+}
+
 /* Add the bytes, with U+FFFD where json_escape() would put one. */
 void json_utf8_repair(struct buf *, struct slice);
 

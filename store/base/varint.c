@@ -65,3 +65,24 @@ varint_take_number(struct slice *rest, int64_t *number)
 	*rest = after;
 	return true;
 }
+
+unsigned char *
+varint_put_numbers(unsigned char *out, const int64_t *numbers, size_t n)
+{
+	size_t i;
+
+	for (i = 0; i < n; i++)
+		out = varint_put(out, (uint64_t)numbers[i]);
+	return out;
+}
+
+bool
+varint_take_numbers(struct slice *rest, int64_t *numbers, size_t n)
+{
+	size_t i;
+
+	for (i = 0; i < n; i++)
+		if (!varint_take_number(rest, &numbers[i]))
+			return false;
+	return true;
+}

@@ -39,4 +39,9 @@ bool varint_take(struct slice *rest, uint64_t *);
 /* The same of one that is not negative as an event's number. */
 bool varint_take_number(struct slice *rest, int64_t *);
 
+/* Both for n such numbers in a row.  After a failure *rest is of no use. */
+unsigned char *varint_put_numbers(
+    unsigned char *out, const int64_t *, size_t n);
+bool varint_take_numbers(struct slice *rest, int64_t *, size_t n);
+
 #endif

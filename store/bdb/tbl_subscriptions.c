@@ -8,7 +8,6 @@
 #include "store/bdb/tbl_subscriptions.h"
 
 #define KIND_SUBSCRIPTION 1
-#define KIND_MESSAGES     2
 
 #define AT_NEXT      0
 #define AT_LOOK      8
@@ -21,14 +20,12 @@
 #define MADE_BITS    48
 #define HEAD         56
 
-#define RECORD_SIZE (HEAD + VARINT_MOST + SUBSCRIPTION_SETTINGS_SIZE)
-#define KEY_MOST    (2 + SUBSCRIPTION_KEY_MOST + 1 + VARINT_MOST)
+#define RECORD_SIZE SUBSCRIPTION_ROW_MOST
+#define KEY_MOST    (3 + SUBSCRIPTION_KEY_MOST)
 
-/* A walk may come to rows of either kind. */
-static_assert(MESSAGE_BLOCK_BYTES <= RECORD_SIZE, "a group is the longest row");
-
-/* In the first byte of a message, above its place. */
-#define WAITS 0x20u
+/* The second row. */
+#define REST_NUMBERS 14
+#define REST_SIZE    (REST_NUMBERS * VARINT_MOST + SUBSCRIPTION_OWN_SIZE)
 
 bool
 subscription_key_make(
@@ -115,6 +112,82 @@ decode_record(struct subscription *s, struct slice raw, size_t *stream_len)
 	return subscription_settings_decode(&s->settings, raw);
 }
 
+static struct slice
+make_rest_key(unsigned char raw[KEY_MOST], const struct subscription_key *k)
+{
+	raw[0] = raw[1] = 0;
+	raw[2] = KIND_SUBSCRIPTION;
+	memcpy(raw + 3, k->raw, k->n);
+	return slice(raw, 3 + k->n);
+}
+
+/* It grows with whatever can change who holds a message. */
+static int64_t
+activity_of(const struct subscription *s)
+{
+	return (int64_t)(s->delivered + s->answered + s->changes);
+}
+
+static enum err
+put_rest(struct txn *tx, const struct subscription_key *k,
+    const struct subscription *s)
+{
+	const int64_t n[REST_NUMBERS] = {s->made, activity_of(s), s->is_paused,
+	    s->has_roster, s->has_progress, s->expires, s->rewound,
+	    s->pin_epoch, s->checkpoint, s->checkpoint_ms, s->finished,
+	    s->rate.window, s->rate.current, s->rate.previous};
+	unsigned char key[KEY_MOST], raw[REST_SIZE];
+	unsigned char *p = varint_put_numbers(raw, n, REST_NUMBERS);
+
+	p += subscription_settings_encode_own(p, &s->settings);
+	return tbl_put(tx, TABLE_SUBSCRIPTIONS, make_rest_key(key, k),
+	    slice(raw, (size_t)(p - raw)));
+}
+
+/* If an older version has worked on the group, all is looked at again. */
+static void
+set_rest(struct subscription *s, const int64_t n[REST_NUMBERS])
+{
+	bool is_stale = n[1] != activity_of(s);
+
+	s->is_paused = n[2] != 0;
+	s->has_roster = n[3] != 0;
+	s->has_progress = n[4] != 0 || (is_stale && s->answered > 0);
+	s->expires = is_stale ? 0 : n[5];
+	s->rewound = n[6];
+	s->pin_epoch = n[7] + is_stale;
+	s->checkpoint = n[8];
+	s->checkpoint_ms = n[9];
+	s->finished = n[10];
+	s->rate = (struct rate){n[11], n[12], n[13]};
+}
+
+/* An older version leaves the row behind when it deletes the group. */
+static enum err
+get_rest(
+    struct txn *tx, const struct subscription_key *k, struct subscription *s)
+{
+	unsigned char key[KEY_MOST], raw[REST_SIZE];
+	struct tbl_value v = {.value = raw, .size = sizeof(raw)};
+	int64_t n[REST_NUMBERS] = {0};
+	enum err e =
+	    tbl_get(tx, TABLE_SUBSCRIPTIONS, make_rest_key(key, k), &v);
+	struct slice rest = slice(raw, v.n);
+
+	set_rest(s, n);
+	/* Its start may be where it stood in the store that it came from. */
+	if (s->start > 0 && s->settings.numbers[SUBSCRIPTION_START] >= 0)
+		s->has_progress = true;
+	if (e != ERR_OK)
+		return e == ERR_NO_EVENT ? ERR_OK : e;
+	if (!varint_take_numbers(&rest, n, REST_NUMBERS))
+		return ERR_CORRUPT;
+	if (n[0] != s->made)
+		return ERR_OK;
+	set_rest(s, n);
+	return subscription_settings_decode_own(&s->settings, rest);
+}
+
 static enum err
 get_record(struct txn *tx, struct subscription_key *k, struct subscription *s)
 {
@@ -131,7 +204,7 @@ get_record(struct txn *tx, struct subscription_key *k, struct subscription *s)
 		return e;
 	if (k->stream_len == 0)
 		k->stream_len = stream_len;
-	return k->stream_len == stream_len ? ERR_OK : ERR_TAKEN;
+	return k->stream_len == stream_len ? get_rest(tx, k, s) : ERR_TAKEN;
 }
 
 enum err
@@ -154,8 +227,11 @@ tbl_subscriptions_put(struct txn *tx, const struct subscription_key *k,
     const struct subscription *s)
 {
 	unsigned char key[KEY_MOST], raw[RECORD_SIZE];
+	enum err e;
 
 	assert(k->is_filtered == (s->settings.filter_len > 0));
+	if ((e = put_rest(tx, k, s)) != ERR_OK)
+		return e;
 	return tbl_put(tx, TABLE_SUBSCRIPTIONS, make_key(key, k),
 	    slice(raw, encode_record(raw, k, s)));
 }
@@ -164,7 +240,10 @@ enum err
 tbl_subscriptions_delete(struct txn *tx, const struct subscription_key *k)
 {
 	unsigned char key[KEY_MOST];
+	enum err e = tbl_delete(tx, TABLE_SUBSCRIPTIONS, make_rest_key(key, k));
 
+	if (e != ERR_OK && e != ERR_NO_EVENT)
+		return e;
 	return tbl_delete(tx, TABLE_SUBSCRIPTIONS, make_key(key, k));
 }
 
@@ -208,7 +287,9 @@ find_next(struct txn *tx, struct slice prefix, struct subscription_key *k,
 	c.value = tbl_dbt(value, sizeof(value));
 	e = tbl_cursor_begin(&c, tx, TABLE_SUBSCRIPTIONS, from);
 	tbl_cursor_close(&c);
-	return e == ERR_OK ? take_row(&c, prefix, k, s) : e;
+	if (e == ERR_OK)
+		e = take_row(&c, prefix, k, s);
+	return e == ERR_OK ? get_rest(tx, k, s) : e;
 }
 
 enum err
@@ -222,157 +303,5 @@ tbl_subscriptions_next(struct txn *tx, struct slice prefix,
 		return e;
 	if ((e = find_next(tx, prefix, &filtered, s)) == ERR_OK)
 		*k = filtered;
-	return e;
-}
-
-/* The key of a block; *prefix gets what those of all blocks begin with. */
-static struct slice
-make_block_key(unsigned char raw[KEY_MOST], const struct subscription_key *k,
-    uint64_t number, struct slice *prefix)
-{
-	*prefix = make_key(raw, k);
-	raw[k->is_filtered] = KIND_MESSAGES;
-	raw[prefix->n++] = '\0';
-	return slice(raw, prefix->n + tbl_number(raw + prefix->n, number).n);
-}
-
-static size_t
-encode_block(
-    unsigned char out[MESSAGE_BLOCK_BYTES], const struct message_block *b)
-{
-	const struct message *m;
-	unsigned char *p = out;
-
-	for (m = b->messages; m < b->messages + b->n; m++) {
-		*p++ = (unsigned char)((uint64_t)m->place % MESSAGE_BLOCK |
-				       (m->state == MESSAGE_WAITS ? WAITS : 0));
-		p = varint_put(p, m->retries);
-		p = varint_put(p, (uint64_t)m->due);
-		p = varint_put(p, m->source);
-		memcpy(p, m->id.b, sizeof(m->id.b));
-		p += sizeof(m->id.b);
-	}
-	return (size_t)(p - out);
-}
-
-static bool
-take_message(struct slice *rest, uint64_t block, struct message *m)
-{
-	unsigned char first = (unsigned char)rest->p[0];
-	uint64_t retries;
-
-	*rest = slice_from(*rest, 1);
-	if (!varint_take(rest, &retries) || retries > UINT32_MAX ||
-	    !varint_take_number(rest, &m->due) ||
-	    !varint_take(rest, &m->source) || rest->n < sizeof(m->id.b))
-		return false;
-	m->place = (int64_t)(block * MESSAGE_BLOCK + first % MESSAGE_BLOCK);
-	m->state = (first & WAITS) != 0 ? MESSAGE_WAITS : MESSAGE_OUT;
-	m->retries = (uint32_t)retries;
-	memcpy(m->id.b, rest->p, sizeof(m->id.b));
-	*rest = slice_from(*rest, sizeof(m->id.b));
-	return true;
-}
-
-static enum err
-decode_block(struct message_block *b, struct slice rest)
-{
-	for (b->n = 0; rest.n > 0; b->n++)
-		if (b->n == MESSAGE_BLOCK ||
-		    !take_message(&rest, b->number, &b->messages[b->n]) ||
-		    (b->n > 0 &&
-			b->messages[b->n].place <= b->messages[b->n - 1].place))
-			return ERR_CORRUPT;
-	return b->n > 0 ? ERR_OK : ERR_CORRUPT;
-}
-
-/* A cursor among the blocks of a subscription. */
-struct blocks {
-	struct tbl_cursor cursor;
-	unsigned char key[KEY_MOST], value[RECORD_SIZE];
-	struct slice prefix; /* what the keys of all blocks begin with */
-};
-
-/* Go to this block, or the next one that there is in the table. */
-static enum err
-blocks_begin(struct blocks *w, struct txn *tx, const struct subscription_key *k,
-    uint64_t number)
-{
-	w->cursor.value = tbl_dbt(w->value, sizeof(w->value));
-	return tbl_cursor_begin(&w->cursor, tx, TABLE_SUBSCRIPTIONS,
-	    make_block_key(w->key, k, number, &w->prefix));
-}
-
-/* ERR_NO_EVENT: the cursor stands behind the last one. */
-static enum err
-blocks_take(const struct blocks *w, struct message_block *b)
-{
-	struct slice key = tbl_cursor_key(&w->cursor);
-	enum err e;
-
-	if (key.n <= w->prefix.n ||
-	    !slice_eq(slice(key.p, w->prefix.n), w->prefix))
-		return ERR_NO_EVENT;
-	e = tbl_number_read(slice_from(key, w->prefix.n), &b->number);
-	return e == ERR_OK ? decode_block(b, tbl_cursor_value(&w->cursor)) : e;
-}
-
-enum err
-tbl_messages_next(struct txn *tx, const struct subscription_key *k,
-    uint64_t number, struct message_block *b)
-{
-	struct blocks w;
-	enum err e = blocks_begin(&w, tx, k, number);
-
-	tbl_cursor_close(&w.cursor);
-	return e == ERR_OK ? blocks_take(&w, b) : e;
-}
-
-enum err
-tbl_messages_find(struct txn *tx, const struct subscription_key *k,
-    const struct messages_search *search, struct message_block *b)
-{
-	struct blocks w;
-	enum err e;
-
-	assert(tx->kind != TXN_READ);
-	e = blocks_begin(&w, tx, k, search->from);
-	while (e == ERR_OK && (e = blocks_take(&w, b)) == ERR_OK &&
-	       !search->picks(search->arg, b))
-		e = tbl_cursor_get(&w.cursor, DB_NEXT);
-	tbl_cursor_close(&w.cursor);
-	return e;
-}
-
-enum err
-tbl_messages_put(struct txn *tx, const struct subscription_key *k,
-    const struct message_block *b)
-{
-	unsigned char raw[KEY_MOST], value[MESSAGE_BLOCK_BYTES];
-	struct slice prefix, key = make_block_key(raw, k, b->number, &prefix);
-
-	if (b->n == 0)
-		return tbl_delete(tx, TABLE_SUBSCRIPTIONS, key);
-	return tbl_put(
-	    tx, TABLE_SUBSCRIPTIONS, key, slice(value, encode_block(value, b)));
-}
-
-enum err
-tbl_messages_count(struct txn *tx, uint64_t *n)
-{
-	/* Where those of groups with a filter begin, and where they end. */
-	const unsigned char filtered[] = {0, KIND_MESSAGES},
-			    others = KIND_SUBSCRIPTION, first = KIND_MESSAGES;
-	uint64_t behind, all;
-	enum err e = tbl_count(tx, TABLE_SUBSCRIPTIONS, slice(&first, 1), n);
-
-	if (e == ERR_OK)
-		e = tbl_count(
-		    tx, TABLE_SUBSCRIPTIONS, slice(&others, 1), &behind);
-	if (e == ERR_OK)
-		e = tbl_count(tx, TABLE_SUBSCRIPTIONS,
-		    slice(filtered, sizeof(filtered)), &all);
-	if (e == ERR_OK)
-		*n += all - behind;
 	return e;
 }

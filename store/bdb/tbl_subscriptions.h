@@ -1,24 +1,20 @@
 /*
- * tbl_subscriptions - what is known of each consumer group, and of its
- * messages.
+ * tbl_subscriptions - the settings and the progress of each consumer group.
  *
  *   key     1 | stream :: name
  *   value   next 8 | look 8 | delivered 8 | answered 8 | out 4 | waiting 4 |
  *           start 8 | changes 2 | made 6 | length of the stream's name v |
- * settings
+ *           settings
  *
- *   key     2 | stream :: name | NUL | place / 32 v
- *   value   for each message: place % 32 and state 1 | retries v | due v |
- *           source v | event id 16
+ *   key     0 0 1 | stream :: name
+ *   value   the other members of struct subscription v | Rill's own settings
  *
- * Groups that have a filter have rows of the same kinds, with a 0 in front of
- * their keys, where versions that know no filters do not look.
+ * with v as varint.h says.  Versions before 0.4 do not see the second row.  A
+ * group that has a filter has a 0 in front of its first key, where versions
+ * that know no filters do not look.  tbl_messages.h and tbl_consumers.h have
+ * the table's other rows.
  *
- * with v as varint.h says.  A place is a number of the stream or index, or a
- * position in $all.  Rows of the second kind have the messages that were
- * handed out, or passed over, and that nobody has answered for.  All others
- * below next are done.  So a request changes two or three rows, however many
- * messages it is about, and what is done takes no room.
+ * A place is a number of the stream or index, or a position in $all.
  *
  * The table came after layout 2: see tbl_mark.h.
  */
@@ -28,14 +24,14 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "store/base/guid.h"
+#include "store/base/rate.h"
 #include "store/base/varint.h"
 #include "store/bdb/txn.h"
 #include "store/events/name.h"
 #include "store/settings/subscription_settings.h"
 
-#define MESSAGE_BLOCK       32 /* places */
-#define MESSAGE_BLOCK_BYTES (MESSAGE_BLOCK * (1 + 3 * VARINT_MOST + 16))
+/* The longest row that a walk along groups or messages can come to. */
+#define SUBSCRIPTION_ROW_MOST (56 + VARINT_MOST + SUBSCRIPTION_SETTINGS_SIZE)
 
 /*
  * Which subscription: the two names with :: between them.  The stream of its
@@ -71,30 +67,17 @@ struct subscription {
 	int64_t made;          /* ms since 1970 */
 	uint16_t changes;      /* of its settings */
 	struct subscription_settings settings;
-};
 
-/* Hardly ever the same once it was changed, or made anew. */
-static inline uint16_t
-subscription_mark(const struct subscription *s)
-{
-	return (uint16_t)((uint64_t)s->made * 40503 + s->changes);
-}
-
-enum message_state { MESSAGE_OUT, MESSAGE_WAITS };
-
-struct message {
-	int64_t place;
-	enum message_state state;
-	uint32_t retries;
-	int64_t due; /* ms since 1970: out until then, or waits until then */
-	uint64_t source; /* stands for the stream that its event is of */
-	struct guid id;
-};
-
-struct message_block {
-	uint64_t number;
-	unsigned int n; /* by place, ascending */
-	struct message messages[MESSAGE_BLOCK];
+	bool is_paused;
+	bool has_roster;   /* consumers are connected: see tbl_consumers.h */
+	bool has_progress; /* a message is done, or it was repositioned */
+	int64_t expires;   /* ms since 1970: nothing times out sooner */
+	int64_t rewound;   /* the highest that next was before a rewind */
+	int64_t pin_epoch; /* grows when any consumer may find other messages */
+	int64_t checkpoint;    /* the place behind the last checkpoint, */
+	int64_t checkpoint_ms; /* when it was written, */
+	int64_t finished;      /* and the messages that are done since */
+	struct rate rate;      /* of deliveries */
 };
 
 /*
@@ -121,30 +104,5 @@ enum err tbl_subscriptions_delete(
  */
 enum err tbl_subscriptions_next(struct txn *, struct slice prefix,
     struct subscription_key *k, struct subscription *);
-
-/* The first block from this number on.  ERR_NO_EVENT: there is none. */
-enum err tbl_messages_next(struct txn *, const struct subscription_key *,
-    uint64_t number, struct message_block *);
-
-/*
- * The first block from a number on that a function returns true for, in a
- * transaction that writes; it may not write to the table.  ERR_NO_EVENT: there
- * is none.
- */
-typedef bool tbl_messages_picks_f(void *arg, const struct message_block *);
-struct messages_search {
-	uint64_t from;
-	tbl_messages_picks_f *picks;
-	void *arg;
-};
-enum err tbl_messages_find(struct txn *, const struct subscription_key *,
-    const struct messages_search *, struct message_block *);
-
-/* How many blocks there are, of all subscriptions. */
-enum err tbl_messages_count(struct txn *, uint64_t *n);
-
-/* Write a block; one without messages is deleted. */
-enum err tbl_messages_put(struct txn *, const struct subscription_key *,
-    const struct message_block *);
 
 #endif

@@ -38,6 +38,7 @@ struct entry {
 	struct event via;
 	struct guid answer; /* a message: the id that answers for it */
 	uint32_t retries;   /* of it: how often it was given back before */
+	uint64_t order_key; /* of it, if others in the page may share it */
 };
 
 /* The event that an entry shows: the target of a resolved link. */

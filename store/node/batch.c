@@ -2,7 +2,6 @@
 
 #include "store/base/clock.h"
 #include "store/bdb/txn.h"
-#include "store/events/index_name.h"
 #include "store/node/batch.h"
 #include "store/node/role.h"
 #include "store/node/store.h"
@@ -37,7 +36,6 @@ announce(struct batch *b)
 static bool
 may_be_lost(const struct batch *b)
 {
-	struct index_name name;
 	const struct task *t;
 	size_t i;
 
@@ -45,9 +43,7 @@ may_be_lost(const struct batch *b)
 		return false;
 	for (i = 0; i < b->n; i++) {
 		t = b->changes[i]->tasks;
-		if (t == NULL || t->kind != TASK_TAKE ||
-		    slice_is(t->stream, "$all") ||
-		    index_name_parse(t->stream, &name))
+		if (t == NULL || !t->may_be_lost)
 			return false;
 	}
 	return b->n > 0;

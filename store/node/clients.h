@@ -58,7 +58,7 @@ struct clients_call {
 	uint64_t sent; /* events to the client, or its appends carried out */
 	uint64_t held; /* messages that a consumer has not answered for yet */
 	uint32_t kind;
-	uint64_t group; /* stands for a consumer's stream and group; else 0 */
+	uint64_t group; /* by which workers of 0.3 count a group's consumers */
 	/* Both with a NUL, one behind the other; "": there is none. */
 	char stream_and_group[STREAM_MAX_META_NAME + 2];
 };
@@ -117,16 +117,6 @@ static inline const char *
 clients_group(const struct clients_call *c)
 {
 	return c->stream_and_group + strlen(c->stream_and_group) + 1;
-}
-
-/* Whether it is that of a consumer of this group. */
-static inline bool
-clients_consumes(
-    const struct clients_call *c, struct slice stream, struct slice group)
-{
-	return c->kind == CLIENTS_CONSUMER &&
-	       slice_is(stream, clients_stream(c)) &&
-	       slice_is(group, clients_group(c));
 }
 
 #endif

@@ -145,35 +145,6 @@ clients_list_read(struct clients_list *l, const char *dir)
 	return ERR_OK;
 }
 
-/* Consumers of one group. */
-struct consumers {
-	uint64_t group;
-	size_t n;
-};
-
-/* A clients_part_f. */
-static enum err
-count_in_part(void *arg, struct clients_part *part)
-{
-	const size_t group = CLIENTS_WORD(struct clients_call, group);
-	uint64_t ncalls = atomic_load(&part->ncalls), i;
-	struct consumers *c = arg;
-
-	for (i = 0; i < ncalls; i++)
-		c->n += (atomic_load(&part->calls[i][0]) & 1) == 0 &&
-			atomic_load(&part->calls[i][group]) == c->group;
-	return ERR_OK;
-}
-
-size_t
-clients_count_consumers(
-    const char *dir, struct slice stream, struct slice group)
-{
-	struct consumers c = {.group = clients_group_mark(stream, group)};
-
-	return clients_file_walk(dir, count_in_part, &c) == ERR_OK ? c.n : 0;
-}
-
 void
 clients_list_fini(struct clients_list *l)
 {

@@ -1,8 +1,5 @@
 /*
  * clients_list - what clients.h has noted in all processes of the node.
- *
- * Who consumes a group: the calls of the kind CLIENTS_CONSUMER with its stream
- * and its name.
  */
 #ifndef STORE_NODE_CLIENTS_LIST_H
 #define STORE_NODE_CLIENTS_LIST_H
@@ -28,13 +25,6 @@ struct clients_list {
  */
 enum err clients_list_read(struct clients_list *, const char *dir);
 void clients_list_fini(struct clients_list *);
-
-/*
- * How many consumers a group has; 0 also if that is not known.  It costs some
- * system calls, and no copies.
- */
-size_t clients_count_consumers(
-    const char *dir, struct slice stream, struct slice group);
 
 /* As GET /clients answers; the caller's to free. */
 struct json_t *clients_list_json(const struct clients_list *);

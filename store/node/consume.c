@@ -22,7 +22,7 @@ seek(struct store *st, struct seeking *s, int64_t end)
 	return e;
 }
 
-enum err
+static enum err
 consume_on(struct store *st, struct task *t, int64_t ms)
 {
 	struct seeking s = {.stream = t->stream, .name = t->name};
@@ -33,6 +33,8 @@ consume_on(struct store *st, struct task *t, int64_t ms)
 	       clock_mono_ms() < end) {
 		if ((e = seek(st, &s, end)) != ERR_OK || s.to <= s.from)
 			return e;
+		t->consumer.answers.n = 0;
+		t->consumer.sequence++;
 		t->passed_from = s.from;
 		t->passed_to = s.to;
 		e = submit_change(st, &(struct change){.tasks = t});

@@ -18,7 +18,4 @@ struct task;
  */
 enum err consume_take(struct store *, struct task *, int64_t ms);
 
-/* The same for one that was carried out, if there was no message. */
-enum err consume_on(struct store *, struct task *, int64_t ms);
-
 #endif

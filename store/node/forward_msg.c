@@ -10,6 +10,7 @@
 #include "store/events/page.h"
 #include "store/node/forward_msg.h"
 #include "store/node/msg.h"
+#include "store/node/status_msg.h"
 #include "store/node/task_msg.h"
 
 #define HEAD_SIZE   40
@@ -338,7 +339,7 @@ decode_request(struct forward_request *f, struct slice m)
 	if (msg_is(m, FORWARD_STATUS)) {
 		f->is_query = true;
 		p = add_part(f);
-		return task_msg_decode_query(&f->query, &p->who, m);
+		return status_msg_decode_query(&f->query, &p->who, m);
 	}
 	if (msg_is(m, FORWARD_TASK))
 		return decode_task(f, m, &f->change.tasks);

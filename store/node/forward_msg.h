@@ -3,7 +3,7 @@
  *
  * Other nodes are not trusted more than clients are: what is decoded is bounded
  * and checked like a request of theirs.  msg.h says how messages begin, and
- * task_msg.h how those on consumer groups go on.
+ * task_msg.h and status_msg.h how those on consumer groups go on.
  *
  * An append, and its answer:
  *

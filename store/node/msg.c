@@ -2,6 +2,7 @@
 
 #include "store/base/be.h"
 #include "store/base/identity.h"
+#include "store/bdb/tbl_consumers.h"
 #include "store/node/msg.h"
 
 /* A number is never given a second meaning. */
@@ -24,6 +25,8 @@ static const enum err outcomes[] = {
     [15] = ERR_BEHIND,
     [16] = ERR_NO_EVENT,
     [17] = ERR_TAKEN,
+    [18] = ERR_GROUP_FULL,
+    [19] = ERR_GROUP_SETTINGS,
 };
 #define OUTCOMES (sizeof(outcomes) / sizeof(outcomes[0]))
 
@@ -82,6 +85,32 @@ msg_add_who(struct buf *b, const struct identity *asks)
 	buf_fini_part(&who, b);
 }
 
+void
+msg_add_varints(struct buf *b, const int64_t *numbers, size_t n)
+{
+	unsigned char *to = (unsigned char *)buf_room(b, n * VARINT_MOST);
+
+	if (to != NULL)
+		buf_end(b, (char *)varint_put_numbers(to, numbers, n));
+}
+
+void
+msg_add_settings(struct buf *b, const struct subscription_settings *s)
+{
+	unsigned char raw[SUBSCRIPTION_SETTINGS_SIZE];
+
+	msg_add_part(b, slice(raw, subscription_settings_encode(raw, s)));
+	msg_add_part(b, slice(raw, subscription_settings_encode_own(raw, s)));
+}
+
+void
+msg_add_profile(struct buf *b, const struct consumer_profile *p)
+{
+	unsigned char raw[CONSUMER_PROFILE_SIZE];
+
+	msg_add_part(b, slice(raw, consumer_profile_encode(raw, p)));
+}
+
 bool
 msg_take(struct slice *rest, size_t n, struct slice *out)
 {
@@ -119,4 +148,25 @@ msg_take_who(struct slice *rest, struct identity **who)
 
 	return msg_take_part(rest, &raw) && raw.n <= IDENTITY_MAX_SIZE &&
 	       identity_decode(who, raw) == ERR_OK;
+}
+
+bool
+msg_take_settings(struct slice *rest, struct subscription_settings *s)
+{
+	struct slice raw, own;
+
+	return msg_take_part(rest, &raw) && msg_take_part(rest, &own) &&
+	       subscription_settings_decode(s, raw) == ERR_OK &&
+	       subscription_settings_decode_own(s, own) == ERR_OK &&
+	       own.p[own.n - 1] ==
+		   (s->strategy == SUBSCRIPTION_BY_CORRELATION) &&
+	       subscription_settings_fit(s);
+}
+
+bool
+msg_take_profile(struct slice *rest, struct consumer_profile *p)
+{
+	struct slice raw;
+
+	return msg_take_part(rest, &raw) && consumer_profile_decode(p, raw);
 }

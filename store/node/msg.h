@@ -14,7 +14,9 @@
 #include "store/base/err.h"
 #include "store/base/slice.h"
 
+struct consumer_profile;
 struct identity;
+struct subscription_settings;
 
 #define MSG_VERSION 2 /* a node that does not know it refuses */
 
@@ -35,6 +37,9 @@ bool msg_read_outcome(unsigned char number, enum err *);
 void msg_add_part(struct buf *, struct slice);
 void msg_add_number(struct buf *, uint64_t); /* 8 bytes */
 void msg_add_who(struct buf *, const struct identity *);
+void msg_add_varints(struct buf *, const int64_t *, size_t n); /* varint.h */
+void msg_add_settings(struct buf *, const struct subscription_settings *);
+void msg_add_profile(struct buf *, const struct consumer_profile *);
 
 /*
  * Take something from the beginning of what was not read yet.  False: the
@@ -44,5 +49,7 @@ bool msg_take(struct slice *rest, size_t n, struct slice *out);
 bool msg_take_part(struct slice *rest, struct slice *out);
 bool msg_take_number(struct slice *rest, int64_t *);
 bool msg_take_who(struct slice *rest, struct identity **);
+bool msg_take_settings(struct slice *rest, struct subscription_settings *);
+bool msg_take_profile(struct slice *rest, struct consumer_profile *);
 
 #endif

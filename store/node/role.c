@@ -44,6 +44,7 @@ struct role {
 	_Atomic int64_t promise_ms;
 	_Atomic uint64_t is_closing;
 	uint64_t unused_4;
+	_Atomic uint64_t node;
 };
 
 _Static_assert(sizeof(struct role) <= FILE_SIZE, "it fits into the file");
@@ -223,4 +224,16 @@ role_text(enum role_kind kind)
 	};
 
 	return texts[kind];
+}
+
+uint64_t
+role_node(struct role *r)
+{
+	return atomic_load(&r->node);
+}
+
+void
+role_set_node(struct role *r, uint64_t id)
+{
+	atomic_store(&r->node, id);
 }

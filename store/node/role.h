@@ -64,6 +64,9 @@ uint64_t role_acked(struct role *);
 /* For whoever has committed events: all below end are. */
 void role_raise_acked(struct role *, uint64_t end);
 
+/* The id that the node last had in a cluster. */
+uint64_t role_node(struct role *);
+
 /* For the agent. */
 
 /* At its start, before anybody else is let in. */
@@ -89,6 +92,7 @@ void role_set_promise(struct role *, int64_t until_ms);
 void role_note_closing(struct role *);
 bool role_is_closing(struct role *);
 
+void role_set_node(struct role *, uint64_t id);
 void role_set_master_position(struct role *, uint64_t position);
 
 /* "master", "replica", "none". */

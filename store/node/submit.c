@@ -13,8 +13,8 @@
 #include "store/node/run.h"
 #include "store/node/store.h"
 #include "store/node/submit.h"
-#include "store/node/task_msg.h"
 #include "store/streams/refusal.h"
+#include "store/node/status_msg.h"
 #include "store/streams/stream.h"
 
 #define LOOK_AGAIN_MS 10
@@ -386,9 +386,9 @@ ask_for_status(struct store *st, const struct status_query *q)
 	struct buf request = {0}, answer = {0};
 	enum err e;
 
-	task_msg_encode_query(&request, q);
+	status_msg_encode_query(&request, q);
 	if ((e = exchange(st, &request, &answer)) == ERR_OK)
-		e = task_msg_read_status(buf_slice(&answer), q);
+		e = status_msg_read(buf_slice(&answer), q);
 	buf_fini(&request);
 	buf_fini(&answer);
 	return e;
@@ -469,13 +469,13 @@ submit_serve(struct store *st, struct slice request, struct buf *answer)
 		log_warn(
 		    "forward", "a request from another node: %s", err_text(e));
 	if (f->is_query) {
-		q->begin = task_msg_begin_status;
-		q->each = task_msg_add_status;
+		q->begin = status_msg_begin;
+		q->each = status_msg_add;
 		q->arg = answer;
 		if (e == ERR_OK)
 			e = run_as_master(st, status_read, q);
 		if (e != ERR_OK)
-			task_msg_refuse_status(answer, e);
+			status_msg_refuse(answer, e);
 	} else if (f->nbatch > 0) {
 		serve_batch(st, f, answer);
 	} else {

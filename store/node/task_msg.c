@@ -1,139 +1,132 @@
 #include "config.h"
 
-#include "store/base/be.h"
 #include "store/events/page.h"
 #include "store/node/msg.h"
 #include "store/node/task_msg.h"
 
-#define HEAD_SIZE 24
-#define AT_KIND   2
-#define AT_ANSWER 3
-#define AT_COUNT  4
-#define AT_AFTER  8
-#define AT_PARKED 16
+#define REQUEST_HEAD 2
+#define ANSWER_HEAD  3
+#define AT_OUTCOME   2
 
-#define ANSWER_SIZE 28
-#define AT_OUTCOME  2
-#define AT_GOES_ON  3
-#define AT_NEXT     4
-#define AT_REST     12
-#define AT_ACKED    20
+/* The numbers of a request, and the greatest that each may be. */
+enum {
+	KIND,
+	COUNT,
+	ANSWER,
+	AFTER,
+	STAY,
+	PARKED,
+	PASSED_FROM,
+	PASSED_TO,
+	NAMED,
+	REMOVES_ACL,
+	HAS_PROGRESS,
+	KEEPS_ORDER,
+	TO_KIND,
+	TO_VALUE,
+	BUFFER,
+	SEAT,
+	MADE,
+	CHANGES,
+	SEQUENCE,
+	RECEIVED,
+	REQUEST_NUMBERS
+};
 
-/* Of a TASK_TAKE, in the place of parked: its mark, and below that due. */
-#define DUE_BITS     48
-#define DUE_FOR_EVER ((UINT64_C(1) << DUE_BITS) - 1)
+/* 0: any. */
+static const int64_t greatest[REQUEST_NUMBERS] = {[KIND] = TASK_SETTLE,
+    [COUNT] = TASK_MOST_MESSAGES,
+    [ANSWER] = TASK_PARK,
+    [AFTER] = TASK_MOST_MS,
+    [NAMED] = UINT32_MAX,
+    [REMOVES_ACL] = 1,
+    [HAS_PROGRESS] = 1,
+    [KEEPS_ORDER] = 1,
+    [TO_KIND] = REPOSITION_END,
+    [BUFFER] = SEAT_MOST_BUFFER,
+    [SEAT] = ROSTER_MOST};
 
-/* Above what kind of link a message is, for who wants it. */
-#define RETRIES      4
-#define MOST_RETRIES 63
+#define ANSWER_NUMBERS 10
 
-#define STATUS_HEAD        2
-#define STATUS_ANSWER_HEAD 3
-#define STATUS_NUMBERS     9
-
-/* All of it, or up to a number. */
 static bool
-empties_parked(const struct task *t)
+has_settings(const struct task *t)
 {
-	return t->kind == TASK_REPLAY || t->kind == TASK_DISCARD;
-}
-
-/* How many places, and where they end. */
-static void
-add_passed(unsigned char *head, const struct task *t)
-{
-	int64_t n = t->passed_to - t->passed_from;
-
-	if (n > TASK_MOST_MS)
-		n = TASK_MOST_MS;
-	be_put64(head + AT_AFTER, (uint64_t)n);
-	be_put64(head + AT_PARKED, (uint64_t)(t->passed_from + n));
+	return t->kind == TASK_MAKE || t->kind == TASK_CHANGE;
 }
 
 void
 task_msg_encode(struct buf *b, const struct task *t)
 {
-	unsigned char head[HEAD_SIZE] = {MSG_VERSION, FORWARD_TASK},
-		      settings[SUBSCRIPTION_SETTINGS_SIZE];
-	bool has_settings = t->kind == TASK_MAKE || t->kind == TASK_CHANGE;
-	size_t n = 0;
+	const unsigned char head[REQUEST_HEAD] = {MSG_VERSION, FORWARD_TASK};
+	const struct task_consumer *c = &t->consumer;
+	const int64_t n[REQUEST_NUMBERS] = {t->kind, (int64_t)t->n, t->answer,
+	    t->after_ms, t->stay, t->parked, t->passed_from, t->passed_to,
+	    t->named, t->removes_acl, t->has_progress, t->keeps_order,
+	    t->to.kind, t->to.value, c->buffer, c->seat, c->made, c->changes,
+	    c->sequence, c->received};
 
-	head[AT_KIND] = (unsigned char)t->kind;
-	head[AT_ANSWER] = (unsigned char)t->answer;
-	if (t->kind == TASK_CHANGE)
-		head[AT_ANSWER] = t->removes_acl;
-	if (t->kind == TASK_TAKE)
-		head[AT_ANSWER] = t->wants_more;
-	be_put32(head + AT_COUNT, (uint32_t)t->n);
-	be_put64(head + AT_AFTER,
-	    (uint64_t)(empties_parked(t) ? t->stay : t->after_ms));
-	be_put64(head + AT_PARKED, (uint64_t)t->parked);
-	if (t->kind == TASK_TAKE)
-		add_passed(head, t);
-	if (t->kind == TASK_ANSWER && t->answer == TASK_LEAVE)
-		be_put64(head + AT_PARKED, (uint64_t)t->due);
 	buf_add(b, head, sizeof(head));
+	msg_add_varints(b, n, REQUEST_NUMBERS);
 	msg_add_part(b, t->stream);
 	msg_add_part(b, t->name);
 	msg_add_who(b, t->who);
-	if (has_settings)
-		n = subscription_settings_encode(settings, &t->settings);
-	msg_add_part(b, slice(settings, n));
 	msg_add_part(b, slice(t->ids, t->nids * sizeof(*t->ids)));
-}
-
-/* What may stand for an answer: see task_msg.h. */
-static int
-greatest_answer(int kind)
-{
-	return kind == TASK_TAKE || kind == TASK_CHANGE ? 1 : (int)TASK_LEAVE;
+	msg_add_part(b, t->reason);
+	msg_add_profile(b, &c->profile);
+	msg_add_part(b, c->answers);
+	if (has_settings(t))
+		msg_add_settings(b, &t->settings);
 }
 
 static bool
 take_head(struct task *t, struct slice *rest)
 {
-	const unsigned char *p;
+	int64_t n[REQUEST_NUMBERS];
 	struct slice head;
+	size_t i;
 
-	if (!msg_take(rest, HEAD_SIZE, &head))
+	if (!msg_take(rest, REQUEST_HEAD, &head) ||
+	    !varint_take_numbers(rest, n, REQUEST_NUMBERS))
 		return false;
-	p = (const unsigned char *)head.p;
-	if (p[AT_KIND] > TASK_DISCARD_ONE ||
-	    p[AT_ANSWER] > greatest_answer(p[AT_KIND]))
-		return false;
-	t->kind = (enum task_kind)p[AT_KIND];
-	if (t->kind == TASK_CHANGE)
-		t->removes_acl = p[AT_ANSWER] == 1;
-	else
-		t->answer = (enum task_answer)p[AT_ANSWER];
-	t->n = be_get32(p + AT_COUNT);
-	t->after_ms = (int64_t)be_get64(p + AT_AFTER);
-	if (empties_parked(t))
-		t->stay = t->after_ms;
-	t->parked = (int64_t)be_get64(p + AT_PARKED);
-	t->due = t->parked;
-	if (t->n > TASK_MOST_MESSAGES || t->after_ms < 0 ||
-	    t->after_ms > TASK_MOST_MS || t->parked < 0)
-		return false;
-	if (t->kind != TASK_TAKE)
-		return true;
-	t->wants_more = p[AT_ANSWER] == 1;
-	t->passed_to = t->parked;
-	t->passed_from = t->parked - t->after_ms;
-	return t->passed_from >= 0;
+	for (i = 0; i < REQUEST_NUMBERS; i++)
+		if (greatest[i] > 0 && n[i] > greatest[i])
+			return false;
+	*t = (struct task){.kind = (enum task_kind)n[KIND],
+	    .n = (size_t)n[COUNT],
+	    .answer = (enum task_answer)n[ANSWER],
+	    .after_ms = n[AFTER],
+	    .stay = n[STAY],
+	    .parked = n[PARKED],
+	    .passed_from = n[PASSED_FROM],
+	    .passed_to = n[PASSED_TO],
+	    .named = (unsigned int)n[NAMED],
+	    .removes_acl = n[REMOVES_ACL] != 0,
+	    .has_progress = n[HAS_PROGRESS] != 0,
+	    .keeps_order = n[KEEPS_ORDER] != 0,
+	    .to = {(enum reposition_kind)n[TO_KIND], n[TO_VALUE]},
+	    .consumer = {.buffer = (uint32_t)n[BUFFER],
+		.seat = (uint32_t)n[SEAT],
+		.made = n[MADE],
+		.changes = n[CHANGES],
+		.sequence = n[SEQUENCE],
+		.received = n[RECEIVED]}};
+	return true;
 }
 
 static bool
-take_settings(struct task *t, struct slice *rest)
+take_consumer(struct task_consumer *c, struct slice *rest)
 {
-	struct slice raw;
+	struct verdict unused;
+	struct slice list;
+	size_t n = 0;
 
-	if (!msg_take_part(rest, &raw))
+	if (!msg_take_profile(rest, &c->profile) ||
+	    !msg_take_part(rest, &c->answers))
 		return false;
-	if (t->kind != TASK_MAKE && t->kind != TASK_CHANGE)
-		return raw.n == 0;
-	return subscription_settings_decode(&t->settings, raw) == ERR_OK &&
-	       subscription_settings_fit(&t->settings);
+	for (list = c->answers;
+	     n < TASK_MOST_ANSWERS && verdict_next(&list, &unused);)
+		n++;
+	return list.n == 0;
 }
 
 static bool
@@ -154,7 +147,11 @@ task_msg_decode(struct task *t, struct identity **who, struct slice m)
 {
 	if (!take_head(t, &m) || !msg_take_part(&m, &t->stream) ||
 	    !msg_take_part(&m, &t->name) || !msg_take_who(&m, who) ||
-	    !take_settings(t, &m) || !take_ids(t, &m) || m.n > 0)
+	    !take_ids(t, &m) || !msg_take_part(&m, &t->reason) ||
+	    t->reason.n > VERDICT_MOST_REASON ||
+	    !take_consumer(&t->consumer, &m) ||
+	    (has_settings(t) && !msg_take_settings(&m, &t->settings)) ||
+	    m.n > 0)
 		return ERR_CORRUPT;
 	t->who = *who;
 	if (t->kind == TASK_TAKE)
@@ -179,23 +176,20 @@ add_event(struct buf *b, const struct event *ev)
 }
 
 /*
- * The id that answers for it 16, the event, its stream, what kind of link it is
- * 1; of a link also its target's stream and number 8, and the target if it was
- * found.
+ * The id that answers for it 16, the event, its stream, its retries 8, its
+ * order key 8, what kind of link it is 1; of a link also its target's stream
+ * and number 8, and the target if it was found.
  */
 static void
-add_message(struct buf *b, const struct entry *e, bool with_retries)
+add_message(struct buf *b, const struct entry *e)
 {
 	unsigned char link = (unsigned char)e->link;
-
-	if (with_retries)
-		link |= (unsigned char)(RETRIES * (e->retries < MOST_RETRIES
-							  ? e->retries
-							  : MOST_RETRIES));
 
 	buf_add(b, e->answer.b, sizeof(e->answer.b));
 	add_event(b, &e->event);
 	msg_add_part(b, e->stream);
+	msg_add_number(b, e->retries);
+	msg_add_number(b, e->order_key);
 	buf_add(b, &link, 1);
 	if (e->link == LINK_NONE)
 		return;
@@ -208,21 +202,19 @@ add_message(struct buf *b, const struct entry *e, bool with_retries)
 void
 task_msg_encode_answer(struct buf *b, const struct task *t, enum err e)
 {
-	unsigned char head[ANSWER_SIZE] = {MSG_VERSION, FORWARD_TASK};
+	const unsigned char head[ANSWER_HEAD] = {
+	    MSG_VERSION, FORWARD_TASK, msg_outcome(e)};
+	const struct task_consumer *c = &t->consumer;
+	const int64_t n[ANSWER_NUMBERS] = {t->goes_on, t->wait_ms, t->parked,
+	    (int64_t)t->acked, c->seat, c->made, c->changes, c->state, c->out,
+	    c->wants_timings};
 	size_t i;
 
-	head[AT_OUTCOME] = msg_outcome(e);
-	head[AT_GOES_ON] = t->goes_on;
-	be_put64(head + AT_NEXT, (uint64_t)t->next_ms);
-	be_put64(head + AT_REST, (uint64_t)t->parked);
-	if (t->wants_more)
-		be_put64(head + AT_REST, (uint64_t)t->mark << DUE_BITS |
-					     ((uint64_t)t->due & DUE_FOR_EVER));
-	be_put64(head + AT_ACKED, t->acked);
 	buf_add(b, head, sizeof(head));
+	msg_add_varints(b, n, ANSWER_NUMBERS);
 	for (i = 0; e == ERR_OK && t->page != NULL && i < page_count(t->page);
 	     i++)
-		add_message(b, page_entry(t->page, i), t->wants_more);
+		add_message(b, page_entry(t->page, i));
 }
 
 static bool
@@ -242,15 +234,17 @@ static bool
 take_message(struct slice *rest, struct entry *e)
 {
 	struct slice id, link;
+	int64_t retries, key;
 
 	if (!msg_take(rest, sizeof(e->answer.b), &id) ||
 	    !take_event(rest, &e->event) || !msg_take_part(rest, &e->stream) ||
-	    !msg_take(rest, 1, &link) ||
-	    (unsigned char)link.p[0] % RETRIES > LINK_BROKEN)
+	    !msg_take_number(rest, &retries) || !msg_take_number(rest, &key) ||
+	    !msg_take(rest, 1, &link) || (unsigned char)link.p[0] > LINK_BROKEN)
 		return false;
 	memcpy(e->answer.b, id.p, id.n);
-	e->retries = (unsigned char)link.p[0] / RETRIES;
-	e->link = (enum link_state)((unsigned char)link.p[0] % RETRIES);
+	e->retries = (uint32_t)retries;
+	e->order_key = (uint64_t)key;
+	e->link = (enum link_state)link.p[0];
 	if (e->link == LINK_NONE)
 		return true;
 	return msg_take_part(rest, &e->target_stream) &&
@@ -279,135 +273,39 @@ take_messages(struct page *pg, struct slice raw)
 	return ERR_OK;
 }
 
-static void
-read_due(struct task *t, uint64_t raw)
+static bool
+take_results(struct task *t, struct slice *rest)
 {
-	t->mark = (uint16_t)(raw >> DUE_BITS);
-	t->due = (int64_t)(raw & DUE_FOR_EVER);
-	if (t->due == (int64_t)DUE_FOR_EVER)
-		t->due = INT64_MAX;
+	struct task_consumer *c = &t->consumer;
+	int64_t n[ANSWER_NUMBERS];
+
+	if (!varint_take_numbers(rest, n, ANSWER_NUMBERS) || n[0] > 1 ||
+	    n[4] > ROSTER_MOST || n[7] > CONSUMER_DROPPED ||
+	    n[8] > UINT32_MAX || n[9] > 1)
+		return false;
+	t->goes_on = n[0] != 0;
+	t->wait_ms = n[1];
+	t->parked = n[2];
+	t->acked = (uint64_t)n[3];
+	c->seat = (uint32_t)n[4];
+	c->made = n[5];
+	c->changes = n[6];
+	c->state = (enum consumer_state)n[7];
+	c->out = (uint32_t)n[8];
+	c->wants_timings = n[9] != 0;
+	return true;
 }
 
 enum err
 task_msg_decode_answer(struct slice m, struct task *t)
 {
-	const unsigned char *p = (const unsigned char *)m.p;
-
-	if (m.n < ANSWER_SIZE || !msg_read_outcome(p[AT_OUTCOME], &t->outcome))
-		return ERR_CORRUPT;
-	t->goes_on = p[AT_GOES_ON] != 0;
-	t->next_ms = (int64_t)be_get64(p + AT_NEXT);
-	t->parked = (int64_t)be_get64(p + AT_REST);
-	if (t->wants_more)
-		read_due(t, (uint64_t)t->parked);
-	t->acked = be_get64(p + AT_ACKED);
-	if (t->page == NULL)
-		return m.n == ANSWER_SIZE ? ERR_OK : ERR_CORRUPT;
-	return take_messages(t->page, slice_from(m, ANSWER_SIZE));
-}
-
-void
-task_msg_encode_query(struct buf *b, const struct status_query *q)
-{
-	const unsigned char head[STATUS_HEAD] = {MSG_VERSION, FORWARD_STATUS};
-
-	buf_add(b, head, sizeof(head));
-	msg_add_part(b, q->stream);
-	msg_add_part(b, q->name);
-	msg_add_who(b, q->who);
-}
-
-enum err
-task_msg_decode_query(
-    struct status_query *q, struct identity **who, struct slice m)
-{
 	struct slice head;
 
-	if (!msg_take(&m, STATUS_HEAD, &head) ||
-	    !msg_take_part(&m, &q->stream) || !msg_take_part(&m, &q->name) ||
-	    !msg_take_who(&m, who) || m.n > 0)
+	if (!msg_take(&m, ANSWER_HEAD, &head) ||
+	    !msg_read_outcome((unsigned char)head.p[AT_OUTCOME], &t->outcome) ||
+	    !take_results(t, &m))
 		return ERR_CORRUPT;
-	q->who = *who;
-	return ERR_OK;
-}
-
-void
-task_msg_refuse_status(struct buf *b, enum err e)
-{
-	const unsigned char head[STATUS_ANSWER_HEAD] = {
-	    MSG_VERSION, FORWARD_STATUS, msg_outcome(e)};
-
-	buf_reset(b);
-	buf_add(b, head, sizeof(head));
-}
-
-void
-task_msg_begin_status(void *b)
-{
-	task_msg_refuse_status(b, ERR_OK);
-}
-
-enum err
-task_msg_add_status(void *b, const struct status *s)
-{
-	const uint64_t numbers[] = {(uint64_t)s->processed, (uint64_t)s->known,
-	    s->behind, s->delivered, s->answered, s->out, s->waiting, s->parked,
-	    (uint64_t)s->age_ms};
-	unsigned char settings[SUBSCRIPTION_SETTINGS_SIZE];
-	size_t i, n = subscription_settings_encode(settings, s->settings);
-
-	msg_add_part(b, s->stream);
-	msg_add_part(b, s->name);
-	msg_add_part(b, slice(settings, n));
-	for (i = 0; i < STATUS_NUMBERS; i++)
-		msg_add_number(b, numbers[i]);
-	return ERR_OK;
-}
-
-static bool
-take_status(struct slice *rest, struct status *s,
-    struct subscription_settings *settings)
-{
-	int64_t n[STATUS_NUMBERS];
-	struct slice raw;
-	size_t i;
-
-	if (!msg_take_part(rest, &s->stream) ||
-	    !msg_take_part(rest, &s->name) || !msg_take_part(rest, &raw) ||
-	    subscription_settings_decode(settings, raw) != ERR_OK ||
-	    !subscription_settings_fit(settings))
-		return false;
-	for (i = 0; i < STATUS_NUMBERS; i++)
-		if (!msg_take_number(rest, &n[i]) ||
-		    (n[i] < 0 && i > 1 && i + 1 < STATUS_NUMBERS))
-			return false;
-	s->processed = n[0];
-	s->known = n[1];
-	s->behind = (uint64_t)n[2];
-	s->delivered = (uint64_t)n[3];
-	s->answered = (uint64_t)n[4];
-	s->out = (uint32_t)n[5];
-	s->waiting = (uint32_t)n[6];
-	s->parked = (uint64_t)n[7];
-	s->age_ms = n[8];
-	return true;
-}
-
-enum err
-task_msg_read_status(struct slice m, const struct status_query *q)
-{
-	struct subscription_settings settings;
-	struct status s = {.settings = &settings};
-	enum err e;
-
-	if (m.n < STATUS_ANSWER_HEAD || !msg_is(m, FORWARD_STATUS) ||
-	    !msg_read_outcome((unsigned char)m.p[AT_OUTCOME], &e))
-		return msg_is(m, FORWARD_MSG) ? ERR_UNAVAILABLE : ERR_CORRUPT;
-	q->begin(q->arg);
-	for (m = slice_from(m, STATUS_ANSWER_HEAD); e == ERR_OK && m.n > 0;) {
-		if (!take_status(&m, &s, &settings))
-			return ERR_CORRUPT;
-		e = q->each(q->arg, &s);
-	}
-	return e;
+	if (t->page == NULL)
+		return m.n == 0 ? ERR_OK : ERR_CORRUPT;
+	return take_messages(t->page, m);
 }

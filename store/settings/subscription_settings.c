@@ -40,10 +40,14 @@ static const struct subscription_member members[SUBSCRIPTION_SETTINGS] = {
     [SUBSCRIPTION_STORED_LEAST] = {"minCheckPointCount", false, 10, 0},
     [SUBSCRIPTION_STORED_MOST] = {"maxCheckPointCount", false, 500, 0},
     [SUBSCRIPTION_CONSUMERS] = {"maxSubscriberCount", false, 10, 0},
+    [SUBSCRIPTION_RETRY_DELAY] = {"retryDelayMilliseconds", false, 0, 0},
+    [SUBSCRIPTION_MAX_RETRY_DELAY] = {"maxRetryDelayMilliseconds", false, 60000,
+	0},
+    [SUBSCRIPTION_AS_KURRENTDB] = {"kurrentdbRules", true, 0, 0},
 };
 
 static const char *const strategies[SUBSCRIPTION_STRATEGIES] = {
-    "RoundRobin", "DispatchToSingle", "Pinned"};
+    "RoundRobin", "DispatchToSingle", "Pinned", "PinnedByCorrelation"};
 
 const struct subscription_member *
 subscription_member(enum subscription_setting i)
@@ -119,6 +123,7 @@ read_number(struct subscription_settings *s, struct subscription_text *t,
 		return refuse_setting(t, "\"%s\" must be from %d to %d.",
 		    m->name, (int)m->least, MOST);
 	s->numbers[i] = value;
+	t->named |= 1u << i;
 	return ERR_OK;
 }
 
@@ -143,7 +148,8 @@ read_strategy(struct subscription_settings *s, struct subscription_text *t,
 		return ERR_OK;
 	}
 	return refuse_setting(t, "\"" STRATEGY "\" must be \"RoundRobin\", "
-				 "\"DispatchToSingle\" or \"Pinned\".");
+				 "\"DispatchToSingle\", \"Pinned\" or "
+				 "\"PinnedByCorrelation\".");
 }
 
 /* XML has no null. */
@@ -230,6 +236,8 @@ read_filter(struct subscription_settings *s, struct subscription_text *t,
 static const struct {
 	const char *part, *meant;
 } signs[] = {
+    {"maxretrydelay", "maxRetryDelayMilliseconds"},
+    {"retrydelay", "retryDelayMilliseconds"},
     {"retry", "maxRetryCount"},
     {"retries", "maxRetryCount"},
     {"retires", "maxRetryCount"},
@@ -411,6 +419,7 @@ subscription_settings_read(
 	s->strategy = SUBSCRIPTION_BY_TURNS;
 	s->acl_len = s->filter_len = 0;
 	t->has_acl = false;
+	t->named = 0;
 	for (i = 0; i < SUBSCRIPTION_SETTINGS; i++)
 		n[i] = members[i].otherwise;
 	if (slice_trim(t->json).n > 0)
@@ -472,6 +481,14 @@ add_on_one_line(struct buf *b, struct slice json)
 	}
 }
 
+bool
+subscription_settings_show(
+    const struct subscription_settings *s, enum subscription_setting i)
+{
+	return i < SUBSCRIPTION_FIRST_OWN ||
+	       s->numbers[i] != members[i].otherwise;
+}
+
 void
 subscription_settings_print(
     struct buf *b, const struct subscription_settings *s)
@@ -481,6 +498,8 @@ subscription_settings_print(
 
 	buf_add_char(b, '{');
 	for (i = 0; i < SUBSCRIPTION_SETTINGS; i++) {
+		if (!subscription_settings_show(s, i))
+			continue;
 		buf_printf(b, "\"%s\":", members[i].name);
 		if (members[i].is_flag)
 			buf_add_str(b, s->numbers[i] ? "true" : "false");
@@ -529,11 +548,13 @@ subscription_settings_encode(
     unsigned char *out, const struct subscription_settings *s)
 {
 	unsigned char *p = out;
-	unsigned int i;
+	unsigned int i, strategy = s->strategy;
 
-	for (i = 0; i < SUBSCRIPTION_SETTINGS; i++)
+	if (subscription_settings_pin(s))
+		strategy = SUBSCRIPTION_PINNED;
+	for (i = 0; i < SUBSCRIPTION_FIRST_OWN; i++)
 		p = varint_put(p, fold(s->numbers[i]));
-	p = varint_put(p, s->strategy + (s->filter_len > 0 ? IS_FILTERED : 0u));
+	p = varint_put(p, strategy + (s->filter_len > 0 ? IS_FILTERED : 0u));
 	if (s->filter_len > 0) {
 		p = varint_put(p, s->filter_len);
 		memcpy(p, s->filter, s->filter_len);
@@ -564,19 +585,46 @@ subscription_settings_decode(struct subscription_settings *s, struct slice raw)
 	unsigned int i;
 	uint64_t n;
 
-	for (i = 0; i < SUBSCRIPTION_SETTINGS; i++) {
+	for (i = 0; i < SUBSCRIPTION_FIRST_OWN; i++) {
 		if (!varint_take(&raw, &n))
 			return ERR_CORRUPT;
 		s->numbers[i] = unfold(n);
 	}
+	for (; i < SUBSCRIPTION_SETTINGS; i++)
+		s->numbers[i] = members[i].otherwise;
 	s->filter_len = 0;
 	if (!varint_take(&raw, &n) ||
 	    (n >= IS_FILTERED && !take_filter(s, &raw)) ||
-	    n % IS_FILTERED >= SUBSCRIPTION_STRATEGIES ||
-	    n >= 2 * IS_FILTERED || raw.n > sizeof(s->acl))
+	    n % IS_FILTERED > SUBSCRIPTION_PINNED || n >= 2 * IS_FILTERED ||
+	    raw.n > sizeof(s->acl))
 		return ERR_CORRUPT;
 	s->strategy = (enum subscription_strategy)(n % IS_FILTERED);
 	memcpy(s->acl, raw.p, raw.n);
 	s->acl_len = raw.n;
+	return ERR_OK;
+}
+
+size_t
+subscription_settings_encode_own(
+    unsigned char *out, const struct subscription_settings *s)
+{
+	unsigned char *p =
+	    varint_put_numbers(out, s->numbers + SUBSCRIPTION_FIRST_OWN,
+		SUBSCRIPTION_SETTINGS - SUBSCRIPTION_FIRST_OWN);
+
+	*p++ = s->strategy == SUBSCRIPTION_BY_CORRELATION;
+	return (size_t)(p - out);
+}
+
+enum err
+subscription_settings_decode_own(
+    struct subscription_settings *s, struct slice raw)
+{
+	if (!varint_take_numbers(&raw, s->numbers + SUBSCRIPTION_FIRST_OWN,
+		SUBSCRIPTION_SETTINGS - SUBSCRIPTION_FIRST_OWN) ||
+	    raw.n != 1)
+		return ERR_CORRUPT;
+	if (raw.p[0] != 0 && s->strategy == SUBSCRIPTION_PINNED)
+		s->strategy = SUBSCRIPTION_BY_CORRELATION;
 	return ERR_OK;
 }

@@ -28,13 +28,20 @@ enum subscription_setting {
 	SUBSCRIPTION_STORED_LEAST,
 	SUBSCRIPTION_STORED_MOST,
 	SUBSCRIPTION_CONSUMERS,
+
+	/* Rill's own.  An update that does not name them keeps them. */
+	SUBSCRIPTION_RETRY_DELAY,     /* ms before the first retry */
+	SUBSCRIPTION_MAX_RETRY_DELAY, /* ms at which it stops doubling */
+	SUBSCRIPTION_AS_KURRENTDB,    /* it never changes */
 	SUBSCRIPTION_SETTINGS
 };
+#define SUBSCRIPTION_FIRST_OWN SUBSCRIPTION_RETRY_DELAY
 
 enum subscription_strategy {
 	SUBSCRIPTION_BY_TURNS,
 	SUBSCRIPTION_TO_SINGLE,
 	SUBSCRIPTION_PINNED,
+	SUBSCRIPTION_BY_CORRELATION,
 	SUBSCRIPTION_STRATEGIES
 };
 
@@ -80,8 +87,9 @@ const char *subscription_strategy_name(enum subscription_strategy);
 struct subscription_text {
 	struct slice json;
 	bool was_xml;
-	bool is_foreign; /* Event Store wrote it */
-	bool has_acl;    /* out: "acl" is named, if only as null: none */
+	bool is_foreign;    /* Event Store wrote it */
+	bool has_acl;       /* out: "acl" is named, if only as null: none */
+	unsigned int named; /* out: 1 << setting, for each that is given */
 	char why[SUBSCRIPTION_WHY_SIZE];
 };
 enum err subscription_settings_read(
@@ -89,6 +97,17 @@ enum err subscription_settings_read(
 
 /* Whether subscription_settings_read() could have made them. */
 bool subscription_settings_fit(const struct subscription_settings *);
+
+/* Whether a setting is printed: Rill's own are not if they are the default. */
+bool subscription_settings_show(
+    const struct subscription_settings *, enum subscription_setting);
+
+static inline bool
+subscription_settings_pin(const struct subscription_settings *s)
+{
+	return s->strategy == SUBSCRIPTION_PINNED ||
+	       s->strategy == SUBSCRIPTION_BY_CORRELATION;
+}
 
 /* Add them as subscription_settings_read() takes them, on one line. */
 void subscription_settings_print(
@@ -110,6 +129,17 @@ subscription_settings_filter(const struct subscription_settings *s)
 size_t subscription_settings_encode(
     unsigned char *out, const struct subscription_settings *);
 enum err subscription_settings_decode(
+    struct subscription_settings *, struct slice);
+
+/*
+ * Those bytes lack what versions before 0.4 cannot read: Rill's own settings,
+ * and whether a pinned group goes by correlation.  These functions add that.
+ */
+#define SUBSCRIPTION_OWN_SIZE \
+	(9 * (SUBSCRIPTION_SETTINGS - SUBSCRIPTION_FIRST_OWN) + 1)
+size_t subscription_settings_encode_own(
+    unsigned char *out, const struct subscription_settings *);
+enum err subscription_settings_decode_own(
     struct subscription_settings *, struct slice);
 
 #endif

@@ -124,6 +124,14 @@ enum err source_begin(
  */
 enum err source_metadata(struct txn *, struct source *, struct page *);
 
+/*
+ * The position of the first event of a time, in ticks, or a later one; where
+ * the next event will stand if there is none.  Times that do not go up with
+ * positions, since a clock was set back or events were imported, may lead to
+ * another event that has such neighbours.
+ */
+enum err source_since(struct txn *, int64_t ticks, uint64_t *position);
+
 /* Up to which position the indexes reach, and to which they should. */
 struct index_reach {
 	uint64_t position, end;

@@ -19,14 +19,6 @@ struct source_kind {
 	    struct txn *, struct source *, struct source_walk *, struct page *);
 };
 
-/*
- * The position of the first event of a time, in ticks, or a later one; where
- * the next event will stand if there is none.  Times that do not go up with
- * positions, since a clock was set back or events were imported, may lead to
- * another event that has such neighbours.
- */
-enum err source_since(struct txn *, int64_t ticks, uint64_t *position);
-
 /* Follow the page's links, for a kind that has to know what they lead to. */
 enum err source_follow(struct txn *, struct source *, struct page *);
 

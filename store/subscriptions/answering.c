@@ -3,113 +3,84 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "store/base/alloc.h"
 #include "store/bdb/tbl_event_ids.h"
 #include "store/events/page.h"
 #include "store/subscriptions/answering.h"
+#include "store/subscriptions/checkpoint.h"
 #include "store/subscriptions/handling.h"
+#include "store/subscriptions/verdict.h"
+#include "store/subscriptions/origin.h"
 #include "store/subscriptions/parked.h"
 
-#define REFUSED "Client explicitly NAK'ed message.\nNacked from HTTP"
+#define REFUSED "Client explicitly NAK'ed message.\n"
 
 #define MOST_LOST 20000 /* messages that are out at a time */
 #define AT_ONCE   20
 
-/* A message that is answered for, and the id that it was called by. */
-struct found {
-	int64_t place;
-	struct guid id;
-};
-
 struct answering {
 	struct handling *h;
-	struct guid *ids; /* those that have not been found */
+	struct verdict *sought; /* those whose places are not known */
 	size_t n;
 	bool has_given_ids;       /* some may be of origin_given_id() */
 	enum message_state state; /* of messages that are looked at */
-	struct found *found;
+	struct verdict *found;
 	size_t nfound;
 };
 
+/* False: no answer has this id. */
 static bool
-take_id(struct answering *a, const struct guid *id)
+match_id(struct answering *a, struct guid id, int64_t place)
 {
 	size_t i = 0;
 
-	while (i < a->n && memcmp(a->ids[i].b, id->b, sizeof(id->b)) != 0)
+	while (i < a->n && memcmp(a->sought[i].id.b, id.b, sizeof(id.b)) != 0)
 		i++;
 	if (i == a->n)
 		return false;
-	a->ids[i] = a->ids[--a->n];
+	a->found[a->nfound] = a->sought[i];
+	a->found[a->nfound++].place = place;
+	a->sought[i] = a->sought[--a->n];
 	return true;
 }
 
+static enum err
+park(struct handling *h, const struct message *m, struct slice reason)
+{
+	struct buf text = {0};
+	enum err e = ERR_NO_MEMORY;
+
+	buf_add_str(&text, REFUSED);
+	buf_add_slice(&text, reason);
+	if (!buf_failed(&text))
+		e = parked_add(h, m, buf_slice(&text));
+	buf_fini(&text);
+	return e;
+}
+
+/* A connected consumer's late rejection must not take it from its next one. */
 static bool
-is_answered(struct answering *a, const struct message *m, struct guid *id)
+may_reject(const struct handling *h, const struct message *m)
 {
-	if (a->n > 0 && a->has_given_ids) {
-		*id = origin_given_id(&a->h->origin, m->place);
-		if (take_id(a, id))
-			return true;
-	}
-	*id = m->id;
-	return take_id(a, id);
-}
-
-/* Nothing is left of it. */
-static void
-forget(struct handling *h, const struct message *m)
-{
-	if (m->state == MESSAGE_OUT)
-		h->sub.out--;
-	else
-		h->sub.waiting--;
-}
-
-/* Have it wait until then, whoever has it. */
-static void
-put_off(struct handling *h, struct message *m)
-{
-	if (m->state == MESSAGE_OUT) {
-		h->sub.out--;
-		h->sub.waiting++;
-	}
-	m->state = MESSAGE_WAITS;
-	m->due = h->now + h->task->after_ms;
+	if (m->state != MESSAGE_OUT)
+		return false;
+	return h->task->kind == TASK_ANSWER ||
+	       (h->seat != NULL && m->holder == h->seat->number);
 }
 
 static enum err
-answer_for(struct handling *h, struct message *m, bool *stays)
+answer_for(
+    struct handling *h, const struct verdict *a, struct message *m, bool *stays)
 {
-	enum err e = ERR_OK;
-
-	*stays = false;
-	switch (h->task->answer) {
-	case TASK_LEAVE:
-		*stays = true;
-		if (m->state != MESSAGE_OUT || m->due != h->task->due)
-			return ERR_OK; /* another consumer has it */
-		put_off(h, m);
-		break;
-	case TASK_DONE:
-		forget(h, m);
-		return ERR_OK;
-	case TASK_PARK:
-		forget(h, m);
-		return parked_add(h, m, REFUSED);
-	case TASK_LATER:
-		put_off(h, m);
-		*stays = true;
-		break;
-	case TASK_RETRY:
-		*stays = true;
-		if (m->state == MESSAGE_OUT) /* else it was given back before */
-			e = handling_give_back(h, m, stays);
-		break;
-	}
-	if (*stays && m->due < h->sub.look)
-		h->sub.look = m->due;
-	return e;
+	*stays = a->what == TASK_RETRY || a->what == TASK_LATER;
+	if (!*stays)
+		handling_finish(h, m);
+	if (a->what == TASK_PARK)
+		return park(h, m, a->reason);
+	if (a->what == TASK_LATER)
+		handling_postpone(h, m, h->now + h->task->after_ms);
+	if (a->what == TASK_RETRY && may_reject(h, m))
+		return handling_give_back(h, m, stays);
+	return ERR_OK;
 }
 
 /* A tbl_messages_picks_f: ends the search once all are found. */
@@ -118,11 +89,15 @@ look_at(void *arg, const struct message_block *b)
 {
 	struct answering *a = arg;
 	const struct message *m;
-	struct guid id;
 
-	for (m = b->messages; m < b->messages + b->n; m++)
-		if (m->state == a->state && is_answered(a, m, &id))
-			a->found[a->nfound++] = (struct found){m->place, id};
+	for (m = b->messages; m < b->messages + b->n && a->n > 0; m++) {
+		if (m->state != a->state)
+			continue;
+		if (!a->has_given_ids ||
+		    !match_id(
+			a, origin_given_id(&a->h->origin, m->place), m->place))
+			match_id(a, m->id, m->place);
+	}
 	return a->n == 0;
 }
 
@@ -160,15 +135,14 @@ check_right(struct handling *h, int64_t place, struct page *pg)
 	return e == ERR_NO_EVENT ? ERR_OK : e;
 }
 
-/* An unreadable message is treated as if no message had this id. */
+/* From found[i] on: an unreadable message counts as if none had this id. */
 static enum err
-give_up_unreadable(struct answering *a)
+give_up_unreadable(struct answering *a, size_t i)
 {
 	struct page *pg;
-	size_t i = 0;
 	enum err e = ERR_OK;
 
-	if (a->nfound == 0 || !origin_may_lead_on(&a->h->origin))
+	if (a->nfound == i || !origin_may_lead_on(&a->h->origin))
 		return ERR_OK;
 	pg = page_new();
 	while (e == ERR_OK && i < a->nfound) {
@@ -176,7 +150,7 @@ give_up_unreadable(struct answering *a)
 		if (e == ERR_OK) {
 			i++;
 		} else if (e == ERR_DENIED) {
-			a->ids[a->n++] = a->found[i].id;
+			a->sought[a->n++] = a->found[i];
 			a->found[i] = a->found[--a->nfound];
 			e = ERR_OK;
 		}
@@ -185,56 +159,88 @@ give_up_unreadable(struct answering *a)
 	return e;
 }
 
-/* Whether the message was found; it is forgotten then. */
-static bool
-take_found(struct answering *a, int64_t place)
-{
-	size_t i = 0;
-
-	while (i < a->nfound && a->found[i].place != place)
-		i++;
-	if (i == a->nfound)
-		return false;
-	a->found[i] = a->found[--a->nfound];
-	return true;
-}
-
 static enum err
-answer_in_block(struct answering *a, struct message_block *b)
+answer_in_block(
+    struct handling *h, const struct verdict *a, struct message_block *b)
 {
-	unsigned int i, n = 0;
+	struct message *m = b->messages, *end = m + b->n;
 	bool stays;
 	enum err e;
 
-	for (i = 0; i < b->n; i++) {
-		stays = true;
-		if (take_found(a, b->messages[i].place)) {
-			a->h->task->known++;
-			e = answer_for(a->h, &b->messages[i], &stays);
-			if (e != ERR_OK)
-				return e;
-		}
-		if (stays)
-			b->messages[n++] = b->messages[i];
+	while (m < end && m->place != a->place)
+		m++;
+	if (m == end)
+		return ERR_OK;
+	h->task->known++;
+	if ((e = answer_for(h, a, m, &stays)) != ERR_OK || stays)
+		return e;
+	memmove(m, m + 1, (size_t)(end - m - 1) * sizeof(*m));
+	b->n--;
+	return ERR_OK;
+}
+
+/* Carry out the next answers that share a block, and move *a past them. */
+static enum err
+answer_block(
+    struct handling *h, const struct verdict **a, const struct verdict *end)
+{
+	int64_t number = (*a)->place / MESSAGE_BLOCK;
+	size_t known = h->task->known;
+	struct message_block b;
+	enum err e = tbl_messages_next(h->tx, &h->key, (uint64_t)number, &b);
+
+	if (e == ERR_NO_EVENT) {
+		*a = end;
+		return ERR_OK;
 	}
-	b->n = n;
-	return tbl_messages_put(a->h->tx, &a->h->key, b);
+	while (e == ERR_OK && *a < end && (*a)->place / MESSAGE_BLOCK == number)
+		e = answer_in_block(h, (*a)++, &b);
+	if (e != ERR_OK || h->task->known == known)
+		return e;
+	return tbl_messages_put(h->tx, &h->key, &b);
 }
 
 static enum err
-answer_for_found(struct answering *a)
+answer_range(
+    struct handling *h, const struct verdict *a, const struct verdict *end)
 {
-	struct handling *h = a->h;
-	struct message_block b;
 	enum err e = ERR_OK;
 
-	while (e == ERR_OK && a->nfound > 0) {
-		e = tbl_messages_next(h->tx, &h->key,
-		    (uint64_t)a->found[0].place / MESSAGE_BLOCK, &b);
-		if (e == ERR_OK)
-			e = answer_in_block(a, &b);
+	while (e == ERR_OK && a < end)
+		e = answer_block(h, &a, end);
+	if (e != ERR_OK || checkpoint_remaining(h) > 0)
+		return e;
+	return checkpoint_write(h);
+}
+
+static int
+compare_places(const void *a, const void *b)
+{
+	const struct verdict *one = a, *other = b;
+
+	return (one->place > other->place) - (one->place < other->place);
+}
+
+/* A checkpoint comes at its count, even amid answers that share a commit. */
+static enum err
+answer_for_found(struct answering *a)
+{
+	const struct verdict *rest = a->found;
+	int64_t first = checkpoint_remaining(a->h);
+	enum err e = ERR_OK;
+
+	qsort(a->found, a->nfound, sizeof(*a->found), compare_places);
+	if (first > 0 && first < (int64_t)a->nfound) {
+		rest += first;
+		e = answer_range(a->h, a->found, rest);
 	}
-	return e;
+	return e == ERR_OK ? answer_range(a->h, rest, a->found + a->nfound) : e;
+}
+
+bool
+answering_finds_lost(const struct handling *h)
+{
+	return !origin_gives_ids(&h->origin) && h->sub.next >= h->sub.rewound;
 }
 
 /*
@@ -251,8 +257,10 @@ find_lost(struct answering *a, int64_t *end)
 
 	*end = next;
 	for (i = 0; i < a->n; i++) {
+		if (a->sought[i].what != TASK_DONE)
+			continue;
 		e = tbl_event_ids_get(
-		    a->h->tx, s->source.stream.id, &a->ids[i], &number);
+		    a->h->tx, s->source.stream.id, &a->sought[i].id, &number);
 		if (e == ERR_OK && number >= *end && number <= s->last &&
 		    number - next < MOST_LOST)
 			*end = number + 1;
@@ -262,7 +270,7 @@ find_lost(struct answering *a, int64_t *end)
 	return ERR_OK;
 }
 
-/* Have the others up to there wait, as if they had been given back. */
+/* Have the messages up to there wait, and find the answers to them. */
 static enum err
 pass_over(struct answering *a, struct page *pg)
 {
@@ -275,15 +283,10 @@ pass_over(struct answering *a, struct page *pg)
 	for (i = 0; i < page_count(pg) && e == ERR_OK; i++) {
 		entry = page_entry(pg, i);
 		m.id = origin_id(&h->origin, entry);
-		e = origin_lets(&h->origin, entry);
-		if (e == ERR_OK && take_id(a, &m.id)) {
-			h->task->known++;
-			continue;
-		}
-		if (e != ERR_OK && e != ERR_DENIED)
-			return e;
 		m.place = origin_place(&h->origin, entry);
-		m.source = origin_number(entry);
+		m.source = origin_order_key(&h->origin, entry);
+		match_id(a, m.id, m.place);
+		h->is_changed = true;
 		h->sub.waiting++;
 		h->sub.look = 0;
 		e = handling_add(h, &m);
@@ -292,7 +295,7 @@ pass_over(struct answering *a, struct page *pg)
 }
 
 static enum err
-answer_for_lost(struct answering *a)
+restore_lost(struct answering *a)
 {
 	struct handling *h = a->h;
 	struct page *pg;
@@ -328,49 +331,58 @@ static enum err
 carry_out(struct answering *a)
 {
 	struct handling *h = a->h;
-	enum err e = find_messages(a);
+	size_t delivered = a->nfound;
+	enum err e = a->n > 0 ? find_messages(a) : ERR_OK;
 
-	if (e == ERR_OK)
-		e = give_up_unreadable(a);
-	if (e == ERR_OK && h->is_only_judged && a->n > 0) {
-		h->task->missing = a->ids[0];
-		return ERR_TAKEN;
+	if (e == ERR_OK && !h->is_only_judged && answering_finds_lost(h) &&
+	    h->origin.last >= h->sub.next)
+		e = restore_lost(a);
+	if (e != ERR_OK || (e = give_up_unreadable(a, delivered)) != ERR_OK)
+		return e;
+	if (!h->is_only_judged)
+		return answer_for_found(a);
+	if (a->n == 0)
+		return ERR_OK;
+	h->task->missing = a->sought[0].id;
+	return ERR_TAKEN;
+}
+
+static void
+add_answer(struct answering *a, struct verdict answer)
+{
+	if (answer.place >= 0) {
+		a->found[a->nfound++] = answer;
+		return;
 	}
-	if (e != ERR_OK || h->is_only_judged)
-		return e;
-	if ((e = answer_for_found(a)) != ERR_OK)
-		return e;
-	if (a->n > 0 && h->task->answer == TASK_DONE &&
-	    !origin_gives_ids(&h->origin) && h->origin.last >= h->sub.next)
-		return answer_for_lost(a);
-	return ERR_OK;
+	a->sought[a->n++] = answer;
+	if (origin_gives_ids(&a->h->origin) && may_be_given(&answer.id))
+		a->has_given_ids = true;
 }
 
 enum err
 answering_run(struct handling *h)
 {
-	const struct task *t = h->task;
-	int64_t next = h->sub.next;
-	struct answering a = {.h = h, .n = t->nids};
-	size_t i;
+	struct task *t = h->task;
+	struct slice list = t->consumer.answers;
+	size_t i, most = t->nids + list.n / sizeof(struct guid);
+	struct answering a = {.h = h};
+	struct verdict answer;
 	enum err e;
 
-	if (t->nids == 0)
+	if (most == 0)
 		return ERR_OK;
-	a.ids = xmalloc(t->nids * sizeof(*a.ids));
-	a.found = xmalloc(t->nids * sizeof(*a.found));
-	for (i = 0; i < t->nids; i++) {
-		a.ids[i] = t->ids[i];
-		if (origin_gives_ids(&h->origin) && may_be_given(&t->ids[i]))
-			a.has_given_ids = true;
-	}
+	if ((a.sought = calloc(2 * most, sizeof(answer))) == NULL)
+		return ERR_NO_MEMORY;
+	a.found = a.sought + most;
+	for (i = 0; i < t->nids; i++)
+		add_answer(
+		    &a, (struct verdict){t->answer, t->ids[i], -1, t->reason});
+	while (verdict_next(&list, &answer))
+		add_answer(&a, answer);
 	e = carry_out(&a);
-	free(a.ids);
-	free(a.found);
-	if (e != ERR_OK || (t->known == 0 && h->sub.next == next))
-		return e;
+	free(a.sought);
 	h->sub.answered += t->known;
-	h->task->wakes = t->answer != TASK_DONE ||
-			 h->sub.settings.strategy == SUBSCRIPTION_PINNED;
-	return tbl_subscriptions_put(h->tx, &h->key, &h->sub);
+	if (t->known > 0 && subscription_settings_pin(&h->sub.settings))
+		t->wakes = true;
+	return e;
 }

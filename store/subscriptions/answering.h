@@ -8,13 +8,21 @@
 #ifndef STORE_SUBSCRIPTIONS_ANSWERING_H
 #define STORE_SUBSCRIPTIONS_ANSWERING_H
 
+#include <stdbool.h>
+
 #include "store/base/err.h"
 
 struct handling;
 
 /*
- * TASK_ANSWER.  Ids that are not known have no effect, nor have those of
- * messages that the consumer may not read.
+ * Whether acknowledgements count even if the next delivery is forgotten.  After
+ * a rewind they do not, because they may be those of the earlier delivery.
+ */
+bool answering_finds_lost(const struct handling *);
+
+/*
+ * Carry out a TASK_ANSWER, or the answers of the task's consumer.  Unknown ids
+ * have no effect, nor have those of messages that the consumer may not read.
  */
 enum err answering_run(struct handling *);
 

@@ -41,21 +41,11 @@ apply_several(const struct change *c, struct append_batch *batch)
 	return e;
 }
 
-static enum err
-apply_tasks(struct task *t, struct append_batch *batch)
-{
-	enum err e = ERR_OK;
-
-	for (; t != NULL && e == ERR_OK; t = t->next)
-		e = task_apply(t, batch, false);
-	return e;
-}
-
 enum err
 change_apply(const struct change *c, struct append_batch *batch)
 {
 	if (c->appends == NULL)
-		return apply_tasks(c->tasks, batch);
+		return task_apply(c->tasks, batch, false);
 	if (c->appends->next == NULL && c->tasks == NULL)
 		return append_apply(c->appends, batch);
 	return apply_several(c, batch);
@@ -97,6 +87,5 @@ change_each_stream(const struct change *c, change_stream_f *each, void *arg)
 	for (a = c->appends; a != NULL; a = a->next)
 		each(arg, a->stream);
 	for (t = c->tasks; t != NULL; t = t->next)
-		if (t->wakes)
-			each(arg, task_parked_stream(t));
+		task_each_woken(t, each, arg);
 }

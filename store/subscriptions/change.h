@@ -1,9 +1,8 @@
 /*
  * change - what is asked to be written, all of it or nothing.
  *
- * It is tasks of a consumer group, of which each has an outcome of its own, or
- * appends, beside which messages may be answered for.  Other nodes are asked
- * for one task at a time.
+ * It is one task of a consumer group, or appends, beside which messages may be
+ * acknowledged.
  */
 #ifndef STORE_SUBSCRIPTIONS_CHANGE_H
 #define STORE_SUBSCRIPTIONS_CHANGE_H
@@ -29,7 +28,7 @@ enum err change_outcome(const struct change *);
 
 /*
  * Call a function for each stream that was written to, or may have been, also
- * for who waits for messages: see task_parked_stream().
+ * for who waits for messages: see task_each_woken().
  */
 typedef void change_stream_f(void *arg, struct slice stream);
 void change_each_stream(

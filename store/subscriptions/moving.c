@@ -108,6 +108,8 @@ print_group(struct handling *h, struct buf *b)
 	json_quote(b, h->origin.name);
 	buf_add_str(b, ",\"settings\":");
 	subscription_settings_print(b, &h->sub.settings);
+	if (h->sub.is_paused)
+		buf_add_str(b, ",\"paused\":true");
 	if ((e = print_next(h, b, pg)) == ERR_OK)
 		e = print_unanswered(h, b, pg);
 	buf_add_str(b, "}\n");
@@ -156,7 +158,7 @@ moving_add_line(struct buf *group, struct slice line)
 
 /* What a line says, with strings as they stand in it. */
 struct line {
-	struct json_value group, stream, settings, next, unanswered;
+	struct json_value group, stream, settings, next, unanswered, paused;
 };
 
 static bool
@@ -167,7 +169,8 @@ read_line(struct line *l, struct slice text)
 		struct json_value *value;
 	} members[] = {{"group", &l->group}, {"stream", &l->stream},
 	    {"settings", &l->settings}, {"next", &l->next},
-	    {"unanswered", &l->unanswered}};
+	    {"unanswered", &l->unanswered}, {"paused", &l->paused}};
+	const size_t n = sizeof(members) / sizeof(members[0]);
 	struct json_value document, v;
 	struct json_iter it;
 	struct slice name;
@@ -178,9 +181,9 @@ read_line(struct line *l, struct slice text)
 		return false;
 	json_iter_init(&it, document);
 	while (json_iter_member(&it, &name, &v)) {
-		for (i = 0; i < 5 && !json_name_is(name, members[i].name); i++)
+		for (i = 0; i < n && !json_name_is(name, members[i].name); i++)
 			continue;
-		if (i == 5)
+		if (i == n)
 			return false;
 		*members[i].value = v;
 	}
@@ -251,6 +254,9 @@ restore_group(struct handling *h, const struct line *l)
 	if (l->next.kind == JSON_STRING)
 		e = find_place(h, l->next, &h->sub.next);
 	h->sub.start = h->sub.next;
+	h->sub.has_progress =
+	    h->sub.next != h->sub.settings.numbers[SUBSCRIPTION_START];
+	h->sub.is_paused = slice_is(l->paused.text, "true");
 	json_iter_init(&it, l->unanswered);
 	while (e == ERR_OK && json_iter_next(&it, &v))
 		if ((e = find_place(h, v, &place)) == ERR_OK)

@@ -9,7 +9,8 @@
  * next is the first event that was never handed out, and is not there if that
  * is yet to come; unanswered are those that were, and that nobody has answered
  * for.  Of a stream they are numbers.  Of an index or $all, whose places may be
- * others in another store, they are events, such as "17@order-42".
+ * others in another store, they are events, such as "17@order-42".  A paused
+ * group also has "paused":true.
  */
 #ifndef STORE_SUBSCRIPTIONS_MOVING_H
 #define STORE_SUBSCRIPTIONS_MOVING_H

@@ -2,9 +2,12 @@
 
 #include "store/base/buf.h"
 #include "store/base/identity.h"
+#include "store/events/filter.h"
 #include "store/events/page.h"
 #include "store/streams/access.h"
 #include "store/streams/index_links.h"
+#include "store/streams/index_settings.h"
+#include "store/streams/link.h"
 #include "store/subscriptions/origin.h"
 #include "store/subscriptions/source_set.h"
 
@@ -26,16 +29,24 @@ limit_scope(struct origin *o)
 enum err
 origin_open(struct origin *o, struct txn *tx, bool with_right)
 {
+	static const struct filter everything = {.with_system = true};
 	struct source *s = &o->source;
 	enum err e;
 
+	if (o->by_correlation && (e = index_settings_rule(tx, INDEX_CORRELATION,
+				      &o->correlation)) != ERR_OK)
+		return e;
 	o->tx = tx;
 	o->asked_len = 0;
 	*s = (struct source){.name = o->name,
 	    .who = with_right ? identity_server() : o->who,
 	    .filter = o->filter,
 	    .is_ordinary = true};
+	if (o->filter == NULL && o->as_kurrentdb && slice_is(o->name, "$all"))
+		s->filter = &everything;
 	e = source_open(tx, s);
+	if (e == ERR_OK && s->filter == &everything && s->scope != VIEW_ALL)
+		e = ERR_DENIED;
 	if (e == ERR_OK && with_right && s->scope == VIEW_ALL)
 		e = limit_scope(o);
 	/* A group reads them as the server does, and they name any stream. */
@@ -57,17 +68,18 @@ origin_is_index(const struct origin *o)
 }
 
 /*
- * Parked messages are in streams, which a filter may take.  Handed out, they
- * would be parked again, for ever.
+ * Parked messages and checkpoints are in $all too.  If groups on $all got each
+ * other's, they would write more of them for ever.
  */
 static void
-leave_out_parked(struct page *pg, size_t from)
+leave_out_own(const struct origin *o, struct page *pg, size_t from)
 {
+	const char *prefix = o->as_kurrentdb ? "$persistentsubscription-$all::"
+					     : "$persistentsubscription-";
 	size_t i, n = from;
 
 	for (i = from; i < page_count(pg); i++)
-		if (!slice_starts(
-			page_entry(pg, i)->stream, "$persistentsubscription-"))
+		if (!slice_starts(page_entry(pg, i)->stream, prefix))
 			*page_entry(pg, n++) = *page_entry(pg, i);
 	page_drop_last(pg, page_count(pg) - n);
 }
@@ -110,8 +122,8 @@ origin_read(struct origin *o, struct origin_walk *asked, struct page *pg)
 		asked->next = w.next;
 	} while (e == ERR_OK && o->source.is_own && asked->next <= o->last &&
 		 page_count(pg) - before < asked->n && asked->next < end);
-	if (e == ERR_OK && o->filter != NULL)
-		leave_out_parked(pg, before);
+	if (e == ERR_OK && o->source.is_all)
+		leave_out_own(o, pg, before);
 	if (e == ERR_OK)
 		give_ids(o, pg, before);
 	return e;
@@ -169,6 +181,9 @@ origin_lets(struct origin *s, const struct entry *entry)
 		return ERR_OK;
 	if (!s->source.is_own && s->source.stream.is_public)
 		return ERR_OK;
+	if (s->as_kurrentdb && s->source.scope == VIEW_ALL &&
+	    entry->link == LINK_NONE && !view_needs_right(entry->stream))
+		return ERR_OK;
 	e = check_stream(
 	    s, entry->link == LINK_NONE ? entry->stream : entry->target_stream);
 	if (e == ERR_OK && origin_is_linked(s, entry))
@@ -179,7 +194,9 @@ origin_lets(struct origin *s, const struct entry *entry)
 int64_t
 origin_end(const struct origin *s)
 {
-	return s->source.stream.last + 1;
+	int64_t last = s->source.stream.last;
+
+	return last == EVENT_NUMBER_TOMB ? last : last + 1;
 }
 
 int64_t
@@ -196,9 +213,8 @@ origin_id(const struct origin *s, const struct entry *e)
 }
 
 uint64_t
-origin_number(const struct entry *e)
+origin_hash(struct slice name)
 {
-	struct slice name = e->link == LINK_NONE ? e->stream : e->target_stream;
 	uint64_t n = UINT64_C(0xcbf29ce484222325), old = 5381;
 	size_t i;
 
@@ -208,6 +224,42 @@ origin_number(const struct entry *e)
 	}
 	/* The last bits are what older versions compare. */
 	return (n / SOURCE_OLD | 1) * SOURCE_OLD + old % SOURCE_OLD;
+}
+
+uint64_t
+origin_number(const struct entry *e)
+{
+	return origin_hash(e->link == LINK_NONE ? e->stream : e->target_stream);
+}
+
+/* 0: the event has no correlation id. */
+static uint64_t
+hash_correlation(const struct origin *o, const struct event *ev)
+{
+	struct buf id = {0};
+	uint64_t n;
+
+	buf_add_char(&id, '\n'); /* which no stream's name has */
+	index_rule_correlation(&o->correlation, ev->metadata, &id);
+	n = id.n > 1 && !buf_failed(&id) ? origin_hash(buf_slice(&id)) : 0;
+	buf_fini(&id);
+	return n;
+}
+
+uint64_t
+origin_order_key(const struct origin *o, const struct entry *e)
+{
+	uint64_t n =
+	    o->by_correlation ? hash_correlation(o, entry_subject(e)) : 0;
+	struct slice target;
+	int64_t unused;
+
+	if (n != 0)
+		return n;
+	if (o->as_kurrentdb && e->link == LINK_NONE &&
+	    link_parse(&e->event, &unused, &target))
+		return origin_hash(target);
+	return origin_number(e);
 }
 
 bool

@@ -2,7 +2,8 @@
  * origin - the stream, index or $all that a group has its messages from.
  *
  * It has places, which are numbers, or positions in $all; some of them may be
- * empty.  In $all are the events of ordinary streams, each once.
+ * empty.  Without a filter, $all has the events of ordinary streams, each once;
+ * by KurrentDB's rules it has links and system events too.
  */
 #ifndef STORE_SUBSCRIPTIONS_ORIGIN_H
 #define STORE_SUBSCRIPTIONS_ORIGIN_H
@@ -13,6 +14,7 @@
 
 #include "store/base/err.h"
 #include "store/base/guid.h"
+#include "store/events/index_rule.h"
 #include "store/streams/source.h"
 
 struct entry;
@@ -27,6 +29,9 @@ struct origin {
 	const struct identity *who;  /* asks; what he may not read is not his */
 	const struct filter *filter; /* takes no others; NULL: takes all */
 	bool resolves_links;
+	bool as_kurrentdb;
+	bool by_correlation; /* see origin_order_key() */
+	struct index_rule correlation;
 	struct source source; /* open, as the server sees it */
 	int64_t last;         /* the last place; -1: there is none */
 	/*
@@ -88,6 +93,14 @@ struct guid origin_id(const struct origin *, const struct entry *);
  * hardly any other; SOURCE_OLD or higher.
  */
 uint64_t origin_number(const struct entry *);
+uint64_t origin_hash(struct slice name); /* the same for any name */
+
+/*
+ * Such a number for what a pinned group keeps in order: the event's correlation
+ * id, or else its stream.  By KurrentDB's rules that of an unresolved link is
+ * the stream that it points to.
+ */
+uint64_t origin_order_key(const struct origin *, const struct entry *);
 
 /*
  * Whether a message has an id of its own, beside its event's, and which: events

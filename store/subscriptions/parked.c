@@ -5,7 +5,6 @@
 
 #include "store/base/buf.h"
 #include "store/base/clock.h"
-#include "store/base/identity.h"
 #include "store/base/json.h"
 #include "store/base/json_string.h"
 #include "store/base/log.h"
@@ -54,15 +53,6 @@ parked_parse(struct slice stream, struct subscription_key *k)
 	return true;
 }
 
-/* Write what the server writes of its own, in the task's transaction. */
-static enum err
-write_own(struct handling *h, struct append *a)
-{
-	a->expected = EXPECT_ANY;
-	a->who = identity_server();
-	return append_apply(a, h->batch);
-}
-
 /* A link to the event, as the message has it. */
 static void
 print_link(struct buf *b, const struct entry *e)
@@ -79,36 +69,17 @@ print_link(struct buf *b, const struct entry *e)
 
 /* The reference leaves out the number if it is 0. */
 static void
-print_reason(struct buf *b, const struct message *m, const char *reason)
+print_reason(struct buf *b, const struct message *m, struct slice reason)
 {
 	char added[CLOCK_TEXT_SIZE];
 
 	clock_print(added, clock_now_ticks());
 	buf_printf(b, "{\"added\":\"%s\",\"reason\":", added);
-	json_quote(b, slice_str(reason));
+	json_quote(b, reason);
 	if (m->place > 0)
 		buf_printf(
 		    b, ",\"subscriptionEventNumber\":%" PRId64, m->place);
 	buf_add_char(b, '}');
-}
-
-/* *outcome is that of the append. */
-static enum err
-write_event(struct handling *h, struct slice stream, const struct event *ev,
-    enum err *outcome)
-{
-	struct new_event ne;
-	struct append a = {
-	    .kind = APPEND_EVENTS, .stream = stream, .events = &ne, .n = 1};
-	enum err e;
-
-	if ((e = new_event_init(&ne, ev)) != ERR_OK)
-		return e;
-	e = write_own(h, &a);
-	new_event_fini(&ne);
-	h->task->wakes = true;
-	*outcome = a.outcome;
-	return e;
 }
 
 /* Somebody may have deleted the stream for good: then it is not kept. */
@@ -117,8 +88,9 @@ write_link(struct handling *h, const struct event *ev)
 {
 	char raw[STREAM_MAX_NAME], quoted[LOG_QUOTE_SIZE];
 	struct slice name = parked_stream(raw, &h->key);
-	enum err outcome = ERR_OK, e = write_event(h, name, ev, &outcome);
+	enum err outcome = ERR_OK, e = handling_append(h, name, ev, &outcome);
 
+	h->task->wakes = true;
 	if (e == ERR_OK && outcome != ERR_OK)
 		log_warn("subscription", "%s: cannot park a message: %s",
 		    log_quote(quoted, name), err_text(outcome));
@@ -126,7 +98,7 @@ write_link(struct handling *h, const struct event *ev)
 }
 
 enum err
-parked_add(struct handling *h, const struct message *m, const char *reason)
+parked_add(struct handling *h, const struct message *m, struct slice reason)
 {
 	struct page *pg = page_new();
 	struct buf link = {0}, why = {0};
@@ -214,6 +186,8 @@ bring_back(struct handling *h, const struct event *link)
 	enum err e;
 
 	h->sub.look = 0;
+	h->sub.pin_epoch++;
+	h->is_changed = true;
 	h->task->wakes = true;
 	if (!read_place(link, &place) || place >= h->sub.next)
 		return ERR_OK;
@@ -248,6 +222,7 @@ hide_parked(struct handling *h, struct slice name, int64_t from)
 	enum err e = target_load(h->tx, &stream, name);
 
 	guid_random(&id);
+	h->task->wakes = true;
 	return e == ERR_OK ? append_hide(h->batch, &stream, from, id) : e;
 }
 
@@ -321,7 +296,8 @@ note_removed(struct handling *h, const struct stream *s,
 	ev.data = buf_slice(&document);
 	e = buf_failed(&document)
 		? ERR_NO_MEMORY
-		: write_event(h, name_meta(raw, s->name), &ev, &outcome);
+		: handling_append(h, name_meta(raw, s->name), &ev, &outcome);
+	h->task->wakes = true;
 	buf_fini(&document);
 	return e == ERR_OK ? outcome : e;
 }
@@ -360,15 +336,4 @@ parked_remove(struct handling *h)
 	e = remove_from(h, &s, pg);
 	page_free(&pg);
 	return e;
-}
-
-enum err
-parked_delete(struct handling *h)
-{
-	char name[STREAM_MAX_NAME];
-	struct append a = {
-	    .kind = APPEND_SOFT_DELETE, .stream = parked_stream(name, &h->key)};
-
-	guid_random(&a.deletion);
-	return write_own(h, &a); /* whether or not it was there */
 }

@@ -32,7 +32,7 @@ bool parked_parse(struct slice stream, struct subscription_key *);
 
 /* Park a message.  If its event has gone, nothing is left of it. */
 enum err parked_add(
-    struct handling *, const struct message *, const char *reason);
+    struct handling *, const struct message *, struct slice reason);
 
 /* A part of TASK_REPLAY. */
 enum err parked_replay(struct handling *);
@@ -46,8 +46,5 @@ enum err parked_remove(struct handling *);
 /* Read which of a parked stream's messages have been removed: see removed.h. */
 enum err parked_load_removed(
     struct txn *, const struct stream *, struct removed *);
-
-/* Delete the stream, as anybody may who can write to it. */
-enum err parked_delete(struct handling *);
 
 #endif

@@ -9,10 +9,34 @@
 
 #include "store/base/err.h"
 #include "store/base/slice.h"
-#include "store/settings/subscription_settings.h"
+#include "store/subscriptions/checkpoint.h"
+#include "store/bdb/tbl_consumers.h"
+#include "store/base/guid.h"
 
 struct identity;
 struct txn;
+
+#define STATUS_MOST_MESSAGES 100
+
+/* An anonymous caller gets no texts of a consumer that is signed in. */
+struct status_consumer {
+	struct consumer_profile profile;
+	int64_t since; /* ms since 1970 */
+	int64_t delivered, out, free;
+	struct rate_sample recent;
+};
+
+/* A message in flight. */
+struct status_message {
+	int64_t place, retries;
+	int64_t since; /* ms since 1970; 0: unknown */
+	struct guid id;
+	/* Its event.  Empty if that is gone, or the caller may not read it. */
+	struct slice stream, type;
+	int64_t number;
+	bool has_holder;
+	struct consumer_profile holder;
+};
 
 struct status {
 	struct slice stream, name;
@@ -24,8 +48,14 @@ struct status {
 	uint64_t answered;
 	uint32_t out, waiting; /* messages now */
 	uint64_t parked;
-	int64_t age_ms; /* since it was made */
-	uint16_t mark;  /* see struct task; another node does not tell it */
+	struct rate_sample recent; /* deliveries */
+	bool is_paused;
+	struct status_consumer
+	    *consumers; /* the connected ones, oldest first */
+	size_t nconsumers;
+	struct status_message *messages; /* as the query asks */
+	size_t nmessages;
+	int64_t next_message; /* where the next page of them starts; 0: none */
 };
 
 /*
@@ -44,8 +74,13 @@ status_word(const struct status *s)
 {
 	int64_t buffer = s->settings->numbers[SUBSCRIPTION_BUFFER];
 
+	if (s->is_paused)
+		return "Paused";
 	return status_backlog(s) > (uint64_t)buffer ? "Behind" : "Live";
 }
+
+/* Its start, as checkpoint_print(); but the beginning is 0, and the end -1. */
+const char *status_start(char out[CHECKPOINT_TEXT_SIZE], const struct status *);
 
 /*
  * Call a function for each group of a stream that has this name, in the order
@@ -59,6 +94,10 @@ typedef enum err status_each_f(void *arg, const struct status *);
 struct status_query {
 	struct slice stream, name;
 	const struct identity *who;
+	/* List so many messages in flight from a place on, or else the oldest.
+	 */
+	int64_t messages, messages_from;
+	bool wants_oldest;
 	void (*begin)(void *arg); /* called before, and again if what was read
 				     does not count: forget it */
 	status_each_f *each;

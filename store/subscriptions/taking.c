@@ -1,6 +1,8 @@
 #include "config.h"
 
 #include "store/events/page.h"
+#include "store/subscriptions/expiry.h"
+#include "store/subscriptions/strategy.h"
 #include "store/subscriptions/handling.h"
 #include "store/subscriptions/source_set.h"
 #include "store/subscriptions/taking.h"
@@ -47,7 +49,10 @@ struct taking {
 	struct page *page;
 	size_t wanted;
 	bool is_pinned;
-	bool looks_at_all;   /* messages that have no answer */
+	bool knows_out;  /* held has all streams with messages in flight */
+	bool is_blocked; /* all that follows is behind a held message */
+	uint32_t holder;
+	int64_t first_own;   /* the lowest place that may be pinned to it */
 	int64_t look;        /* when the next message can be had, so far ... */
 	int64_t next;        /* ... and the next that cannot be had already */
 	unsigned int left;   /* messages, to others */
@@ -94,24 +99,103 @@ expect_soon(struct taking *t)
 }
 
 static void
-hand_out(struct taking *t, struct message *m)
+hand_out(struct taking *t, struct message *m, struct entry *entry)
 {
 	struct handling *h = t->h;
+	int64_t timeout = h->sub.settings.numbers[SUBSCRIPTION_TIMEOUT];
 
+	handling_release(h, m);
 	m->state = MESSAGE_OUT;
-	m->due = h->task->due;
+	m->due = h->now + timeout;
+	m->holder = t->holder;
+	entry->retries = m->retries;
+	entry->order_key = t->is_pinned && h->task->keeps_order ? m->source : 0;
 	h->sub.out++;
 	h->sub.delivered++;
-	expect_at(t, m->due);
+	rate_add(&h->sub.rate, h->now);
+	if (h->seat != NULL)
+		h->seat->out++;
+	if (timeout > 0) {
+		handling_expire_at(h, m->due);
+		expect_at(t, m->due);
+	}
+	if (t->is_pinned && !h->task->keeps_order)
+		source_set_add(&t->held, m->source);
 }
 
 /* It is not for this consumer, or not yet. */
 static void
 leave_to_others(struct taking *t, const struct message *m)
 {
-	if (t->is_pinned)
+	const struct handling *h = t->h;
+	bool is_out = m->state == MESSAGE_OUT;
+
+	if (t->is_pinned &&
+	    !(is_out && h->origin.by_correlation && h->seat != NULL &&
+		m->holder == t->holder && m->retries == 0))
+		source_set_add(&t->held, m->source);
+	if (is_out ? h->sub.settings.numbers[SUBSCRIPTION_TIMEOUT] > 0
+		   : m->holder == 0)
+		expect_at(t, m->due);
+}
+
+/* The consumer may not read it, so it goes to the first that may. */
+static void
+leave_unreadable(struct taking *t, struct message *m)
+{
+	struct handling *h = t->h;
+
+	if (h->seat != NULL && !m->is_restricted) {
+		handling_postpone(h, m, m->due);
+		m->is_restricted = true;
+		h->sub.pin_epoch++;
+	}
+	if (h->origin.by_correlation)
 		source_set_add(&t->held, m->source);
 	expect_at(t, m->due);
+}
+
+/* The seat that a message is pinned to, if that is another consumer's; else 0.
+ */
+static uint32_t
+find_other_owner(struct taking *t, const struct message *m)
+{
+	uint32_t owner;
+
+	if (!t->is_pinned || t->h->seat == NULL)
+		return 0;
+	if (m->is_restricted) {
+		t->first_own = 0; /* what holds it back may be anybody's */
+		return 0;
+	}
+	if ((owner = strategy_owner(t->h, m->source)) != t->holder)
+		return owner;
+	if (m->place < t->first_own)
+		t->first_own = m->place;
+	return 0;
+}
+
+/* Whether it is this consumer's turn.  If it is another's, reserve the message.
+ */
+static bool
+claim(struct taking *t, struct message *m)
+{
+	struct handling *h = t->h;
+	struct seat *next;
+
+	if (h->seat == NULL || t->is_pinned || m->holder == t->holder)
+		return true;
+	if (m->is_restricted)
+		return strategy_has_room(h->seat);
+	if ((next = strategy_next(h)) != NULL && next != h->seat)
+		strategy_reserve(h, m, next);
+	return next == h->seat;
+}
+
+static bool
+was_delivered(const struct message *m)
+{
+	return m->retries > 0 || m->due > 0;
 }
 
 /*
@@ -123,7 +207,7 @@ is_for_later(struct taking *t, const struct message *m)
 {
 	uint64_t block = (uint64_t)m->place / MESSAGE_BLOCK;
 
-	if (m->retries > 0 || m->due > 0)
+	if (was_delivered(m) || m->holder > 0)
 		return false;
 	/* Consumers that take turns must not always find the same half. */
 	if (t->denied + t->h->now % 64 >= MOST_DENIED && t->stopped == 0 &&
@@ -166,53 +250,88 @@ try_waiting(struct taking *t, struct message *m)
 
 	if (e != ERR_OK)
 		return e;
-	m->source = origin_number(page_entry(t->page, n));
+	if (m->source < SOURCE_OLD)
+		m->source = origin_number(page_entry(t->page, n));
 	if ((e = check_entry(t, page_entry(t->page, n))) != ERR_OK) {
 		page_drop_last(t->page, 1);
 		return e;
 	}
-	page_entry(t->page, n)->retries = m->retries;
-	h->sub.waiting--;
-	hand_out(t, m);
+	hand_out(t, m, page_entry(t->page, n));
 	return ERR_OK;
 }
 
-/* Whether a message that is not late stays as it is. */
+static bool
+is_available(const struct taking *t, const struct message *m)
+{
+	if (m->state != MESSAGE_WAITS || m->due > t->h->now ||
+	    (m->holder != 0 && m->holder != t->holder))
+		return false;
+	return !is_full(t) && !is_held(t, m->source);
+}
+
+/* Whether a message stays as it is. */
 static bool
 is_left(struct taking *t, const struct message *m)
 {
-	if (source_set_has(&t->closed, m->source)) {
-		expect_at(t, m->due);
-		return true;
-	}
-	if (m->state == MESSAGE_WAITS && m->due <= t->h->now && !is_full(t) &&
-	    !is_held(t, m->source) && !is_for_later(t, m))
+	bool is_closed = (t->h->seat == NULL || m->is_restricted) &&
+			 source_set_has(&t->closed, m->source);
+
+	if (find_other_owner(t, m) == 0 && !is_closed && is_available(t, m) &&
+	    !is_for_later(t, m))
 		return false;
 	leave_to_others(t, m);
 	return true;
+}
+
+/* Note the streams that have messages out; a tbl_messages_picks_f. */
+static bool
+note_held(void *arg, const struct message_block *b)
+{
+	struct taking *t = arg;
+	unsigned int i;
+
+	for (i = 0; i < b->n; i++)
+		if (b->messages[i].state == MESSAGE_OUT)
+			source_set_add(&t->held, b->messages[i].source);
+	return false;
+}
+
+/* Only behind a redelivery can later messages of its stream be in flight. */
+static enum err
+look_behind(struct taking *t, const struct message *m)
+{
+	const struct messages_search search = {
+	    (uint64_t)m->place / MESSAGE_BLOCK, note_held, t};
+	struct message_block unused;
+	enum err e;
+
+	if (!t->is_pinned || t->knows_out || !was_delivered(m))
+		return ERR_OK;
+	t->knows_out = true;
+	e = tbl_messages_find(t->h->tx, &t->h->key, &search, &unused);
+	return e == ERR_NO_EVENT ? ERR_OK : e;
 }
 
 /* Look at a message that has no answer; *stays becomes false if it is done. */
 static enum err
 look_at(struct taking *t, struct message *m, bool *stays)
 {
-	struct handling *h = t->h;
 	enum err e = ERR_OK;
 
 	*stays = true;
-	if (handling_is_late(h, m))
-		e = handling_give_back(h, m, stays);
-	if (e != ERR_OK || !*stays)
+	if (is_left(t, m) || (e = look_behind(t, m)) != ERR_OK)
 		return e;
-	if (is_left(t, m))
+	if (is_held(t, m->source) || !claim(t, m)) {
+		leave_to_others(t, m);
 		return ERR_OK;
+	}
 	e = try_waiting(t, m);
 	if (e == ERR_DENIED) {
 		t->denied++;
-		expect_at(t, m->due);
+		leave_unreadable(t, m);
 	}
 	if (e == ERR_NO_EVENT) {
-		h->sub.waiting--;
+		handling_release(t->h, m);
 		*stays = false;
 	}
 	return e == ERR_DENIED || e == ERR_NO_EVENT ? ERR_OK : e;
@@ -230,10 +349,8 @@ look_at_block(struct taking *t, struct message_block *b)
 		before = b->messages[i];
 		if ((e = look_at(t, &b->messages[i], &stays)) != ERR_OK)
 			return e;
-		is_changed = is_changed || !stays ||
-			     before.state != b->messages[i].state ||
-			     before.due != b->messages[i].due ||
-			     before.source != b->messages[i].source;
+		if (!stays || message_differs(&b->messages[i], &before))
+			is_changed = true;
 		if (stays)
 			b->messages[n++] = b->messages[i];
 	}
@@ -249,61 +366,38 @@ has_work(void *arg, const struct message_block *b)
 	unsigned int i;
 
 	for (i = 0; i < b->n; i++)
-		if (handling_is_late(t->h, &b->messages[i]) ||
-		    !is_left(t, &b->messages[i]))
+		if (!is_left(t, &b->messages[i]))
 			return true;
 	return false;
 }
 
-/* Note the streams that have messages out; a tbl_messages_picks_f. */
-static bool
-note_held(void *arg, const struct message_block *b)
-{
-	struct taking *t = arg;
-	unsigned int i;
-
-	for (i = 0; i < b->n; i++)
-		if (b->messages[i].state == MESSAGE_OUT &&
-		    !handling_is_late(t->h, &b->messages[i]))
-			source_set_add(&t->held, b->messages[i].source);
-	return false;
-}
-
-/*
- * Whether a message that has no answer may be had.  After a clock was set back
- * the time to look may be far away.
- */
+/* Whether a message that has no answer may be had, or holds others back. */
 static bool
 is_worth_a_look(const struct taking *t)
 {
-	const struct subscription *s = &t->h->sub;
-	int64_t timeout = s->settings.numbers[SUBSCRIPTION_TIMEOUT];
+	const struct handling *h = t->h;
 
-	if (s->out + s->waiting == 0)
+	if (h->sub.out + h->sub.waiting == 0)
 		return false;
-	return t->is_pinned || t->h->now >= s->look ||
-	       (s->out > 0 && timeout > 0 && s->look - t->h->now > timeout);
+	return t->is_pinned || h->now >= h->sub.look ||
+	       (h->seat != NULL && h->seat->reserved > 0);
 }
 
 static enum err
 take_waiting(struct taking *t)
 {
 	struct handling *h = t->h;
-	struct messages_search search = {.picks = note_held, .arg = t};
+	struct messages_search search = {
+	    (uint64_t)h->consumer.scan_from / MESSAGE_BLOCK, has_work, t};
 	struct message_block b;
-	enum err e = ERR_NO_EVENT;
+	enum err e = ERR_OK;
 
 	if (!is_worth_a_look(t)) {
 		if (h->sub.out + h->sub.waiting > 0)
 			expect_at(t, h->sub.look);
 		return ERR_OK;
 	}
-	if (t->is_pinned)
-		e = tbl_messages_find(h->tx, &h->key, &search, &b);
-	search.picks = has_work;
-	if (e == ERR_NO_EVENT)
-		e = ERR_OK;
-	while (e == ERR_OK && (t->looks_at_all || !is_full(t))) {
+	while (e == ERR_OK && !is_full(t)) {
 		e = tbl_messages_find(h->tx, &h->key, &search, &b);
 		if (e != ERR_OK)
 			break;
@@ -352,31 +446,40 @@ add_message(struct taking *t, const struct message *m)
 	return ERR_OK;
 }
 
-/* Hand out what was never handed out; *is_given tells if it was. */
+/* Hand out what was never handed out, or have it wait. */
 static enum err
-take_entry(struct taking *t, const struct entry *entry, bool *is_given)
+take_entry(struct taking *t, struct entry *entry, struct message *m)
 {
-	struct handling *h = t->h;
-	struct message m = {.place = origin_place(&h->origin, entry),
-	    .state = MESSAGE_WAITS,
-	    .source = origin_number(entry),
-	    .id = origin_id(&h->origin, entry)};
-	enum err e = check_entry(t, entry);
+	struct seat *owner = handling_seat(t->h, find_other_owner(t, m));
+	enum err e;
 
-	if (e != ERR_OK && e != ERR_DENIED)
+	t->h->sub.waiting++;
+	t->h->is_changed = true;
+	if (owner != NULL && strategy_has_room(owner))
+		handling_wake(t->h, owner);
+	if (owner != NULL || is_held(t, m->source) || !claim(t, m))
+		leave_to_others(t, m);
+	else if ((e = check_entry(t, entry)) == ERR_OK)
+		hand_out(t, m, entry);
+	else if (e == ERR_DENIED)
+		leave_unreadable(t, m);
+	else
 		return e;
-	*is_given = e == ERR_OK && !is_held(t, m.source);
-	if (*is_given) {
-		hand_out(t, &m);
-	} else {
-		h->sub.waiting++;
-		t->left++;
-		if (e == ERR_OK)
-			leave_to_others(t, &m);
-		else
-			expect_at(t, m.due);
-	}
-	return add_message(t, &m);
+	t->left += m->state == MESSAGE_WAITS;
+	return add_message(t, m);
+}
+
+/*
+ * All events of a plain stream have the same order key, so there is no point in
+ * reading past one that is held back.
+ */
+static bool
+blocks_stream(struct taking *t, const struct entry *entry, uint64_t order_key)
+{
+	const struct origin *o = &t->h->origin;
+
+	return is_held(t, order_key) && !origin_may_lead_on(o) &&
+	       !o->by_correlation && order_key == origin_number(entry);
 }
 
 /*
@@ -386,16 +489,24 @@ take_entry(struct taking *t, const struct entry *entry, bool *is_given)
 static enum err
 take_entries(struct taking *t, size_t from)
 {
+	const struct origin *o = &t->h->origin;
 	size_t i, n = from, count = page_count(t->page);
-	bool is_given;
+	struct entry *entry;
+	struct message m;
 	enum err e;
 
 	for (i = from; i < count && n < t->wanted; i++) {
-		e = take_entry(t, page_entry(t->page, i), &is_given);
-		if (e != ERR_OK)
+		entry = page_entry(t->page, i);
+		m = (struct message){.place = origin_place(o, entry),
+		    .state = MESSAGE_WAITS,
+		    .source = origin_order_key(o, entry),
+		    .id = origin_id(o, entry)};
+		if ((t->is_blocked = blocks_stream(t, entry, m.source)))
+			break;
+		if ((e = take_entry(t, entry, &m)) != ERR_OK)
 			return e;
-		if (is_given)
-			*page_entry(t->page, n++) = *page_entry(t->page, i);
+		if (m.state == MESSAGE_OUT)
+			*page_entry(t->page, n++) = *entry;
 	}
 	if (i < count)
 		t->h->sub.next =
@@ -411,7 +522,7 @@ may_take_new(const struct taking *t)
 {
 	const struct subscription *s = &t->h->sub;
 
-	return !is_full(t) && s->next <= t->h->origin.last &&
+	return !is_full(t) && !t->is_blocked && s->next <= t->h->origin.last &&
 	       s->out < (t->is_pinned ? MOST_PINNED : MOST_OUT) &&
 	       s->waiting < MOST_WAITING;
 }
@@ -490,109 +601,85 @@ has_more(const struct taking *t)
 	const struct subscription *s = &t->h->sub;
 	bool has_new = s->next <= t->h->origin.last;
 
-	if (t->wanted < t->h->task->n)
+	if (t->is_blocked)
 		return false;
 	if (page_count(t->page) == 0)
 		return may_take_new(t) && t->h->origin.filter != NULL;
 	return has_new || (is_full(t) && s->waiting > 0);
 }
 
-static bool
-has_gone_on(const struct handling *h, const struct subscription *before)
+/* Note where the next request starts to look.  before: where this one read. */
+static void
+note_progress(struct taking *t, int64_t before)
 {
+	struct handling *h = t->h;
+	struct subscription *s = &h->sub;
 	bool may_forget = h->origin.filter != NULL && !h->task->goes_on;
+	int64_t look =
+	    t->stopped > 0 || t->is_pinned ? (int64_t)t->stopped : t->look;
 
-	return h->sub.next > before->next + (may_forget ? LITTLE : 0);
+	if (look != s->look || s->next > before + (may_forget ? LITTLE : 0))
+		h->is_changed = true;
+	s->look = look;
+	if (t->is_pinned)
+		h->consumer.scan_from =
+		    t->first_own < before ? t->first_own : before;
 }
 
 static enum err
 take_messages(struct taking *t)
 {
 	struct handling *h = t->h;
-	struct subscription before = h->sub;
+	int64_t before = h->sub.next;
 	enum err e;
 
+	if (h->sub.look < SUBSCRIPTION_LOOK_IS_TIME)
+		t->begin = (uint64_t)h->sub.look;
 	if ((e = take_waiting(t)) != ERR_OK || (e = take_new(t)) != ERR_OK)
 		return e;
-	/* Those whose share it is may have gone. */
-	if (t->wanted < h->task->n &&
-	    ((h->sub.waiting > 0 && t->look <= h->now) ||
-		h->origin.last >= h->sub.next))
-		expect_soon(t);
 	if (origin_is_index(&h->origin) && !h->origin.resolves_links)
 		source_unfollow(t->page, 0);
-	h->sub.look = t->stopped > 0 ? (int64_t)t->stopped : t->look;
-	h->task->next_ms = t->next;
 	h->task->goes_on = has_more(t);
-	if (!has_gone_on(h, &before) && before.look == h->sub.look &&
-	    before.delivered == h->sub.delivered && before.out == h->sub.out &&
-	    before.waiting == h->sub.waiting)
-		return ERR_OK;
-	return tbl_subscriptions_put(h->tx, &h->key, &h->sub);
+	note_progress(t, before);
+	return ERR_OK;
 }
 
-/* What every consumer is told, whether or not there is a message. */
-static void
-tell_of_group(struct handling *h)
-{
-	const struct subscription *s = &h->sub;
-	int64_t timeout = s->settings.numbers[SUBSCRIPTION_TIMEOUT];
-
-	h->task->due = timeout == 0 ? INT64_MAX : h->now + timeout;
-	h->task->mark = subscription_mark(s);
-}
-
-/*
- * With the strategy "by turns" nobody has more than his share of all messages
- * that nobody has answered for.  Who has answered for what he has can always
- * have one.
- */
 static size_t
 choose_count(const struct handling *h)
 {
-	const struct task *task = h->task;
-	const struct subscription *s = &h->sub;
-	uint64_t all = (uint64_t)s->out + s->waiting, share;
+	const struct seat *s = h->seat;
 
-	if (task->sharers < 2 || s->settings.strategy != SUBSCRIPTION_BY_TURNS)
-		return task->n;
-	if (h->origin.last >= s->next)
-		all += (uint64_t)(h->origin.last - s->next) + 1;
-	share = (all + task->sharers - 1) / task->sharers;
-	if (share <= task->held)
+	if (h->sub.is_paused || (s != NULL && s->out >= s->buffer))
 		return 0;
-	return share - task->held < task->n ? share - task->held : task->n;
+	if (s != NULL && s->buffer - s->out < h->task->n)
+		return s->buffer - s->out;
+	return h->task->n;
 }
 
 enum err
-taking_run(struct handling *h)
+taking_run(struct handling *h, uint32_t holder)
 {
 	struct taking t = {.h = h,
 	    .page = h->task->page,
-	    .wanted = choose_count(h),
-	    .is_pinned = h->sub.settings.strategy == SUBSCRIPTION_PINNED,
+	    .holder = holder,
+	    .is_pinned = subscription_settings_pin(&h->sub.settings),
+	    .first_own = INT64_MAX,
 	    .look = INT64_MAX,
 	    .next = INT64_MAX,
 	    .block = {.number = UINT64_MAX}};
 	enum err e;
 
-	if (h->sub.look < SUBSCRIPTION_LOOK_IS_TIME)
-		t.begin = (uint64_t)h->sub.look;
-	page_reset(t.page);
-	tell_of_group(h);
-	e = take_messages(&t);
+	if (h->seat != NULL && h->task->n > 0)
+		strategy_note_visit(h);
+	if ((e = expiry_run(h)) != ERR_OK)
+		return e;
+	if (handling_count_held(h) == 0)
+		h->sub.expires = INT64_MAX;
+	if ((t.wanted = choose_count(h)) > 0)
+		e = take_messages(&t);
+	expect_at(&t, h->sub.expires);
+	h->task->wait_ms = t.next == INT64_MAX ? t.next : t.next - h->now;
 	source_set_fini(&t.closed);
 	source_set_fini(&t.held);
 	return e;
-}
-
-enum err
-taking_settle(struct handling *h)
-{
-	struct taking t = {
-	    .h = h, .looks_at_all = true, .look = INT64_MAX, .next = INT64_MAX};
-	enum err e = take_waiting(&t);
-
-	h->sub.look = t.look;
-	return e == ERR_OK ? tbl_subscriptions_put(h->tx, &h->key, &h->sub) : e;
 }

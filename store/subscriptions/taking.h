@@ -2,21 +2,24 @@
  * taking - which messages a consumer gets.
  *
  * Those that wait come first, by place, and then what was never handed out.
- * What this consumer may not have stays for others.  No clock runs for messages
- * that are out for too long: they are looked at when somebody takes some, or
- * reads the parked ones.
+ * What this consumer may not have stays for others, and so does what the
+ * strategy gives to them.  A fetcher is no part of the strategy, and gets
+ * whatever is not reserved.
+ *
+ * In a pinned group a message is held back while another of its order key is in
+ * flight, or an earlier one waits.  By correlation, a connected consumer's own
+ * first deliveries hold nothing back.
  */
 #ifndef STORE_SUBSCRIPTIONS_TAKING_H
 #define STORE_SUBSCRIPTIONS_TAKING_H
+
+#include <stdint.h>
 
 #include "store/base/err.h"
 
 struct handling;
 
-/* TASK_TAKE. */
-enum err taking_run(struct handling *);
-
-/* Give back, or park, what is out for too long. */
-enum err taking_settle(struct handling *);
+/* Fill the task's empty page, for a holder: see tbl_consumers.h. */
+enum err taking_run(struct handling *, uint32_t holder);
 
 #endif

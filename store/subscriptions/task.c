@@ -2,6 +2,7 @@
 
 #include <assert.h>
 
+#include "store/base/be.h"
 #include "store/base/clock.h"
 #include "store/base/identity.h"
 #include "store/events/name.h"
@@ -11,7 +12,9 @@
 #include "store/subscriptions/answering.h"
 #include "store/subscriptions/handling.h"
 #include "store/subscriptions/parked.h"
-#include "store/subscriptions/taking.h"
+#include "store/subscriptions/checkpoint.h"
+#include "store/subscriptions/expiry.h"
+#include "store/subscriptions/managing.h"
 #include "store/subscriptions/task.h"
 
 #define TICKS_PER_MS (CLOCK_TICKS_PER_S / 1000)
@@ -19,27 +22,13 @@
 bool
 task_is_management(enum task_kind kind)
 {
-	return kind != TASK_TAKE && kind != TASK_ANSWER && kind != TASK_SETTLE;
+	return kind < TASK_TAKE;
 }
 
 static enum err
 check_manager(const struct handling *h)
 {
 	return identity_is_operator(h->task->who)
-		   ? ERR_OK
-		   : access_check_settings(h->tx, h->task->who);
-}
-
-/*
- * An acl opens the stream's events to those it names, so being in $ops is not
- * enough to set one.  before: the acl that the group has, or empty.
- */
-static enum err
-check_new_acl(const struct handling *h, struct slice before)
-{
-	const struct subscription_settings *s = &h->task->settings;
-
-	return s->acl_len == 0 || slice_eq(slice(s->acl, s->acl_len), before)
 		   ? ERR_OK
 		   : access_check_settings(h->tx, h->task->who);
 }
@@ -69,164 +58,28 @@ open_origin(struct handling *h)
 	    h, h->task->stream, h->task->who, is_manager || has_acl);
 }
 
-static enum err
-write_group(struct handling *h)
-{
-	int64_t *numbers = h->sub.settings.numbers;
-	int64_t start = numbers[SUBSCRIPTION_START];
-
-	if (numbers[SUBSCRIPTION_RESOLVES_LINKS] == SUBSCRIPTION_AS_STREAM)
-		numbers[SUBSCRIPTION_RESOLVES_LINKS] =
-		    origin_is_index(&h->origin);
-	if (start < 0)
-		start = origin_end(&h->origin);
-	h->key.is_filtered = h->sub.settings.filter_len > 0;
-	h->sub.start = h->sub.next = start;
-	h->sub.made = h->now;
-	return tbl_subscriptions_put(h->tx, &h->key, &h->sub);
-}
-
-static enum err
-make_group(struct handling *h)
-{
-	const char *why;
-	enum err e = tbl_subscriptions_get(h->tx, &h->key, &h->sub);
-
-	if (e != ERR_NO_EVENT)
-		return e == ERR_OK ? ERR_TAKEN : e;
-	if (!name_check(h->task->stream, &why) ||
-	    !name_check(h->task->name, &why) ||
-	    (h->task->settings.filter_len > 0 &&
-		!slice_is(h->task->stream, "$all")))
-		return ERR_INVALID;
-	h->sub = (struct subscription){.settings = h->task->settings};
-	if ((e = check_new_acl(h, slice("", 0))) == ERR_OK)
-		e = open_origin(h);
-	return e == ERR_OK ? write_group(h) : e;
-}
-
-/* What was out is handed out again, as if it never had been. */
-static void
-begin_anew(struct message_block *b)
-{
-	struct message *m;
-
-	for (m = b->messages; m < b->messages + b->n; m++) {
-		m->state = MESSAGE_WAITS;
-		m->retries = 0;
-		m->due = 0;
-	}
-}
-
-/* Change all blocks, or delete them. */
-static enum err
-rewrite_blocks(struct handling *h, bool is_deleted)
-{
-	struct message_block b;
-	uint64_t number = 0;
-	enum err e;
-
-	while ((e = tbl_messages_next(h->tx, &h->key, number, &b)) == ERR_OK) {
-		number = b.number + 1;
-		begin_anew(&b);
-		if (is_deleted)
-			b.n = 0;
-		if ((e = tbl_messages_put(h->tx, &h->key, &b)) != ERR_OK)
-			return e;
-	}
-	return e == ERR_NO_EVENT ? ERR_OK : e;
-}
-
-/*
- * The filter stays as it was, since consumers may know what it leaves out: see
- * seeking.h.  False: the change has another.
- */
+/* False: no group can be called so. */
 static bool
-keep_filter(struct handling *h, const struct subscription_settings *before)
+find_key(const struct task *t, struct subscription_key *k)
 {
-	struct subscription_settings *s = &h->sub.settings;
-
-	if (s->filter_len > 0)
-		return slice_eq(subscription_settings_filter(s),
-		    subscription_settings_filter(before));
-	memcpy(s->filter, before->filter, before->filter_len);
-	s->filter_len = before->filter_len;
-	return true;
-}
-
-/* The acl stays as it was, unless the change says otherwise. */
-static void
-keep_acl(struct handling *h, const struct subscription_settings *before)
-{
-	struct subscription_settings *s = &h->sub.settings;
-
-	if (h->task->removes_acl) {
-		s->acl_len = 0;
-	} else if (s->acl_len == 0) {
-		memcpy(s->acl, before->acl, before->acl_len);
-		s->acl_len = before->acl_len;
-	}
+	return t->kind == TASK_SETTLE
+		   ? parked_parse(t->stream, k)
+		   : subscription_key_make(k, t->stream, t->name);
 }
 
 static enum err
-change_group(struct handling *h)
+settle_group(struct handling *h)
 {
-	const struct subscription_settings before = h->sub.settings;
-	int64_t links = before.numbers[SUBSCRIPTION_RESOLVES_LINKS];
-	enum err e = check_new_acl(h, slice(before.acl, before.acl_len));
-
-	if (e != ERR_OK)
-		return e;
-	h->sub.settings = h->task->settings;
-	if (!keep_filter(h, &before))
-		return ERR_INVALID;
-	keep_acl(h, &before);
-	e = rewrite_blocks(h, false);
-	h->task->wakes = true;
-	if (h->sub.settings.numbers[SUBSCRIPTION_RESOLVES_LINKS] ==
-	    SUBSCRIPTION_AS_STREAM)
-		h->sub.settings.numbers[SUBSCRIPTION_RESOLVES_LINKS] =
-		    origin_gives_ids(&h->origin) && links != 0;
-	h->sub.waiting += h->sub.out;
-	h->sub.out = 0;
-	h->sub.look = 0;
-	h->sub.changes++;
-	return e == ERR_OK ? tbl_subscriptions_put(h->tx, &h->key, &h->sub) : e;
-}
-
-static enum err
-delete_group(struct handling *h)
-{
-	enum err e = rewrite_blocks(h, true);
-
-	h->task->wakes = true;
-	if (e == ERR_OK)
-		e = tbl_subscriptions_delete(h->tx, &h->key);
-	return e == ERR_OK ? parked_delete(h) : e;
-}
-
-static enum err
-replay_parked(struct handling *h)
-{
-	enum err e =
-	    h->task->kind == TASK_REPLAY ? parked_replay(h) : parked_remove(h);
-
-	return e == ERR_OK ? tbl_subscriptions_put(h->tx, &h->key, &h->sub) : e;
-}
-
-static enum err
-settle_late(struct handling *h)
-{
+	bool is_due;
 	enum err e;
 
-	if (!parked_parse(h->task->stream, &h->key))
-		return ERR_NO_EVENT;
-	e = tbl_subscriptions_get(h->tx, &h->key, &h->sub);
-	if (e != ERR_OK || h->now < h->sub.look)
+	if ((e = tbl_subscriptions_get(h->tx, &h->key, &h->sub)) != ERR_OK ||
+	    (e = handling_open(h, subscription_key_stream(&h->key),
+		 identity_server(), true)) != ERR_OK ||
+	    (e = handling_load(h)) != ERR_OK || (e = expiry_run(h)) != ERR_OK ||
+	    (e = checkpoint_is_due(h, &is_due)) != ERR_OK)
 		return e;
-	e = handling_open(
-	    h, subscription_key_stream(&h->key), identity_server(), true);
-	return e == ERR_OK ? taking_settle(h) : e;
+	return is_due ? checkpoint_write(h) : ERR_OK;
 }
 
 /*
@@ -247,31 +100,37 @@ static enum err
 carry_out(struct handling *h)
 {
 	static enum err (*const functions[])(struct handling *) = {
-	    [TASK_CHANGE] = change_group,
-	    [TASK_DELETE] = delete_group,
-	    [TASK_REPLAY] = replay_parked,
-	    [TASK_TAKE] = taking_run,
-	    [TASK_ANSWER] = answering_run,
+	    [TASK_CHANGE] = managing_change,
+	    [TASK_DELETE] = managing_delete,
+	    [TASK_REPLAY] = parked_replay,
 	    [TASK_DISCARD] = parked_discard,
-	    [TASK_REPLAY_ONE] = replay_parked,
-	    [TASK_DISCARD_ONE] = parked_remove};
+	    [TASK_REPLAY_ONE] = parked_remove,
+	    [TASK_DISCARD_ONE] = parked_remove,
+	    [TASK_PAUSE] = managing_pause,
+	    [TASK_RESUME] = managing_pause,
+	    [TASK_REPOSITION] = reposition_run,
+	    [TASK_TAKE] = consumers_take,
+	    [TASK_ANSWER] = answering_run,
+	    [TASK_JOIN] = consumers_join,
+	    [TASK_LEAVE] = consumers_leave,
+	    [TASK_EVICT] = consumers_leave};
 	const struct task *t = h->task;
 	enum err e;
 
-	if (t->kind == TASK_SETTLE)
-		return settle_late(h);
 	if (task_is_management(t->kind) && (e = check_manager(h)) != ERR_OK)
 		return e;
-	if (!subscription_key_make(&h->key, t->stream, t->name))
+	if (!find_key(t, &h->key))
 		return t->kind == TASK_MAKE ? ERR_INVALID : ERR_NO_EVENT;
+	if (t->kind == TASK_SETTLE)
+		return settle_group(h);
 	if (t->kind == TASK_MAKE)
-		return make_group(h);
+		return managing_make(h);
 	e = tbl_subscriptions_get(h->tx, &h->key, &h->sub);
 	if (e == ERR_TAKEN)
 		e = ERR_NO_EVENT;
 	if (e == ERR_NO_EVENT && !task_is_management(t->kind))
 		return tell_missing(h);
-	if (e != ERR_OK ||
+	if (e != ERR_OK || (e = handling_load(h)) != ERR_OK ||
 	    (t->kind != TASK_DELETE && (e = open_origin(h)) != ERR_OK))
 		return e;
 	return functions[t->kind](h);
@@ -283,7 +142,8 @@ is_outcome(enum err e)
 {
 	return e == ERR_OK || e == ERR_NO_EVENT || e == ERR_TAKEN ||
 	       e == ERR_DENIED || e == ERR_BEHIND || e == ERR_INVALID ||
-	       e == ERR_UNAVAILABLE;
+	       e == ERR_UNAVAILABLE || e == ERR_GROUP_FULL ||
+	       e == ERR_GROUP_SETTINGS;
 }
 
 bool
@@ -299,11 +159,40 @@ task_parked_stream(struct task *t)
 {
 	struct subscription_key k;
 
-	if (t->kind == TASK_SETTLE)
-		return t->stream;
-	if (!subscription_key_make(&k, t->stream, t->name))
-		return slice("", 0);
-	return parked_stream(t->parked_name, &k);
+	return find_key(t, &k) ? parked_stream(t->parked_name, &k)
+			       : slice("", 0);
+}
+
+struct slice
+task_channel(struct task *t, uint32_t seat)
+{
+	unsigned char *name = t->channels[seat % TASK_CHANNELS];
+
+	be_put64(
+	    name, origin_hash(task_parked_stream(t)) + seat % TASK_CHANNELS);
+	return slice(name, sizeof(t->channels[0]));
+}
+
+void
+task_each_woken(
+    struct task *t, void (*each)(void *arg, struct slice name), void *arg)
+{
+	struct subscription_key k;
+	uint32_t i;
+
+	if (t->wakes)
+		each(arg, task_parked_stream(t));
+	if (t->wrote_checkpoint && find_key(t, &k))
+		each(arg, checkpoint_stream(t->checkpoint_name, &k));
+	for (i = 0; i < TASK_CHANNELS && t->woken >> i != 0; i++)
+		if ((t->woken >> i & 1) != 0)
+			each(arg, task_channel(t, i));
+}
+
+static void
+wake_on_replicas(void *tx, struct slice name)
+{
+	tbl_consumers_wake(tx, name);
 }
 
 enum err
@@ -317,8 +206,12 @@ task_apply(struct task *t, struct append_batch *batch, bool is_only_judged)
 
 	assert(!is_only_judged || t->kind == TASK_ANSWER);
 	t->known = 0;
-	t->goes_on = t->wakes = false;
-	t->outcome = carry_out(&h);
+	t->goes_on = t->wakes = t->wrote_checkpoint = t->may_be_lost = false;
+	t->woken = 0;
+	if ((t->outcome = carry_out(&h)) == ERR_OK)
+		t->outcome = handling_save(&h);
+	if (t->outcome == ERR_OK)
+		task_each_woken(t, wake_on_replicas, h.tx);
 	handling_close(&h);
 	return is_outcome(t->outcome) ? ERR_OK : t->outcome;
 }

@@ -13,77 +13,77 @@
 #include <stdint.h>
 
 #include "store/base/err.h"
-#include "store/base/guid.h"
-#include "store/base/slice.h"
-#include "store/events/name.h"
-#include "store/settings/subscription_settings.h"
+#include "store/subscriptions/verdict.h"
+#include "store/subscriptions/consumers.h"
+#include "store/subscriptions/reposition.h"
 
 struct append_batch;
 struct identity;
 struct page;
 
+/* Other nodes know them by their numbers. */
 enum task_kind {
-	/* For who may write $settings. */
+	/* For managers. */
 	TASK_MAKE,
 	TASK_CHANGE,
 	TASK_DELETE,
-	TASK_REPLAY, /* hand parked messages out again */
+	TASK_REPLAY,  /* redeliver parked messages */
+	TASK_DISCARD, /* forget them */
+	TASK_REPLAY_ONE,
+	TASK_DISCARD_ONE,
+	TASK_PAUSE,
+	TASK_RESUME,
+	TASK_REPOSITION,
 
 	/* For who may read the stream, or stands in the settings' acl. */
 	TASK_TAKE,
 	TASK_ANSWER,
+	TASK_JOIN,
+	TASK_LEAVE, /* counts as a try for the consumer's messages */
+	TASK_EVICT, /* does not: the consumer is not to blame */
 
 	/*
-	 * For everybody: see to messages that are out for too long, before
-	 * somebody reads the stream of the parked ones, which is all that is
-	 * named.
+	 * For everybody: carry out timeouts, and write a checkpoint that is
+	 * due.  It names only the stream of the group's parked messages.
 	 */
-	TASK_SETTLE,
-
-	/* Numbers stay, for other nodes: what came later, for managers again.
-	 */
-	TASK_DISCARD, /* forget parked messages */
-	TASK_REPLAY_ONE,
-	TASK_DISCARD_ONE
+	TASK_SETTLE
 };
 
-enum task_answer {
-	TASK_DONE,  /* it never comes again */
-	TASK_RETRY, /* it comes again, up to a number of times */
-	TASK_LATER, /* it comes again when after_ms have passed */
-	TASK_PARK,  /* it is kept aside */
-	TASK_LEAVE  /* its consumer has gone: it comes again, which is no retry,
-		       if it is out since the task that was answered with due */
-};
-
-#define TASK_MOST_MESSAGES 100  /* to take at a time */
-#define TASK_MOST_IDS      4096 /* to answer for at a time */
+#define TASK_MOST_MESSAGES CONSUMER_BATCH      /* to take at a time */
+#define TASK_MOST_IDS      4096                /* to answer for at a time */
+#define TASK_MOST_ANSWERS  (3 * TASK_MOST_IDS) /* of a connected consumer */
 #define TASK_MOST_MS       INT32_MAX
+#define TASK_CHANNELS      64
 
 /* Whether it needs the right to manage groups, not that to consume. */
 bool task_is_management(enum task_kind);
 
 struct task {
 	enum task_kind kind;
-	struct slice stream, name; /* of the subscription; TASK_SETTLE: of its
-				      parked messages, and none */
+	struct slice stream, name; /* of the subscription */
 	const struct identity *who;
 
-	struct subscription_settings settings; /* TASK_MAKE, TASK_CHANGE */
-	bool removes_acl;  /* TASK_CHANGE: else the acl stays if the settings
-			      have none */
-	size_t n;          /* TASK_TAKE: messages at most */
-	struct page *page; /* TASK_TAKE: gets them, in the order of delivery */
-	int64_t passed_from, passed_to; /* TASK_TAKE: see seeking.h */
-	size_t sharers, held; /* TASK_TAKE, by turns: consumers that share what
-				 there is, and messages that this one has; not
-				 told to other nodes */
-	bool wants_more; /* TASK_TAKE: due, mark, and the messages' retries,
-			    which another node does not tell otherwise */
-	enum task_answer answer; /* TASK_ANSWER, for all of these: */
+	/* TASK_MAKE, TASK_CHANGE */
+	struct subscription_settings settings;
+	unsigned int named; /* as in struct subscription_text */
+	bool removes_acl;   /* else the acl stays if the settings have none */
+	bool has_progress;  /* the start is where it stood in another store */
+
+	/* TASK_TAKE */
+	size_t n;          /* messages at most */
+	struct page *page; /* gets them, in the order of delivery */
+	bool keeps_order;  /* it may get several of one pinned stream */
+	int64_t passed_from, passed_to; /* see seeking.h */
+	struct task_consumer consumer;  /* also to join and to leave */
+
+	/* TASK_ANSWER: the same answer for all ids. */
+	enum task_answer answer;
 	const struct guid *ids;
 	size_t nids;
 	int64_t after_ms;
+	struct slice reason;
+
+	struct reposition to;
 	int64_t stay; /* TASK_REPLAY, TASK_DISCARD: 1 more than the number of
 			 the first parked event that stays; 0: none does */
 	struct task *next; /* of the same request; NULL: none */
@@ -92,7 +92,8 @@ struct task {
 	 * What came of it.  ERR_NO_EVENT: there is no such subscription.
 	 * ERR_TAKEN: there is one already.  ERR_DENIED.  ERR_BEHIND: an index
 	 * is not complete.  ERR_INVALID: it cannot be called so; TASK_CHANGE:
-	 * it has another filter, which stays.
+	 * it has another filter, which stays.  ERR_GROUP_SETTINGS: its start,
+	 * or the place to go to, is beyond the end.  ERR_GROUP_FULL.
 	 * ERR_UNAVAILABLE: the store has no subscriptions yet.
 	 * TASK_REPLAY_ONE, TASK_DISCARD_ONE: ERR_TAKEN: no message of that
 	 * number is parked.  ERR_INVALID: see removed_add().
@@ -100,23 +101,25 @@ struct task {
 	enum err outcome;
 	struct guid missing;
 	size_t known;    /* ids that messages were answered for by */
-	int64_t next_ms; /* TASK_TAKE: when to look again at the latest, in ms
-			    since 1970, if there was none */
-	int64_t due;     /* TASK_TAKE: until when consumers have what was handed
-			    out, in ms since 1970; INT64_MAX: for ever */
-	uint16_t mark; /* TASK_TAKE: of the group, and hardly ever the same once
-			  that was changed, or made anew */
-	int64_t parked; /* TASK_REPLAY: number behind the last event that is
-			   to be replayed; 0 before the first time.  Given for
-			   TASK_REPLAY_ONE, TASK_DISCARD_ONE: that of the one */
-	bool goes_on;   /* TASK_REPLAY: there are more, so ask again;
-			   TASK_TAKE: there may be, and if there was none,
-			    behind much that the group's filter leaves out */
-	bool wakes;     /* others may find messages now, or parked ones */
-
+	int64_t wait_ms; /* TASK_TAKE: until time alone may bring a message;
+			    INT64_MAX: for ever */
+	int64_t parked;  /* TASK_REPLAY: number behind the last event that is
+			    to be replayed; 0 before the first time.  Given for
+			    TASK_REPLAY_ONE, TASK_DISCARD_ONE: that of the one */
+	/*
+	 * TASK_REPLAY: there are more, so ask again.  TASK_TAKE: there may be;
+	 * if there was none, behind much that the group's filter leaves out.
+	 */
+	bool goes_on;
 	uint64_t acked; /* by another node: its role_acked() afterwards */
 
-	char parked_name[STREAM_MAX_NAME]; /* see task_parked_stream() */
+	/* For the writer. */
+	bool may_be_lost; /* it need not wait for the disk: see answering.h */
+	bool wakes;       /* others may find messages now, or parked ones */
+	bool wrote_checkpoint;
+	uint64_t woken; /* a bit for each of the channels */
+	unsigned char channels[TASK_CHANNELS][8];
+	char parked_name[STREAM_MAX_NAME], checkpoint_name[STREAM_MAX_NAME];
 };
 
 /*
@@ -128,6 +131,16 @@ struct slice task_parked_stream(struct task *);
 
 /* Whether a stream may be one of parked messages. */
 bool task_is_parked_stream(struct slice stream);
+
+/*
+ * The name that a connected consumer watches (see wakeup.h) for what concerns
+ * it alone.  Borrowed from the task.
+ */
+struct slice task_channel(struct task *, uint32_t seat);
+
+/* After a task: visit the streams that it wrote to, and channels to wake. */
+void task_each_woken(
+    struct task *, void (*each)(void *arg, struct slice name), void *arg);
 
 /*
  * Carry a task out in a transaction that has the counters' lock, see rows.h.

@@ -11,7 +11,7 @@
 #include "store/bdb/tbl_event_ids.h"
 #include "store/bdb/tbl_events.h"
 #include "store/bdb/tbl_streams.h"
-#include "store/bdb/tbl_subscriptions.h"
+#include "store/bdb/tbl_messages.h"
 #include "store/upkeep/verify_rows.h"
 
 #define ROWS_AT_ONCE 2000

@@ -77,7 +77,7 @@ put_stream(struct asked *m, long n)
 	char name[30];
 
 	snprintf(name, sizeof(name), "load-%ld", n);
-	put_text(m, 3, name);
+	put_text(m, 3, n < 0 ? "$ce-load" : name);
 	wrap(m, 1, end);
 }
 

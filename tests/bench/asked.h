@@ -34,7 +34,10 @@ void asked_read(struct asked *, long n, uint64_t count);
 /* What comes to $all from now on. */
 void asked_subscription(struct asked *);
 
-/* Messages of the group billing of the stream load-N, so many at a time. */
+/*
+ * Messages of the group billing of the stream load-N, or of $ce-load if n is
+ * negative, so many at a time.
+ */
 void asked_consumer(struct asked *, long n, uint64_t at_once);
 
 /* That the last n of these messages are done. */

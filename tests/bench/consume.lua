@@ -5,7 +5,7 @@ local headers = {
 local take
 local answers = {} -- still to be sent
 
-function init(args) take = args[1] .. "/" .. args[2] end
+function init(args) take = args[1] .. "/" .. args[2] .. "?inOrder=true" end
 
 function request()
   local answer = table.remove(answers, 1)

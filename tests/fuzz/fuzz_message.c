@@ -8,7 +8,7 @@
 #include "store/events/name.h"
 #include "store/events/page.h"
 #include "store/node/forward_msg.h"
-#include "store/node/task_msg.h"
+#include "store/node/status_msg.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t n);
 
@@ -43,7 +43,7 @@ check_request(struct slice message)
 		for (i = 0; i < f->nbatch; i++)
 			check_append(f->batch[i]);
 		if (f->is_query)
-			task_msg_encode_query(&again, &f->query);
+			status_msg_encode_query(&again, &f->query);
 		else if (f->nbatch > 0)
 			forward_msg_encode_batch(&again, f->batch, f->nbatch);
 		else
@@ -113,7 +113,7 @@ check_status(struct slice message)
 	struct status_query q = {
 	    .begin = begin_status, .each = print_status, .arg = &text};
 
-	task_msg_read_status(message, &q);
+	status_msg_read(message, &q);
 	buf_fini(&text);
 }
 

@@ -10,6 +10,7 @@ from node import wait_until
 from test_write import refused, signed_in
 
 MISSING = "persistent-subscription-does-not-exist"
+DROPPED = "persistent-subscription-dropped"
 SOON = 10  # seconds
 
 
@@ -88,18 +89,27 @@ def test_who_goes_leaves_messages_to_others_at_once(node, client, stream):
             other.leave()
             got = consumer.take(2)
             assert numbers(got) == [1, 2]
-            assert [each.retries for each in got] == [0, 0]
+            assert [each.retries for each in got] == [1, 1]
 
 
-def test_who_goes_leaves_alone_what_another_has_by_now(node, client, stream):
+def test_a_message_that_crashes_its_consumers_is_parked(node, client, stream):
+    fill(node, stream, 2)
+    make(node, stream, maxRetryCount=1, messageTimeoutMilliseconds=0)
+    for expected in ([0], 0), ([0], 1), ([1], 0):
+        with client.consume(stream, buffer=1) as consumer:
+            got = consumer.take()
+            assert (numbers(got), got[0].retries) == expected
+        await_info(node, stream, connections=[])
+    assert info(node, stream)["parkedMessageCount"] == 1
+
+
+def test_an_acknowledgement_by_http_frees_a_consumers_slot(node, client, stream):
     ids = fill(node, stream, 2)
-    make(node, stream, messageTimeoutMilliseconds=60000)
-    with client.consume(stream, buffer=2) as consumer:
-        consumer.take(2)
-        answer_for(node, stream, ids[:1], "nack")
-        assert take(node, stream) == ids[:1]
-    assert take(node, stream, headers={"ES-LongPoll": "20"}) == ids[1:]
-    assert take(node, stream) == []
+    make(node, stream, messageTimeoutMilliseconds=0)
+    with client.consume(stream, buffer=1) as consumer:
+        consumer.take()
+        answer_for(node, stream, ids[:1])
+        assert numbers(consumer.take()) == [1]
 
 
 @pytest.mark.parametrize("action,comes_again,parked", [
@@ -140,14 +150,12 @@ def test_consumers_of_both_protocols_share_a_group(node, client, stream):
 
 def test_a_group_that_is_deleted_or_changed_ends_its_consumers(node, client, stream):
     make(node, stream)
-    for method, status, exception in [
-            ("POST", grpc.StatusCode.CANCELLED, "persistent-subscription-dropped"),
-            ("DELETE", grpc.StatusCode.NOT_FOUND, MISSING)]:
+    for method in "POST", "DELETE":
         with client.consume(stream) as consumer:
             consumer.begin()
             assert command(node, method, stream).status == 200
             found, told, _ = refused(consumer.take)
-            assert (found, told["exception"]) == (status, exception)
+            assert (found, told["exception"]) == (grpc.StatusCode.CANCELLED, DROPPED)
 
 
 def test_who_has_all_that_it_wants_hears_of_a_deletion(node, client, stream):
@@ -156,7 +164,7 @@ def test_who_has_all_that_it_wants_hears_of_a_deletion(node, client, stream):
     with client.consume(stream, buffer=1) as consumer:
         consumer.take()
         assert command(node, "DELETE", stream).status == 200
-        assert refused(consumer.take)[1]["exception"] == MISSING
+        assert refused(consumer.take)[1]["exception"] == DROPPED
 
 
 def test_a_group_has_as_many_consumers_as_its_settings_say(node, client, stream):
@@ -200,7 +208,8 @@ def test_who_may_not_read_the_stream_consumes_nothing(node, client):
 
 
 def test_a_group_that_is_not_there_is_told_of(client, stream):
-    status, told, _ = refused(client.consume(stream).begin)
+    status, told, why = refused(client.consume(stream).begin)
+    assert why == f"Subscription group billing on stream {stream} does not exist."
     assert (status, told["exception"], told["stream-name"], told["group-name"]) == (
         grpc.StatusCode.NOT_FOUND, MISSING, stream, "billing")
 

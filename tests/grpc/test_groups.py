@@ -58,7 +58,7 @@ def test_times_come_in_two_ways(client, stream, given, told):
 
 
 @pytest.mark.parametrize("given,told", [
-    ({"strategy": b"PinnedByCorrelation"}, "Pinned"),
+    ({"strategy": b"PinnedByCorrelation"}, "PinnedByCorrelation"),
     ({"strategy": b"DispatchToSingle"}, "DispatchToSingle"),
     ({"old_strategy": "PINNED"}, "Pinned"),
     ({"old_strategy": "TO_SINGLE"}, "DispatchToSingle")])
@@ -126,7 +126,7 @@ def test_counts_are_those_that_http_tells(node, client, stream):
     answer_for(node, stream, ids[1:2], "nack", action="park")
     told = client.info(stream)
     assert (told.delivered, told.out, told.behind, told.parked,
-            told.unanswered) == (3, 1, 2, 1, 3)
+            told.unanswered) == (3, 1, 2, 1, 1)
     assert (told.processed, told.known) == ("1", "4")
 
 

@@ -46,12 +46,12 @@ def test_one_closed_stream_does_not_stop_a_group(node, kind, strategy):
     group = f"$ce-{kind}"
     make(node, group, namedConsumerStrategy=strategy)
     _, eve = make_user(node)
-    given = take(node, group, headers={**eve, **SOON})
+    given = take(node, group, headers={**eve, **SOON}, in_order=True)
     assert len(given) == 2
     answer_for(node, group, open_ids[:1], headers=eve)
     answer_for(node, group, open_ids[1:], "nack", headers=eve)
     assert take(node, group, headers={**eve, **SOON}) == given[1:]
-    assert len(take(node, group, 100, ADMIN)) == 100
+    assert len(take(node, group, 100, ADMIN, in_order=True)) == 100
 
 
 def test_nor_do_many_closed_streams(node, kind, strategy):

@@ -65,7 +65,7 @@ def test_only_the_options_of_the_command_are_offered():
     (["user", "p"], {"passwd"}),
     (["help", "user", "p"], {"passwd"}),
     (["--name", "user", "user", "d"], {"disable", "delete"}),
-    (["groups", "create", "a", "b", "maxR"], {"maxRetryCount="}),
+    (["groups", "create", "a", "b", "maxRetryC"], {"maxRetryCount="}),
     (["metadata", "set", "a", "$maxC"], {"\\$maxCount="}),
     (["user", "add", ""], set()),
     (["status", ""], set()),

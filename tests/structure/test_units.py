@@ -15,6 +15,7 @@ APART = {
         "chronicler": "a thread of its own",
         "commands": "the table of what the agent can be asked",
         "custodian": "a process of its own",
+        "group_timer": "a thread of its own",
         "lease": "only arithmetic, for the three files that share raft_node.h",
         "member_report": "a document of its own",
         "own_status": "what a node says of itself, not what it does",
@@ -48,6 +49,9 @@ APART = {
         "headers": "sorts what web servers say, and is tested by itself",
         "lookout": "the threads that watch, not what is parked",
         "streaming": "all layers use it, by request.h",
+    },
+    "fcgi/service": {
+        "deliveries": "a data structure that knows nothing of requests",
     },
     "fcgi/worker": {
         "anonymous": "the list of what is open to everybody",
@@ -87,7 +91,8 @@ APART = {
         "repeat": "the rules for event ids, of which there are two sets",
     },
     "store/subscriptions": {
-        "answering": "one kind of task",
+        "holders": "reads with other rights than the rest of a status",
+        "managing": "the tasks that change a group's settings",
         "taking": "one kind of task",
     },
 }

@@ -30,8 +30,9 @@ def answering_ids(answer):
     return ids.split(",") if ids else []
 
 
-def take(node, stream, count=10, headers=None):
-    return answering_ids(node.request("GET", group(stream, count), headers={
+def take(node, stream, count=10, headers=None, in_order=False):
+    where = group(stream, count) + "?inOrder=true" * in_order
+    return answering_ids(node.request("GET", where, headers={
         "Accept": MESSAGES, **(headers or {})}))
 
 
@@ -43,5 +44,17 @@ def answer_for(node, stream, ids, how="ack", headers=None, **query):
 
 def info(node, stream, headers=None):
     answer = node.request("GET", group(stream, "info"), headers=headers or {})
+    assert answer.status == 200, answer.body
+    return answer.json()
+
+
+def control(node, stream, verb, headers=ADMIN, **query):
+    """Pause, resume or seek."""
+    return node.request("POST", f"{group(stream, verb)}?{urllib.parse.urlencode(query)}",
+                        "", headers)
+
+
+def in_flight(node, stream, headers=ADMIN, query=""):
+    answer = node.request("GET", group(stream, "in-flight") + query, headers=headers)
     assert answer.status == 200, answer.body
     return answer.json()

@@ -457,7 +457,8 @@ static void
 a_pinned_stream_is_with_one_consumer_and_in_order(void **state)
 {
 	struct fixture *f = *state;
-	struct task t = {.stream = slice_str("$ce-o"), .n = 2};
+	struct task t = {
+	    .stream = slice_str("$ce-o"), .n = 2, .keeps_order = true};
 
 	post(f, "o-1", "ab");
 	post(f, "o-2", "c");

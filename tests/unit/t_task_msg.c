@@ -4,7 +4,7 @@
 #include "store/base/identity.h"
 #include "store/events/page.h"
 #include "store/node/forward_msg.h"
-#include "store/node/task_msg.h"
+#include "store/node/status_msg.h"
 #include "tests/unit/fixture_store.h"
 
 static struct task
@@ -58,14 +58,12 @@ a_task_arrives_as_it_was_sent(void **state)
 	buf_fini(&b);
 }
 
-/* Each has a number of its own where others have the time. */
 static void
 answers_and_replays_arrive_as_they_were_sent(void **state)
 {
 	struct task sent[] = {
 	    {.kind = TASK_ANSWER, .answer = TASK_LATER, .after_ms = 7000},
 	    {.kind = TASK_REPLAY, .stay = 3}, {.kind = TASK_DISCARD, .stay = 4},
-	    {.kind = TASK_ANSWER, .answer = TASK_LEAVE, .due = 5},
 	    {.kind = TASK_TAKE, .passed_from = 6, .passed_to = 9}};
 	struct forward_request *f;
 	const struct task *got;
@@ -83,10 +81,7 @@ answers_and_replays_arrive_as_they_were_sent(void **state)
 		assert_int_equal(got->stay, sent[i].stay);
 		assert_int_equal(got->passed_from, sent[i].passed_from);
 		assert_int_equal(got->passed_to, sent[i].passed_to);
-		if (got->kind == TASK_ANSWER) {
-			assert_int_equal(got->after_ms, sent[i].after_ms);
-			assert_int_equal(got->due, sent[i].due);
-		}
+		assert_int_equal(got->after_ms, sent[i].after_ms);
 		forward_request_free(&f);
 		buf_fini(&b);
 	}
@@ -128,47 +123,45 @@ a_task_that_was_cut_short_is_refused(void **state)
 	buf_fini(&b);
 }
 
-/* For ever is another number on the way. */
 static void
-who_wants_more_is_told_when_messages_are_due_and_their_retries(void **state)
+a_consumer_arrives_with_its_answers(void **state)
 {
-	const int64_t due[] = {INT64_C(1790000000000), INT64_MAX};
-	size_t i;
+	struct task t = {.kind = TASK_TAKE,
+	    .consumer = {.profile = {.token = 5, .name = "billing 1"},
+		.seat = 3,
+		.sequence = 9,
+		.received = 7}};
+	struct buf list = {0}, b = {0};
+	struct forward_request *f;
+	struct task_consumer *got;
+	struct verdict v = {
+	    TASK_PARK, fixture_id('a'), 12, slice_str("declined")};
 
 	(void)state;
-	for (i = 0; i < COUNT(due); i++) {
-		struct task sent = {.kind = TASK_TAKE,
-		    .page = page_new(),
-		    .wants_more = true,
-		    .due = due[i],
-		    .mark = 0xfeed};
-		struct task got = {
-		    .kind = TASK_TAKE, .page = page_new(), .wants_more = true};
-		struct buf b = {0};
-		enum err came;
-
-		fixture_add_entry(sent.page, LINK_RESOLVED);
-		page_entry(sent.page, 0)->retries = 2;
-		forward_msg_encode_answer(
-		    &b, &(struct change){.tasks = &sent}, ERR_OK);
-		assert_int_equal(forward_msg_decode_answer(buf_slice(&b),
-				     &(struct change){.tasks = &got}, &came),
-		    ERR_OK);
-		buf_fini(&b);
-		assert_int_equal(got.due, due[i]);
-		assert_int_equal(got.mark, 0xfeed);
-		assert_int_equal(page_entry(got.page, 0)->retries, 2);
-		assert_int_equal(page_entry(got.page, 0)->link, LINK_RESOLVED);
-		page_free(&sent.page);
-		page_free(&got.page);
-	}
+	verdict_add(&list, &v);
+	t.consumer.answers = buf_slice(&list);
+	forward_msg_encode(&b, &(struct change){.tasks = &t});
+	assert_int_equal(forward_msg_decode(&f, buf_slice(&b)), ERR_OK);
+	got = &f->change.tasks->consumer;
+	assert_string_equal(got->profile.name, "billing 1");
+	assert_int_equal(got->profile.token, 5);
+	assert_int_equal(got->seat, 3);
+	assert_int_equal(got->sequence, 9);
+	assert_int_equal(got->received, 7);
+	v = (struct verdict){.place = 0};
+	assert_true(verdict_next(&got->answers, &v));
+	assert_int_equal(v.place, 12);
+	assert_true(slice_is(v.reason, "declined"));
+	forward_request_free(&f);
+	buf_fini(&list);
+	buf_fini(&b);
 }
 
 static void
 messages_arrive_as_they_were_sent(void **state)
 {
 	struct task sent = {
-	    .kind = TASK_TAKE, .page = page_new(), .next_ms = 99, .acked = 7};
+	    .kind = TASK_TAKE, .page = page_new(), .wait_ms = 99, .acked = 7};
 	struct task got = {.kind = TASK_TAKE, .page = page_new()};
 	const struct change answered = {.tasks = &sent},
 			    asked = {.tasks = &got};
@@ -180,16 +173,18 @@ messages_arrive_as_they_were_sent(void **state)
 	fixture_add_entry(sent.page, LINK_NONE);
 	fixture_add_entry(sent.page, LINK_RESOLVED);
 	fixture_add_entry(sent.page, LINK_BROKEN);
+	page_entry(sent.page, 0)->retries = 200;
 	forward_msg_encode_answer(&b, &answered, ERR_OK);
 	assert_int_equal(
 	    forward_msg_decode_answer(buf_slice(&b), &asked, &came), ERR_OK);
 	buf_fini(&b); /* the page has memory of its own */
 	assert_int_equal(came, ERR_OK);
-	assert_int_equal(got.next_ms, 99);
+	assert_int_equal(got.wait_ms, 99);
 	assert_int_equal(got.acked, 7);
 	assert_int_equal(page_count(got.page), 3);
 	e = page_entry(got.page, 0);
 	assert_true(slice_is(e->stream, "s"));
+	assert_int_equal(e->retries, 200);
 	assert_int_equal(e->event.number, 5);
 	assert_int_equal(e->event.position, 77);
 	assert_int_equal(e->event.created, 123456);
@@ -273,17 +268,16 @@ the_status_of_groups_arrives_as_it_was_sent(void **state)
 	struct buf b = {0};
 
 	(void)state;
-	task_msg_begin_status(&b);
-	task_msg_add_status(&b, &s);
-	task_msg_add_status(&b, &s);
-	assert_int_equal(task_msg_read_status(buf_slice(&b), &q), ERR_OK);
+	status_msg_begin(&b);
+	status_msg_add(&b, &s);
+	status_msg_add(&b, &s);
+	assert_int_equal(status_msg_read(buf_slice(&b), &q), ERR_OK);
 	assert_int_equal(told.begun, 1);
 	assert_int_equal(told.n, 2);
 	assert_int_equal(told.behind, 12);
-	assert_int_equal(
-	    task_msg_read_status(slice(b.p, b.n - 1), &q), ERR_CORRUPT);
-	task_msg_refuse_status(&b, ERR_DENIED);
-	assert_int_equal(task_msg_read_status(buf_slice(&b), &q), ERR_DENIED);
+	assert_int_equal(status_msg_read(slice(b.p, b.n - 1), &q), ERR_CORRUPT);
+	status_msg_refuse(&b, ERR_DENIED);
+	assert_int_equal(status_msg_read(buf_slice(&b), &q), ERR_DENIED);
 	buf_fini(&b);
 }
 
@@ -296,8 +290,7 @@ main(void)
 	    cmocka_unit_test(no_places_are_passed_over_below_the_first),
 	    cmocka_unit_test(a_task_that_was_cut_short_is_refused),
 	    cmocka_unit_test(messages_arrive_as_they_were_sent),
-	    cmocka_unit_test(
-		who_wants_more_is_told_when_messages_are_due_and_their_retries),
+	    cmocka_unit_test(a_consumer_arrives_with_its_answers),
 	    cmocka_unit_test(an_answer_that_was_cut_short_is_refused),
 	    cmocka_unit_test(the_status_of_groups_arrives_as_it_was_sent),
 	};

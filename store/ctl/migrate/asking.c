@@ -230,7 +230,7 @@ ctl_asking_projections(struct ctl_http *h)
 static json_t *
 make_config(const Pb__GroupInfo *g)
 {
-	const int64_t numbers[SUBSCRIPTION_SETTINGS] = {
+	const int64_t numbers[SUBSCRIPTION_FIRST_OWN] = {
 	    [SUBSCRIPTION_RESOLVES_LINKS] = g->resolve_links,
 	    [SUBSCRIPTION_START] = strtoll(g->start, NULL, 10),
 	    [SUBSCRIPTION_TIMEOUT] = g->timeout_ms,
@@ -248,7 +248,7 @@ make_config(const Pb__GroupInfo *g)
 	const struct subscription_member *m;
 	enum subscription_setting i;
 
-	for (i = 0; i < SUBSCRIPTION_SETTINGS; i++) {
+	for (i = 0; i < SUBSCRIPTION_FIRST_OWN; i++) {
 		m = subscription_member(i);
 		json_object_set_new(config, m->name,
 		    m->is_flag ? json_boolean(numbers[i] != 0)

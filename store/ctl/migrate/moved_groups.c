@@ -240,7 +240,8 @@ make_group(struct group *g)
 	    .stream = slice_str(g->stream),
 	    .name = slice_str(g->name),
 	    .who = identity_server(),
-	    .settings = g->settings};
+	    .settings = g->settings,
+	    .has_progress = true};
 	int64_t start = g->settings.numbers[SUBSCRIPTION_START];
 	enum err e = submit_change(
 	    g->groups->readers->store, &(struct change){.tasks = &t});

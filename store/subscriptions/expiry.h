@@ -1,0 +1,23 @@
+/*
+ * expiry - taking messages back from consumers that are too slow, or gone.
+ */
+#ifndef STORE_SUBSCRIPTIONS_EXPIRY_H
+#define STORE_SUBSCRIPTIONS_EXPIRY_H
+
+#include <stdbool.h>
+
+#include "store/base/err.h"
+
+struct handling;
+struct seat;
+
+/* Whether a message or a reservation may have timed out.  Needs no origin. */
+bool expiry_is_due(const struct handling *);
+
+/* If so, retry or park those messages, and cancel those reservations. */
+enum err expiry_run(struct handling *);
+
+/* Take back all that a consumer has.  It becomes the task's seat. */
+enum err expiry_take_back(struct handling *, struct seat *, bool is_a_try);
+
+#endif

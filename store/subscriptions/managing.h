@@ -1,0 +1,26 @@
+/*
+ * managing - creating, changing, pausing and deleting a group.
+ *
+ * The caller has checked that a manager asks.  task.h has the outcomes.
+ */
+#ifndef STORE_SUBSCRIPTIONS_MANAGING_H
+#define STORE_SUBSCRIPTIONS_MANAGING_H
+
+#include "store/base/err.h"
+
+struct handling;
+
+/* Of the group, only the key is set. */
+enum err managing_make(struct handling *);
+
+/*
+ * Both drop the consumers.  A new start counts only while the group has made no
+ * progress; otherwise the settings keep the old one.
+ */
+enum err managing_change(struct handling *);
+enum err managing_delete(struct handling *);
+
+/* TASK_PAUSE, TASK_RESUME. */
+enum err managing_pause(struct handling *);
+
+#endif

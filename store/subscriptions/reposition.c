@@ -1,0 +1,116 @@
+#include "config.h"
+
+#include "store/events/page.h"
+#include "store/streams/append.h"
+#include "store/streams/index_merge.h"
+#include "store/subscriptions/checkpoint.h"
+#include "store/subscriptions/handling.h"
+#include "store/subscriptions/reposition.h"
+
+static bool
+is_before(const struct event *ev, const struct reposition *to)
+{
+	return (to->kind == REPOSITION_TIME
+		       ? ev->created
+		       : (int64_t)ev->position) < to->value;
+}
+
+/* A binary search.  Events that the stream hides count as earlier. */
+static enum err
+search_stream(struct handling *h, int64_t *low)
+{
+	int64_t high = origin_end(&h->origin);
+	struct page *pg = page_new();
+	struct origin_walk w;
+	enum err e = ERR_OK;
+
+	for (*low = 0; e == ERR_OK && *low < high;) {
+		w = (struct origin_walk){
+		    .from = *low + (high - *low) / 2, .n = 1};
+		page_reset(pg);
+		e = origin_read(&h->origin, &w, pg);
+		if (page_count(pg) == 0 ||
+		    is_before(&page_entry(pg, 0)->event, &h->task->to))
+			*low = w.from + 1;
+		else
+			high = w.from;
+	}
+	page_free(&pg);
+	return e;
+}
+
+static enum err
+find_event(struct handling *h, int64_t *place)
+{
+	const struct reposition *to = &h->task->to;
+	uint64_t position = (uint64_t)to->value;
+	struct index_key key;
+	enum err e = ERR_OK;
+
+	if (h->origin.source.is_own)
+		return search_stream(h, place);
+	if (to->kind == REPOSITION_TIME)
+		e = source_since(h->tx, to->value, &position);
+	*place = (int64_t)position;
+	if (e != ERR_OK || h->origin.source.is_all)
+		return e;
+	index_key_make(&key, &h->origin.source.index);
+	return index_merge_find(h->tx, &key, position, place);
+}
+
+static enum err
+find_place(struct handling *h, int64_t *place)
+{
+	const struct reposition *to = &h->task->to;
+	uint64_t end = (uint64_t)h->batch->now;
+	enum err e;
+
+	*place =
+	    to->kind == REPOSITION_END ? origin_end(&h->origin) : to->value;
+	if (to->kind == REPOSITION_END || to->kind == REPOSITION_PLACE)
+		return *place > origin_end(&h->origin) ? ERR_GROUP_SETTINGS
+						       : ERR_OK;
+	if (to->kind == REPOSITION_POSITION &&
+	    (e = stream_end(h->tx, &end)) != ERR_OK)
+		return e;
+	return (uint64_t)to->value > end ? ERR_GROUP_SETTINGS
+					 : find_event(h, place);
+}
+
+/* A handling_visit_f. */
+static enum err
+forget(struct handling *h, struct message *m, bool *stays)
+{
+	handling_release(h, m);
+	*stays = false;
+	return ERR_OK;
+}
+
+enum err
+reposition_at(struct handling *h, int64_t place)
+{
+	struct subscription *s = &h->sub;
+
+	if (s->next > s->rewound && s->delivered > 0)
+		s->rewound = s->next;
+	s->next = s->checkpoint = place;
+	s->look = s->finished = 0;
+	s->pin_epoch++;
+	h->is_changed = h->task->wakes = true;
+	return handling_visit(h, forget, UINT64_MAX);
+}
+
+enum err
+reposition_run(struct handling *h)
+{
+	int64_t place;
+	enum err e = find_place(h, &place);
+
+	if (e != ERR_OK || (e = reposition_at(h, place)) != ERR_OK)
+		return e;
+	if (place < h->sub.start)
+		h->sub.start = place;
+	h->sub.has_progress = true;
+	h->sub.checkpoint = 0;
+	return place > 0 ? checkpoint_write(h) : checkpoint_delete(h);
+}
