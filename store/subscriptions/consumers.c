@@ -212,7 +212,8 @@ take_seated(struct handling *h)
 	    h->sub.settings.numbers[SUBSCRIPTION_STATISTICS] != 0;
 	if (c->profile.has_timings)
 		h->consumer.profile = c->profile;
-	else if (!h->is_changed && h->consumer.scan_from - scan_from < LITTLE)
+	else if (!h->is_changed && h->consumer.scan_from >= scan_from &&
+		 h->consumer.scan_from < scan_from + LITTLE)
 		return ERR_OK;
 	return tbl_consumers_put(h->tx, &h->key, c->seat, &h->consumer);
 }

@@ -266,19 +266,29 @@ is_available(const struct taking *t, const struct message *m)
 	if (m->state != MESSAGE_WAITS || m->due > t->h->now ||
 	    (m->holder != 0 && m->holder != t->holder))
 		return false;
+	if ((t->h->seat == NULL || m->is_restricted) &&
+	    source_set_has(&t->closed, m->source))
+		return false;
 	return !is_full(t) && !is_held(t, m->source);
 }
 
-/* Whether a message stays as it is. */
+/*
+ * Whether a message stays as it is.  Those pinned to others matter only if they
+ * hold back a restricted one, so only a scan from the start notes them.
+ */
 static bool
 is_left(struct taking *t, const struct message *m)
 {
-	bool is_closed = (t->h->seat == NULL || m->is_restricted) &&
-			 source_set_has(&t->closed, m->source);
+	bool is_partial = t->h->consumer.scan_from > 0;
 
-	if (find_other_owner(t, m) == 0 && !is_closed && is_available(t, m) &&
-	    !is_for_later(t, m))
+	if (find_other_owner(t, m) != 0) {
+		if (is_partial)
+			return true;
+	} else if (m->is_restricted && is_partial) {
+		expect_soon(t);
+	} else if (is_available(t, m) && !is_for_later(t, m)) {
 		return false;
+	}
 	leave_to_others(t, m);
 	return true;
 }
@@ -471,15 +481,18 @@ take_entry(struct taking *t, struct entry *entry, struct message *m)
 
 /*
  * All events of a plain stream have the same order key, so there is no point in
- * reading past one that is held back.
+ * reading past one that is held back, or another consumer's.
  */
 static bool
-blocks_stream(struct taking *t, const struct entry *entry, uint64_t order_key)
+blocks_stream(
+    struct taking *t, const struct entry *entry, const struct message *m)
 {
 	const struct origin *o = &t->h->origin;
 
-	return is_held(t, order_key) && !origin_may_lead_on(o) &&
-	       !o->by_correlation && order_key == origin_number(entry);
+	if (!t->is_pinned || origin_may_lead_on(o) || o->by_correlation)
+		return false;
+	return (is_held(t, m->source) || find_other_owner(t, m) != 0) &&
+	       m->source == origin_number(entry);
 }
 
 /*
@@ -501,7 +514,7 @@ take_entries(struct taking *t, size_t from)
 		    .state = MESSAGE_WAITS,
 		    .source = origin_order_key(o, entry),
 		    .id = origin_id(o, entry)};
-		if ((t->is_blocked = blocks_stream(t, entry, m.source)))
+		if ((t->is_blocked = blocks_stream(t, entry, &m)))
 			break;
 		if ((e = take_entry(t, entry, &m)) != ERR_OK)
 			return e;

@@ -103,9 +103,11 @@ struct task {
 	size_t known;    /* ids that messages were answered for by */
 	int64_t wait_ms; /* TASK_TAKE: until time alone may bring a message;
 			    INT64_MAX: for ever */
-	int64_t parked;  /* TASK_REPLAY: number behind the last event that is
-			    to be replayed; 0 before the first time.  Given for
-			    TASK_REPLAY_ONE, TASK_DISCARD_ONE: that of the one */
+	/*
+	 * TASK_REPLAY: the number behind the last event to replay, or 0 at
+	 * first.  Given for TASK_REPLAY_ONE, TASK_DISCARD_ONE: that of the one.
+	 */
+	int64_t parked;
 	/*
 	 * TASK_REPLAY: there are more, so ask again.  TASK_TAKE: there may be;
 	 * if there was none, behind much that the group's filter leaves out.

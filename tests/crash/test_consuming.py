@@ -18,7 +18,7 @@ import pytest
 import consumers
 from clients import Client, Load
 from consumers import CATEGORY, STREAM, TIMEOUT_SECONDS, Answer, Reading
-from events import fill
+from events import fill, started
 from fault import Fault, started_with
 from group_calls import GroupClient
 from groups import info, make, take
@@ -150,6 +150,35 @@ def test_a_worker_that_stops_leaves_messages_to_the_next(parts):
         assert caught.value.code() == grpc.StatusCode.UNAVAILABLE
     assert take(parts, STREAM.source, headers={"ES-LongPoll": "20"}) \
         == [ids[0], ids[2]]
+
+
+def test_the_messages_of_a_worker_that_dies_are_free_and_lose_no_try(parts):
+    parts.start()
+    ids = fill(parts, STREAM.source, 3)
+    make(parts, STREAM.source, messageTimeoutMilliseconds=0, maxRetryCount=0)
+    with GroupClient(f"{parts.host}:{parts.port}") as client, \
+            client.consume(STREAM.source) as consumer:
+        consumer.take(3)
+        for pid in parts.worker_pids():
+            os.kill(pid, signal.SIGKILL)
+        with pytest.raises(grpc.RpcError):
+            consumer.take()
+    wait_until(parts.answers, START_SECONDS, "a worker is back")
+    assert take(parts, STREAM.source, headers={"ES-LongPoll": "20"}) == ids
+    assert info(parts, STREAM.source)["connections"] == []
+
+
+def test_a_node_that_is_stopped_costs_its_consumers_no_try(tmp_path):
+    node = Node(tmp_path / "node")
+    with GroupClient(f"{node.host}:{node.port}") as client:
+        with started(node):
+            ids = fill(node, STREAM.source, 3)
+            make(node, STREAM.source, messageTimeoutMilliseconds=0, maxRetryCount=0)
+            consumer = client.consume(STREAM.source)
+            consumer.take(3)
+        consumer.leave()
+    with started(node):
+        assert take(node, STREAM.source, headers={"ES-LongPoll": "20"}) == ids
 
 
 def consume_all(node, record):

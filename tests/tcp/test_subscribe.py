@@ -151,6 +151,18 @@ def test_a_group_from_now_on_has_only_new_events(connection, name):
     assert messages(connection, consumer, 1)[0].event.event.data == b"1"
 
 
+def test_consumers_take_turns_and_are_listed(node, connection, name):
+    connection.group(tcp.CREATE_GROUP, name, strategy=b"RoundRobin")
+    with tcp.Connection(node.tcp_port) as other:
+        consumers = [(each, joined(each, name)) for each in (connection, other)]
+        with tcp.Connection(node.tcp_port) as writer:
+            writer.append(name, *numbered(4))
+        assert [data_of(m.event for m in messages(*each, 2)) for each in consumers] == [
+            [b"0", b"2"], [b"1", b"3"]]
+        assert [(each["protocol"], each["inFlightMessages"])
+                for each in groups.info(node, name)["connections"]] == [("tcp", 2)] * 2
+
+
 def test_a_nak_retries_parks_or_skips(node, connection, name):
     connection.append(name, *numbered(3))
     connection.group(tcp.CREATE_GROUP, name)

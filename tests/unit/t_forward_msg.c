@@ -271,7 +271,8 @@ only_known_outcomes_are_read(void **state)
 	    ERR_WRONG_VERSION, ERR_DELETED, ERR_TOO_LARGE, ERR_INVALID,
 	    ERR_BUSY, ERR_UNAVAILABLE, ERR_DISK_FULL, ERR_NO_MEMORY, ERR_IO,
 	    ERR_CORRUPT, ERR_NOT_MASTER, ERR_NO_MASTER, ERR_NOT_ACKED,
-	    ERR_BEHIND, ERR_NO_EVENT, ERR_TAKEN};
+	    ERR_BEHIND, ERR_NO_EVENT, ERR_TAKEN, ERR_GROUP_FULL,
+	    ERR_GROUP_SETTINGS};
 	const struct change c = {.appends = &(struct append){0}};
 	struct buf b = {0};
 	enum err e;
