@@ -256,6 +256,45 @@ confirm(struct consumer *c, struct request *r)
 	c->is_confirmed = true;
 }
 
+static size_t
+count_rejections(struct slice answers)
+{
+	struct verdict v;
+	size_t n = 0;
+
+	while (verdict_next(&answers, &v))
+		n += v.what == TASK_RETRY;
+	return n;
+}
+
+/*
+ * A page has its retries first.  If they are those of these answers, give it
+ * the order that it would have had if each answer had been committed by itself.
+ */
+static void
+order_as_answered(struct page *pg, struct slice answers)
+{
+	size_t at, i, retries = 0, n = page_count(pg);
+	struct entry fresh;
+	struct verdict v;
+
+	while (retries < n && page_entry(pg, retries)->retries > 0)
+		retries++;
+	if (retries == 0 || page_entry(pg, 0)->order_key != 0 ||
+	    retries != count_rejections(answers))
+		return;
+	for (at = 0; at + retries < n && verdict_next(&answers, &v); at++) {
+		if (v.what == TASK_RETRY) {
+			retries--;
+			continue;
+		}
+		fresh = *page_entry(pg, at + retries);
+		for (i = at + retries; i > at; i--)
+			*page_entry(pg, i) = *page_entry(pg, i - 1);
+		*page_entry(pg, at) = fresh;
+	}
+}
+
 static void
 print_messages(struct consumer *c, struct request *r)
 {
@@ -338,6 +377,7 @@ take_messages(struct consumer *c, struct request *r)
 	c->member.sequence = t.consumer.sequence;
 	if (e != ERR_OK)
 		return e;
+	order_as_answered(t.page, buf_slice(&c->answers));
 	note_result(c, r, &t);
 	print_messages(c, r);
 	return c->member.state == CONSUMER_DROPPED ? ERR_GROUP_CHANGED : ERR_OK;

@@ -6,13 +6,30 @@
 #define CLOCKS_DIFFER_MS 2000
 
 /*
+ * KurrentDB checks timeouts only this often, and its Python client relies on
+ * that: it holds acknowledgements back for 200 ms, whatever the timeout.
+ */
+#define KURRENTDB_TICK_MS 1000
+
+int64_t
+expiry_timeout(const struct handling *h)
+{
+	const int64_t *n = h->sub.settings.numbers,
+		      ms = n[SUBSCRIPTION_TIMEOUT];
+
+	if (n[SUBSCRIPTION_AS_KURRENTDB] && ms > 0 && ms < KURRENTDB_TICK_MS)
+		return KURRENTDB_TICK_MS;
+	return ms;
+}
+
+/*
  * A time that is too far ahead was set before a clock jumped.  Those of nodes
  * differ a little, and who waited for the writer knows an earlier time.
  */
 static bool
 has_timed_out(const struct handling *h, int64_t due)
 {
-	int64_t timeout = h->sub.settings.numbers[SUBSCRIPTION_TIMEOUT];
+	int64_t timeout = expiry_timeout(h);
 
 	return timeout > 0 &&
 	       (due <= h->now || due - h->now > timeout + CLOCKS_DIFFER_MS);
@@ -40,7 +57,7 @@ expire(struct handling *h, struct message *m, bool *stays)
 			seat->out++;
 		if (has_timed_out(h, m->due))
 			return handling_give_back(h, m, stays);
-		if (h->sub.settings.numbers[SUBSCRIPTION_TIMEOUT] > 0)
+		if (expiry_timeout(h) > 0)
 			handling_expire_at(h, m->due);
 	} else if (seat != NULL) {
 		seat->reserved++;

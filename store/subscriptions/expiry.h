@@ -5,11 +5,15 @@
 #define STORE_SUBSCRIPTIONS_EXPIRY_H
 
 #include <stdbool.h>
+#include <stdint.h>
 
 #include "store/base/err.h"
 
 struct handling;
 struct seat;
+
+/* How long a consumer has for a message, in ms.  0: for ever. */
+int64_t expiry_timeout(const struct handling *);
 
 /* Whether a message or a reservation may have timed out.  Needs no origin. */
 bool expiry_is_due(const struct handling *);

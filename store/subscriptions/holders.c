@@ -6,6 +6,7 @@
 #include "store/base/identity.h"
 #include "store/events/page.h"
 #include "store/streams/access.h"
+#include "store/subscriptions/expiry.h"
 #include "store/subscriptions/handling.h"
 #include "store/subscriptions/holders.h"
 
@@ -152,8 +153,7 @@ add_message(struct listing *l, const struct message *m)
 	out->retries = m->retries;
 	out->id = origin_gives_ids(o) ? origin_given_id(o, m->place) : m->id;
 	if (m->due != INT64_MAX)
-		out->since =
-		    m->due - l->h->sub.settings.numbers[SUBSCRIPTION_TIMEOUT];
+		out->since = m->due - expiry_timeout(l->h);
 	return l->may_consume ? describe_event(l, out) : ERR_OK;
 }
 

@@ -102,7 +102,7 @@ static void
 hand_out(struct taking *t, struct message *m, struct entry *entry)
 {
 	struct handling *h = t->h;
-	int64_t timeout = h->sub.settings.numbers[SUBSCRIPTION_TIMEOUT];
+	int64_t timeout = expiry_timeout(h);
 
 	handling_release(h, m);
 	m->state = MESSAGE_OUT;
@@ -134,8 +134,7 @@ leave_to_others(struct taking *t, const struct message *m)
 	    !(is_out && h->origin.by_correlation && h->seat != NULL &&
 		m->holder == t->holder && m->retries == 0))
 		source_set_add(&t->held, m->source);
-	if (is_out ? h->sub.settings.numbers[SUBSCRIPTION_TIMEOUT] > 0
-		   : m->holder == 0)
+	if (is_out ? expiry_timeout(h) > 0 : m->holder == 0)
 		expect_at(t, m->due);
 }
 

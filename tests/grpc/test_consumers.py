@@ -126,6 +126,17 @@ def test_refused_messages(node, client, stream, action, comes_again, parked):
         await_info(node, stream, parkedMessageCount=parked)
 
 
+def test_the_order_does_not_depend_on_which_answers_share_a_commit(node, client, stream):
+    fill(node, stream, 60)
+    make(node, stream, messageTimeoutMilliseconds=0)
+    with client.consume(stream, buffer=40) as consumer:
+        got = consumer.take(40)
+        for done, failed in zip(got[::2], got[1::2]):
+            consumer.ack(done)
+            consumer.nack("RETRY", failed)
+        assert numbers(consumer.take(40)) == [n for i in range(20) for n in (40 + i, 2 * i + 1)]
+
+
 def test_a_message_that_is_out_too_long_comes_again(node, client, stream):
     fill(node, stream, 1)
     make(node, stream, messageTimeoutMilliseconds=300, maxRetryCount=2)

@@ -49,7 +49,7 @@ def test_a_group_goes_back_and_forth(node, stream, kind):
     source = {"stream": stream, "index": category(stream), "all": "$all"}[kind]
     make(node, source, **{"filter": {"stream": stream}} if kind == "all" else {})
     targets = [({"position": events[3]["position"]}, 3), ({"to": "start"}, 0),
-               ({"position": events[3]["position"] + 1}, 4), ({"time": events[1]["created"]}, 1),
+               ({"position": events[3]["position"] + 1}, 4), ({"time": events[1]["updated"]}, 1),
                ({"position": "C:{0}/P:{0}".format(events[2]["position"] + 1)}, 2),
                ({"to": "end"}, 5)] + [({"number": 2}, 2)] * (kind != "all")
     try:

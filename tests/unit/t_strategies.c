@@ -213,6 +213,20 @@ a_retry_stops_the_flow_of_its_correlation(void **state)
 }
 
 static void
+by_kurrentdbs_rules_a_timeout_is_at_least_a_second(void **state)
+{
+	struct fixture *f = begin(state,
+	    "{\"messageTimeoutMilliseconds\": 100, \"kurrentdbRules\": true}");
+	struct task_consumer c = join(f, 1);
+
+	take(f, &c);
+	at(f, 999);
+	assert_string_equal(take(f, &c), "");
+	at(f, 1000);
+	assert_string_equal(take(f, &c), "a");
+}
+
+static void
 a_rate_forgets_what_is_older_than_two_windows(void **state)
 {
 	struct rate r = {0};
@@ -243,6 +257,7 @@ main(void)
 	    IN_STORE(an_evicted_consumer_cannot_act_for_the_next_in_its_seat),
 	    IN_STORE(the_back_off_doubles_up_to_its_limit_and_keeps_the_order),
 	    IN_STORE(a_retry_stops_the_flow_of_its_correlation),
+	    IN_STORE(by_kurrentdbs_rules_a_timeout_is_at_least_a_second),
 	    cmocka_unit_test(a_rate_forgets_what_is_older_than_two_windows),
 	};
 
