@@ -172,7 +172,12 @@ leave_group(struct consumer *c)
 {
 	struct task t = make_task(c, c->is_cut_off ? TASK_EVICT : TASK_LEAVE);
 	const struct change change = {.tasks = &t};
+	struct role_view role;
 
+	role_look(store_role(c->server->store), &role);
+	if (c->nanswers == 0 &&
+	    (role.kind == ROLE_NONE || !store_is_open(c->server->store)))
+		return;
 	if (submit_change(c->server->store, &change) != ERR_DENIED)
 		return;
 	t.who = identity_server();

@@ -182,7 +182,7 @@ worth_splitting(enum err e)
 {
 	return e == ERR_NO_MEMORY || e == ERR_CORRUPT || e == ERR_BUSY ||
 	       e == ERR_IO || e == ERR_DISK_FULL || e == ERR_TAKEN ||
-	       e == ERR_TOO_LARGE;
+	       e == ERR_TOO_LARGE || e == ERR_TOO_COMPLEX;
 }
 
 /* Streams whose readers are to be woken, as many at a time. */

@@ -15,14 +15,6 @@
 /* A scan_from that has moved less than this is not worth a commit. */
 #define LITTLE 1024
 
-/* Pinned streams may have moved, and messages may be free. */
-static void
-note_new_roster(struct handling *h)
-{
-	h->sub.pin_epoch++;
-	h->is_changed = h->task->wakes = true;
-}
-
 static enum err
 remove_seat(struct handling *h, struct seat *seat, bool is_a_try)
 {
@@ -38,7 +30,7 @@ remove_seat(struct handling *h, struct seat *seat, bool is_a_try)
 	memmove(seat, seat + 1, (--r->n - i) * sizeof(*seat));
 	r->turn -= r->turn > i;
 	strategy_unpin(h, number);
-	note_new_roster(h);
+	h->is_changed = true;
 	return tbl_consumers_put(h->tx, &h->key, number, NULL);
 }
 
@@ -72,7 +64,7 @@ add_seat(struct handling *h)
 	r->seats = seats;
 	seats[r->n++] = (struct seat){.number = c->seat, .buffer = c->buffer};
 	strategy_share_pins(h, c->seat);
-	note_new_roster(h);
+	h->is_changed = true;
 	return tbl_consumers_put(h->tx, &h->key, c->seat, &record);
 }
 
@@ -271,6 +263,6 @@ consumers_drop(struct handling *h)
 {
 	while (h->roster.n > 0)
 		handling_wake(h, &h->roster.seats[--h->roster.n]);
-	note_new_roster(h);
+	h->is_changed = true;
 	return tbl_consumers_clear(h->tx, &h->key);
 }

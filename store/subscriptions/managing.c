@@ -228,10 +228,22 @@ managing_delete(struct handling *h)
 	return handling_delete_stream(h, task_parked_stream(h->task));
 }
 
+/* A handling_visit_f. */
+static enum err
+cancel_reservation(struct handling *h, struct message *m, bool *stays)
+{
+	*stays = true;
+	if (m->state == MESSAGE_WAITS && m->holder != 0)
+		handling_postpone(h, m, 0);
+	return ERR_OK;
+}
+
+/* Nobody can collect a reservation meanwhile, and would seem to have stalled.
+ */
 enum err
 managing_pause(struct handling *h)
 {
 	h->sub.is_paused = h->task->kind == TASK_PAUSE;
 	h->is_changed = h->task->wakes = true;
-	return ERR_OK;
+	return handling_visit(h, cancel_reservation, handling_count_held(h));
 }

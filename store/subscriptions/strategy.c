@@ -123,6 +123,7 @@ strategy_share_pins(struct handling *h, uint32_t seat)
 	if (!subscription_settings_pin(&h->sub.settings))
 		return;
 	h->has_new_pins = true;
+	h->sub.pin_epoch++;
 	while ((s = measure_spread(h)).gap > 1 && s.fewest == seat) {
 		for (bucket = 0; get_pin(h, bucket) != s.most; bucket++)
 			continue;
@@ -135,6 +136,10 @@ strategy_unpin(struct handling *h, uint32_t seat)
 {
 	size_t bucket;
 
+	if (!subscription_settings_pin(&h->sub.settings))
+		return;
+	h->sub.pin_epoch++;
+	h->task->wakes = true;
 	for (bucket = 0; bucket < PIN_BUCKETS; bucket++)
 		if (get_pin(h, bucket) == seat)
 			set_pin(h, bucket, 0);

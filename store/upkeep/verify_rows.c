@@ -11,6 +11,7 @@
 #include "store/bdb/tbl_event_ids.h"
 #include "store/bdb/tbl_events.h"
 #include "store/bdb/tbl_streams.h"
+#include "store/bdb/tbl_consumers.h"
 #include "store/bdb/tbl_messages.h"
 #include "store/upkeep/verify_rows.h"
 
@@ -542,6 +543,21 @@ compare_group(struct verify *v, const struct subscription_key *k,
 		    quoted, sum->last, s->next);
 }
 
+/* ERR_CORRUPT: a row of the connected consumers is missing or malformed. */
+static enum err
+check_roster(struct txn *tx, const struct subscription_key *k)
+{
+	struct consumer_record unused;
+	struct roster r;
+	enum err e = tbl_roster_get(tx, k, &r);
+	size_t i;
+
+	for (i = 0; i < r.n && e == ERR_OK; i++)
+		e = tbl_consumers_get(tx, k, r.seats[i].number, &unused);
+	free(r.seats);
+	return e == ERR_NO_EVENT ? ERR_CORRUPT : e;
+}
+
 static enum err
 check_groups(struct txn *tx, void *arg)
 {
@@ -555,7 +571,8 @@ check_groups(struct txn *tx, void *arg)
 	while (
 	    (e = tbl_subscriptions_next(tx, slice("", 0), &k, &s)) == ERR_OK) {
 		verify_add(v, 1);
-		if ((e = add_up(tx, &k, &sum)) != ERR_OK)
+		if ((e = add_up(tx, &k, &sum)) != ERR_OK ||
+		    (s.has_roster && (e = check_roster(tx, &k)) != ERR_OK))
 			return e;
 		blocks += sum.blocks;
 		if (v->is_alone)

@@ -11,12 +11,13 @@ import time
 import grpc
 import pytest
 
-from events import ADMIN, event, fill, write
+from events import ADMIN, event, fill, started, write
 from faults import Nemesis
 from group_calls import GroupClient, numbers
-from groups import in_flight, info, make
-from node import START_SECONDS, wait_until
+from groups import answer_for, in_flight, info, make, take
+from node import START_SECONDS, Node, wait_until
 from recorder import Client, Load
+from releases import released
 from test_faults import SECONDS, SEED, await_agreement, tell
 
 KILLS = ["kill_agent", "kill_worker", "kill_gateway", "step_down", "kill_custodian"]
@@ -79,6 +80,23 @@ def test_standbys_get_nothing_until_the_first_consumers_node_is_lost(three, join
     assert (numbers(got), got[0].retries) == ([0, 1], 0)
     second.ack(*got)
     handle(second, other)
+
+
+def test_a_group_survives_going_back_to_the_last_release(tmp_path):
+    old, new = Node(tmp_path / "node", build=released("0.3")), Node(tmp_path / "node")
+    with started(new):
+        ids = fill(new, "work", 3)
+        make(new, "work", namedConsumerStrategy="PinnedByCorrelation",
+             messageTimeoutMilliseconds=600_000, retryDelayMilliseconds=5)
+        answer_for(new, "work", take(new, "work", 2, in_order=True)[:1])
+    with started(old):
+        assert take(old, "work") == ids[1:]
+        answer_for(old, "work", ids[1:2])
+    with started(new):
+        assert [each["messageId"] for each in in_flight(new, "work")["inFlight"]] == ids[2:]
+        config = info(new, "work")["config"]
+        assert (config["namedConsumerStrategy"], config["retryDelayMilliseconds"]) == (
+            "PinnedByCorrelation", 5)
 
 
 class Consumer(Client):

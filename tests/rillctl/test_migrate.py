@@ -445,7 +445,7 @@ def test_groups_go_on_where_they_stood(node, old):
 
 def test_groups_have_what_rill_has_of_their_settings(node, old):
     """Other versions, and clients, have taken more than it does."""
-    changed = {"namedConsumerStrategy": "PinnedByCorrelation",
+    changed = {"namedConsumerStrategy": "OfAPlugin",
                "maxRetryCount": -1, "bufferSize": 10, "readBatchSize": 10,
                "liveBufferSize": 0, "messageTimeoutMilliseconds": 700}
     for n, link in enumerate(["7@nowhere", "0@order-9", "1@order-9"]):

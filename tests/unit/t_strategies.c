@@ -127,6 +127,20 @@ a_consumer_that_never_collects_loses_its_reservations(void **state)
 }
 
 static void
+a_long_pause_does_not_promote_the_standby(void **state)
+{
+	struct fixture *f = begin(state, STRATEGY("DispatchToSingle"));
+	struct task_consumer first = join(f, 9), standby = join(f, 2);
+
+	take(f, &standby);
+	run(f, &(struct task){.kind = TASK_PAUSE});
+	at(f, 60000);
+	run(f, &(struct task){.kind = TASK_RESUME});
+	assert_string_equal(take(f, &standby), "");
+	assert_string_equal(take(f, &first), "abcdef");
+}
+
+static void
 a_delivery_that_was_lost_is_repeated_and_is_no_try(void **state)
 {
 	struct fixture *f = begin(state, "{\"maxRetryCount\": 0}");
@@ -251,6 +265,7 @@ main(void)
 	const struct CMUnitTest tests[] = {
 	    IN_STORE(turns_do_not_depend_on_who_comes_first),
 	    IN_STORE(a_consumer_that_never_collects_loses_its_reservations),
+	    IN_STORE(a_long_pause_does_not_promote_the_standby),
 	    IN_STORE(a_delivery_that_was_lost_is_repeated_and_is_no_try),
 	    IN_STORE(a_task_that_was_overtaken_does_nothing),
 	    IN_STORE(a_repeated_join_gets_the_same_seat),
