@@ -8,6 +8,7 @@
 #include "cluster-agent/archivist.h"
 #include "cluster-agent/cluster.h"
 #include "cluster-agent/commands.h"
+#include "cluster-agent/group_history.h"
 #include "cluster-agent/scavenger.h"
 #include "cluster-agent/supervisor.h"
 #include "store/base/clock.h"
@@ -20,6 +21,7 @@
 #define LOOK_MS     20   /* whether a client that holds something is there */
 #define STOP_MS     3000 /* how long a client waits for a pass to end */
 #define MAX_HOLDERS 4    /* of CONTROL_THREADS */
+#define PER_LINE    40   /* samples of a group that fit in CONTROL_MAX_LINE */
 
 /* False: there are members beside "command", and the client is told. */
 static bool
@@ -199,6 +201,48 @@ note_backup(struct control_client *cl, const json_t *request, void *arg)
 	control_result(cl, json_object());
 }
 
+/* As many of them as a line holds. */
+static json_t *
+pack_samples(const struct group_sample *s, size_t n)
+{
+	json_t *list = json_array();
+	size_t i;
+
+	for (i = 0; i < n && i < PER_LINE; i++)
+		json_array_append_new(list,
+		    json_pack("[I, I, I]", (json_int_t)(s[i].at_ms / 1000),
+			(json_int_t)s[i].delivered, (json_int_t)s[i].backlog));
+	return json_pack("{s:o}", "samples", list);
+}
+
+static void
+show_group_history(struct control_client *cl, const json_t *request, void *arg)
+{
+	struct group_sample samples[GROUP_HISTORY_SAMPLES];
+	const struct commands *c = arg;
+	const char *stream, *group;
+	json_int_t since_ms;
+	size_t i = 0, n;
+
+	if (json_object_size(request) != 4 ||
+	    json_unpack((json_t *)(uintptr_t)request, "{s:s, s:s, s:I}",
+		"stream", &stream, "group", &group, "sinceMs",
+		&since_ms) != 0) {
+		control_refuse(cl, ERR_INVALID,
+		    "This command takes \"stream\", \"group\" and "
+		    "\"sinceMs\".");
+		return;
+	}
+	n = group_history_read(
+	    c->group_history, slice_str(stream), slice_str(group), samples);
+	while (i < n && samples[i].at_ms < since_ms)
+		i++;
+	for (; i < n; i += PER_LINE)
+		control_progress(cl, pack_samples(samples + i, n - i));
+	control_result(cl,
+	    json_pack("{s:i}", "stepSeconds", GROUP_HISTORY_STEP_MS / 1000));
+}
+
 /* cluster_commands.h checks the arguments. */
 static void
 ask_cluster(struct control_client *cl, const json_t *request, void *arg)
@@ -321,6 +365,7 @@ const struct control_command commands_table[] = {
     {"backup", back_up},
     {"cluster", list_members},
     {"forget", ask_cluster},
+    {"group_history", show_group_history},
     {"hold", hold_back},
     {"note_backup", note_backup},
     {"ping", ping},

@@ -21,6 +21,10 @@
  *              stopped; without one, whichever ran.  Refused as "invalid": it
  *              is not running.
  *   scavenging what scavenger_status() says.
+ *   group_history  {"stepSeconds": N}.  Before that, the samples of the
+ *              request's "stream" and "group" from "sinceMs" (since 1970) on
+ *              come as progress, oldest first: {"samples": [[seconds since
+ *              1970, delivered, backlog], ...]}.
  *   cluster    {"members": [...]}: those of "nodes", the other members, and
  *              other nodes that are heard.  Each has "listen", "isSelf",
  *              "isMember" and "isVoter".  One that was heard also has "url",
@@ -59,6 +63,7 @@
 struct archivist;
 struct cluster;
 struct conf;
+struct group_history;
 struct keeper;
 struct scavenger;
 
@@ -69,6 +74,7 @@ struct commands {
 	const struct conf *conf;
 	struct keeper *keeper;
 	struct archivist *archivist;
+	struct group_history *group_history;
 	atomic_uint holders;
 };
 

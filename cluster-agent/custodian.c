@@ -13,6 +13,7 @@
 #include "cluster-agent/commands.h"
 #include "cluster-agent/control.h"
 #include "cluster-agent/custodian.h"
+#include "cluster-agent/group_history.h"
 #include "cluster-agent/master_file.h"
 #include "cluster-agent/raft_log.h"
 #include "cluster-agent/scavenger.h"
@@ -59,6 +60,7 @@ struct custodian {
 	struct archivist *archivist;
 	struct chronicler *chronicler; /* NULL: there is no history */
 	struct group_timer *group_timer;
+	struct group_history *group_history;
 	struct control *control;
 	struct commands commands;
 	struct tally *tally;
@@ -169,8 +171,10 @@ start_services(struct custodian *c)
 	    c->cluster == NULL ? NULL : cluster_store(c->cluster), c->keeper);
 	c->chronicler = chronicler_start(c->conf->data, c->tally, c->role);
 	c->group_timer = group_timer_start(store, c->conf->data, c->cluster);
+	c->group_history = group_history_start(store, GROUP_HISTORY_STEP_MS);
 	c->commands = (struct commands){.scavenger = c->scavenger,
 	    .archivist = c->archivist,
+	    .group_history = c->group_history,
 	    .keeper = c->keeper,
 	    .cluster = c->cluster,
 	    .conf = c->conf};
@@ -277,6 +281,7 @@ retire(struct custodian *c)
 	alarm(RETIRE_S);
 	cluster_hand_over(c->cluster);
 	control_stop(&c->control);
+	group_history_stop(&c->group_history);
 	scavenger_stop(&c->scavenger);
 	group_timer_stop(&c->group_timer);
 	store_close(&c->lone_store);

@@ -37,6 +37,17 @@ def test_a_replica_serves_groups_as_the_master_does(cluster, stream):
     assert take(replica, stream) == ids[4:]
 
 
+def test_a_replica_has_a_history_of_a_group(cluster, stream):
+    fill(cluster.master, stream, 5)
+    make(cluster.master, stream, messageTimeoutMilliseconds=0)
+    take(cluster.master, stream, 2)
+
+    def figures():
+        answer = cluster.followers[0].request("GET", group(stream, "history"))
+        return [sample[1:] for sample in answer.json()["samples"]]
+    wait_until(lambda: [2, 5] in figures(), 60, "the replica has a sample")
+
+
 def test_who_waits_at_a_replica_gets_what_is_given_back_elsewhere(cluster, stream):
     replica = cluster.followers[0]
     ids = fill(cluster.master, stream, 1)
