@@ -6,14 +6,14 @@ import { ADMIN, fill, fresh, http } from "./visit.mjs";
 const COMPETING = "application/vnd.eventstore.competingatom+json";
 
 /** What a worker is given: a link by its relation, for each message. */
-async function take(stream, group, count) {
+export async function take(stream, group, count) {
   const answer = await http("GET", `/subscriptions/${stream}/${group}/${count}`, { headers: { Accept: COMPETING } });
   assert.equal(answer.status, 200, await answer.clone().text());
   return (await answer.json()).entries.map((e) => Object.fromEntries(e.links.map((l) => [l.relation, new URL(l.uri).pathname])));
 }
 
 /** The value of a fact, once it is this one. */
-const says = (v, name, value) => v.page.waitForFunction(([title, text]) =>
+export const says = (v, name, value) => v.page.waitForFunction(([title, text]) =>
   [...document.querySelectorAll(".facts dt")].some((dt) => dt.textContent === title && dt.nextElementSibling.textContent === text), [name, value]);
 
 export const sharing = {

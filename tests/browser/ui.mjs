@@ -15,6 +15,7 @@ import { finding } from "./finding.mjs";
 import { permitting } from "./permitting.mjs";
 import { sharing } from "./sharing.mjs";
 import { staying } from "./staying.mjs";
+import { steering } from "./steering.mjs";
 import { tending } from "./tending.mjs";
 import { watching } from "./watching.mjs";
 import { ADMIN, MARKUP, PATIENCE_MS, Visit, WEB, base, fill, fresh, http, program, stream, write } from "./visit.mjs";
@@ -488,7 +489,7 @@ const scenarios = {
 };
 
 const dark = new Set(["a stream is read page by page"]);
-const all = { ...finding, ...watching, ...tending, ...permitting, ...staying, ...sharing, ...scenarios, ...computing };
+const all = { ...finding, ...watching, ...tending, ...permitting, ...staying, ...sharing, ...steering, ...scenarios, ...computing };
 
 async function run(browser, name, scenario) {
   const context = await browser.newContext({ viewport: { width: 1180, height: 780 }, colorScheme: dark.has(name) ? "dark" : "light" });

@@ -1,16 +1,13 @@
 // The node's figures as lines: they begin with what it remembers.
 
 import { h } from "./dom.js";
-import { graph } from "./graph.js";
+import { graph, number } from "./graph.js";
 import { mean, past, present, rate, size } from "./samples.js";
 import { bytes } from "./size.js";
 
 /** @typedef {import("./samples.js").Sample} Sample */
 
 const RANGES = [["600", "10 minutes"], ["3600", "hour"], ["86400", "24 hours"]];
-
-/** @param {number} value */
-const number = (value) => value.toLocaleString(undefined, { maximumFractionDigits: value < 10 ? 1 : 0 });
 
 /** @type {[string, string, (value: number) => string, (a: Sample, b: Sample) => number | null][]} */
 const GRAPHS = [
@@ -52,7 +49,7 @@ export function activity() {
 
   async function remember() {
     const now = samples.at(-1);
-    samples = await past(Number(range.value)).catch(() => []);
+    samples = await past(`/stats/history?seconds=${range.value}`).catch(() => []);
     if (now) samples.push(now);
     if (samples.length > 1) draw();
   }

@@ -3,6 +3,9 @@
 import { chart } from "./chart.js";
 import { fill, h } from "./dom.js";
 
+/** @param {number} value */
+export const number = (value) => value.toLocaleString(undefined, { maximumFractionDigits: value < 10 ? 1 : 0 });
+
 /**
  * @param {string} title
  * @param {(value: number) => string} say

@@ -1,39 +1,54 @@
-// One consumer group: its progress, its parked messages and its settings.
+// One consumer group: its progress, consumers, messages and settings.
 
 import { address } from "./address.js";
 import { command, isIn, json } from "./api.js";
+import { consumersCard, inFlightCard } from "./consumers.js";
 import { confirmed, field, fill, h, namesIn, notify, snippet, streamLink } from "./dom.js";
-import { backlog, groupPath, keepLooking, reason } from "./groups.js";
+import { backlog, groupPath, isPaused, keepLooking, reason } from "./groups.js";
 import { parkedCard } from "./parked.js";
+import { pauseButton, seekCard } from "./steering.js";
+import { trendCard } from "./trend.js";
 
 /**
  * @typedef {Record<string, any>} Settings
- * @typedef {import("./groups.js").Group & { config: Settings, readBufferCount: number }} Group
+ * @typedef {{ connections: import("./consumers.js").Connection[], oldestInFlight?: import("./consumers.js").Message }} Deliveries
+ * @typedef {import("./groups.js").Group & Deliveries & { config: Settings, readBufferCount: number }} Group
  * @typedef {{ key: string, title: string, hint: string, otherwise: string }} Field
  */
 
 /** @type {Field[]} */
 const NUMBERS = [
-  { key: "startFrom", title: "Start from", hint: "The number of the first event to deliver, or -1 for new events only.", otherwise: "0" },
+  { key: "startFrom", title: "Start from", hint: "The number of the first event to deliver, or -1 for new events only. A change has no effect once a message is acknowledged.", otherwise: "0" },
   { key: "messageTimeoutMilliseconds", title: "Message timeout (ms)", hint: "An unacknowledged message is redelivered after this time. 0 means never.", otherwise: "10000" },
   { key: "maxRetryCount", title: "Maximum retries", hint: "A message is parked after this many retries.", otherwise: "10" },
+  { key: "retryDelayMilliseconds", title: "First retry delay (ms)", hint: "The delay doubles with each further retry. 0 retries at once.", otherwise: "0" },
+  { key: "maxRetryDelayMilliseconds", title: "Longest retry delay (ms)", hint: "The delay stops growing here.", otherwise: "60000" },
 ];
 
-const STRATEGIES = ["RoundRobin", "Pinned", "DispatchToSingle"];
+/** @type {Record<string, string>} */
+const STRATEGIES = {
+  RoundRobin: "Spreads the messages over all consumers.",
+  DispatchToSingle: "Delivers to one connected consumer as long as it has room. The others stand by.",
+  Pinned: "Delivers each stream's events in order, to one consumer at a time.",
+  PinnedByCorrelation: "Delivers events with the same $correlationId in order, to one consumer at a time.",
+};
 
 /** The fields of a group's settings; those that are not here stay as they are. @param {Settings} config */
 function settingsFields(config) {
   const numbers = NUMBERS.map((f) => ({ ...f, input: h("input", { inputmode: "numeric", value: config[f.key] ?? f.otherwise }), fault: h("p", { class: "fault", role: "alert" }) }));
-  const strategy = h("select", null, STRATEGIES.map((name) => h("option", { selected: name === config.namedConsumerStrategy }, name)));
+  const strategy = h("select", null, Object.keys(STRATEGIES).map((name) => h("option", { selected: name === config.namedConsumerStrategy }, name)));
+  const meaning = h("span", null, STRATEGIES[strategy.value]);
+  strategy.addEventListener("change", () => fill(meaning, STRATEGIES[strategy.value]));
   const acl = h("input", { value: [config.acl ?? []].flat().join(", "), spellcheck: "false" });
   return {
     element: h("div", { class: "columns thirds" }, numbers.map((f) => h("div", null, field(f.title, f.input, f.hint), f.fault)),
-      field("Strategy", strategy, "Pinned delivers each stream's events in order, to one consumer at a time. With the others, any consumer gets the next message."),
+      field("Strategy", strategy, meaning),
       field("Allowed consumers", acl, "Logins or user groups, separated by commas. Leave it empty to allow anyone who can read the stream.")),
     /** @returns {Settings} */
     value() {
       const result = { ...config };
       delete result.acl;
+      delete result.startPosition;
       for (const { key, input } of numbers) result[key] = /^-?\d+$/.test(input.value.trim()) ? Number(input.value) : input.value;
       result.namedConsumerStrategy = strategy.value;
       const roles = namesIn(acl.value);
@@ -104,8 +119,17 @@ function settingsCard(stream, group, config) {
   async function save(event) {
     event.preventDefault();
     fill(fault);
-    await command("POST", groupPath(stream, group), settings.value()).then(() => notify("Saved. Messages that were in flight will be redelivered."), (error) => settings.complain(reason(error), fault));
+    await command("POST", groupPath(stream, group), settings.value()).then(() => notify("Saved. Consumers must reconnect, and messages that were in flight will be redelivered."), (error) => settings.complain(reason(error), fault));
   }
+}
+
+/** @param {string} stream @param {string} group */
+function consumeCard(stream, group) {
+  const receive = `curl '${location.origin}${groupPath(stream, group, "20")}' \\
+  -H 'Accept: application/x-ndjson' -H 'ES-LongPoll: 30'`;
+  const ack = `curl -d '' '${location.origin}${groupPath(stream, group, "ack")}/MESSAGE_ID'`;
+  return h("section", { class: "card" }, h("h2", null, "Consume messages"), h("p", null, "Fetch up to 20 messages, one per line:"), snippet(receive),
+    h("p", null, "Acknowledge each one by its ", h("code", null, "messageId"), ":"), snippet(ack));
 }
 
 /** @param {{ main: Element, signal: AbortSignal, args: string[] }} view */
@@ -113,25 +137,26 @@ export async function groupView({ main, signal, args }) {
   const [stream, name] = args;
   document.title = `${name} · Rill`;
   const state = h("dl", { class: "facts counts" }), isAdmin = isIn("$admins");
+  const paused = h("span", { class: "tag warn" }, "Paused"), pause = isAdmin ? pauseButton(stream, name, look) : null;
+  const trend = trendCard(stream, name, signal), consumers = consumersCard(), inFlight = inFlightCard(stream, name, signal);
   const parked = isAdmin ? parkedCard(stream, name, { signal, changed: look }) : null;
 
   async function look() {
     /** @type {Group} */
     const group = await json(groupPath(stream, name, "info"), { signal });
     fill(state, facts(group));
-    await parked?.look(group.parkedMessageCount);
+    paused.hidden = !isPaused(group);
+    pause?.show(isPaused(group));
+    consumers.show(group.connections);
+    await Promise.all([trend.look(backlog(group)), inFlight.look(group.totalInFlightMessages, group.oldestInFlight), parked?.look(group.parkedMessageCount)]);
     return group;
   }
 
   const { config } = await look();
-  const receive = `curl '${location.origin}${groupPath(stream, name, "20")}' \\
-  -H 'Accept: application/x-ndjson' -H 'ES-LongPoll: 30'`;
-  const ack = `curl -d '' '${location.origin}${groupPath(stream, name, "ack")}/MESSAGE_ID'`;
-  fill(main, h("div", { class: "title" }, h("h1", null, h("span", { class: "dim" }, "Group "), name, " ", h("span", { class: "dim of" }, "on ", streamLink(stream))), h("a", { class: "button", href: "#/groups" }, "All groups")),
-    h("div", { class: "node" }, h("section", { class: "card" }, h("h2", null, "Progress"), state),
-      h("section", { class: "card" }, h("h2", null, "Consume messages"), h("p", null, "Fetch up to 20 messages, one per line:"), snippet(receive),
-        h("p", null, "Acknowledge each one by its ", h("code", null, "messageId"), ":"), snippet(ack))),
-    parked?.element, isAdmin ? settingsCard(stream, name, config) : null);
+  fill(main, h("div", { class: "title" }, h("h1", null, h("span", { class: "dim" }, "Group "), name, " ", h("span", { class: "dim of" }, "on ", streamLink(stream))),
+    paused, pause?.element, h("a", { class: "button", href: "#/groups" }, "All groups")),
+  h("div", { class: "node" }, h("section", { class: "card" }, h("h2", null, "Progress"), state), trend.element),
+  consumers.element, inFlight.element, parked?.element, isAdmin && [seekCard(stream, name, look), settingsCard(stream, name, config)], consumeCard(stream, name));
   keepLooking(signal, async () => {
     await look();
   });

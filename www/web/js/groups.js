@@ -18,6 +18,7 @@ const EVERY_MS = 2000;
  * @property {number} retryBufferCount
  * @property {number} parkedMessageCount
  * @property {number} totalItemsProcessed
+ * @property {number} [connectionCount] in lists only
  * @property {number} [unansweredMessageCount] older nodes do not count them
  */
 
@@ -38,13 +39,17 @@ export function reason(error) {
 /** All messages that are not acknowledged or parked yet, delivered or not. @param {Group} group */
 export const backlog = (group) => group.unansweredMessageCount ?? Math.max(0, group.lastKnownEventNumber - group.lastProcessedEventNumber);
 
+/** @param {Group} group */
+export const isPaused = (group) => group.status === "Paused";
+
 /** @param {string} title @param {(group: Group) => number} of @param {(group: Group, text: string) => any} [show] */
 const count = (title, of, show = (_, text) => text) => ({ title, kind: "right number", by: of, cell: (/** @type {Group} */ g) => show(g, of(g).toLocaleString()) });
 
 /** @type {import("./table.js").Column<Group>[]} */
 const COLUMNS = [
-  { title: "Group", by: (g) => g.groupName, cell: (g) => h("a", { href: address(["groups", g.eventStreamId, g.groupName]) }, g.groupName) },
+  { title: "Group", by: (g) => g.groupName, cell: (g) => [h("a", { href: address(["groups", g.eventStreamId, g.groupName]) }, g.groupName), isPaused(g) && [" ", h("span", { class: "tag warn" }, "Paused")]] },
   { title: "Stream", by: (g) => g.eventStreamId, cell: (g) => streamLink(g.eventStreamId) },
+  count("Consumers", (g) => g.connectionCount ?? 0),
   count("Backlog", backlog),
   count("In flight", (g) => g.totalInFlightMessages),
   count("Awaiting retry", (g) => g.retryBufferCount),

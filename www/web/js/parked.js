@@ -1,12 +1,12 @@
 // A group's parked messages, a page at a time: read, replay or discard each of them, or all.
 
-import { command, feed, json, streamPath } from "./api.js";
+import { command, feed, streamPath } from "./api.js";
 import { confirmed, eventLink, fill, h, notify, several, when } from "./dom.js";
 import { groupPath, reason } from "./groups.js";
+import { pager } from "./pager.js";
 import { opener } from "./rows.js";
 import { glance, viewer } from "./viewer.js";
 
-const PAGE = 20;
 const MOST_REASON = 300; // characters
 
 /**
@@ -75,37 +75,11 @@ function list(act) {
 export function parkedCard(stream, group, { signal, changed }) {
   const messages = list(act), count = h("span", { class: "dim" });
   const heading = h("h2", { tabindex: "-1" }, "Parked messages ", count);
-  /** Where each page up to the one that is shown begins. */
-  const starts = [0];
-  let next = 0, total = 0;
-  const back = h("button", { type: "button", onclick: () => turn(() => starts.length > 1 && starts.pop()) }, "‹ Older");
-  const forth = h("button", { type: "button", onclick: () => turn(() => starts.at(-1) !== next && starts.push(next)) }, "Newer ›");
+  const pages = pager(groupPath(stream, group, "parked"), "parked", { signal, heading, show: messages.show });
+  let total = 0;
   const element = h("section", { class: "card", hidden: true }, h("div", { class: "title small" }, heading,
     h("button", { type: "button", onclick: () => act("POST", ["replayParked"], "Replayed all parked messages.") }, "Replay all"),
-    h("button", { type: "button", class: "danger", onclick: discardAll }, "Discard all…")), messages.element, h("div", { class: "pager" }, back, forth));
-
-  async function read() {
-    const from = starts.at(-1);
-    /** @type {{ parked: Parked[], next?: number }} */
-    const page = await json(`${groupPath(stream, group, "parked")}?from=${from}&count=${PAGE}`, { signal });
-    if (from !== starts.at(-1)) return;
-    if (page.parked.length === 0 && starts.length > 1) {
-      starts.pop();
-      await read();
-      return;
-    }
-    next = page.next ?? 0;
-    back.hidden = starts.length === 1;
-    forth.hidden = page.next === undefined;
-    messages.show(page.parked);
-  }
-
-  /** @param {() => unknown} move */
-  async function turn(move) {
-    move();
-    await read().catch((error) => notify(reason(error), "fault"));
-    heading.focus();
-  }
+    h("button", { type: "button", class: "danger", onclick: discardAll }, "Discard all…")), messages.element, pages.element);
 
   /** @type {Act} */
   async function act(method, rest, done) {
@@ -124,7 +98,7 @@ export function parkedCard(stream, group, { signal, changed }) {
     element,
     /** @param {number} parked how many there are */
     async look(parked) {
-      if (parked > 0) await read();
+      if (parked > 0) await pages.read();
       total = parked;
       fill(count, parked.toLocaleString());
       element.hidden = parked === 0;

@@ -8,10 +8,10 @@ import { metrics } from "./metrics.js";
  * @typedef {Record<string, number>} Sample time is in seconds since 1970
  */
 
-/** @param {number} seconds @returns {Promise<Sample[]>} the oldest first */
-export async function past(seconds) {
+/** @param {string} path of a history @param {AbortSignal} [signal] @returns {Promise<Sample[]>} the oldest first */
+export async function past(path, signal) {
   /** @type {{ columns: string[], samples: number[][] }} */
-  const { columns, samples } = await json(`/stats/history?seconds=${seconds}`);
+  const { columns, samples } = await json(path, { signal });
   return samples.map((values) => Object.fromEntries(columns.map((name, i) => [name, values[i]])));
 }
 
