@@ -21,7 +21,7 @@ enum limit {
 	LIMIT_CONNECTIONS,
 	LIMIT_BYTES,   /* of requests, in all */
 	LIMIT_HEAD,    /* of a request */
-	LIMIT_SILENCE, /* after connecting */
+	LIMIT_SILENCE, /* after connecting, or after a ping */
 	LIMIT_REQUEST_TIME,
 	LIMIT_STALL, /* a client read nothing while others waited */
 	LIMITS

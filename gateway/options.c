@@ -36,6 +36,8 @@ const char options_usage[] =
     "                             that of responses; default 256\n"
     "  --silence-timeout SECONDS  how long a new connection can stay silent;\n"
     "                             default 60\n"
+    "  --ping-timeout SECONDS     when a silent HTTP/2 client is pinged, and\n"
+    "                             how long it has to reply; default 20\n"
     "  --request-timeout SECONDS  how long to wait for more of a request;\n"
     "                             default 120\n"
     "  --stall-timeout SECONDS    how long a TCP client that reads nothing\n"
@@ -53,6 +55,7 @@ enum option_code {
 	OPTION_CALLS = 'm',
 	OPTION_UNREAD = 'u',
 	OPTION_SILENCE = 's',
+	OPTION_PING = 'g',
 	OPTION_REQUEST = 'r',
 	OPTION_STALL = 'a',
 	OPTION_HELP = 'h',
@@ -70,6 +73,7 @@ static const struct option known_options[] = {
     {"max-calls", required_argument, NULL, OPTION_CALLS},
     {"max-unread", required_argument, NULL, OPTION_UNREAD},
     {"silence-timeout", required_argument, NULL, OPTION_SILENCE},
+    {"ping-timeout", required_argument, NULL, OPTION_PING},
     {"request-timeout", required_argument, NULL, OPTION_REQUEST},
     {"stall-timeout", required_argument, NULL, OPTION_STALL},
     {"help", no_argument, NULL, OPTION_HELP},
@@ -192,6 +196,8 @@ take_option(struct options *o, int code, char *value)
 		return take_limit(&o->max_unread_mib, 1, value);
 	case OPTION_SILENCE:
 		return take_limit(&o->silence_ms, 1000, value);
+	case OPTION_PING:
+		return take_limit(&o->ping_ms, 1000, value);
 	case OPTION_REQUEST:
 		return take_limit(&o->request_ms, 1000, value);
 	case OPTION_STALL:
@@ -233,7 +239,8 @@ is_limit(int code)
 {
 	return code == OPTION_CONNECTIONS || code == OPTION_CALLS ||
 	       code == OPTION_UNREAD || code == OPTION_SILENCE ||
-	       code == OPTION_REQUEST || code == OPTION_STALL;
+	       code == OPTION_PING || code == OPTION_REQUEST ||
+	       code == OPTION_STALL;
 }
 
 enum options_wish
@@ -247,6 +254,7 @@ options_read(struct options *o, int argc, char **argv)
 	    .max_calls = 1000,
 	    .max_unread_mib = 256,
 	    .silence_ms = 60000,
+	    .ping_ms = 20000,
 	    .request_ms = 120000,
 	    .stall_ms = 20000};
 	optind = 0; /* glibc's way to begin anew */

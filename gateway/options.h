@@ -33,6 +33,7 @@ struct options {
 	uint32_t max_calls;
 	uint32_t max_unread_mib;
 	uint32_t silence_ms;
+	uint32_t ping_ms;
 	uint32_t request_ms;
 	uint32_t stall_ms;
 };

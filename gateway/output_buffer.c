@@ -1,5 +1,8 @@
 #include "config.h"
 
+#include <linux/sockios.h>
+#include <sys/ioctl.h>
+
 #include "gateway/output_buffer.h"
 
 #define KEPT_SIZE 4096 /* memory that a buffer keeps while it has nothing */
@@ -79,6 +82,7 @@ write_out(struct output_buffer *o)
 	if (o->out.n == 0 || uv_is_closing((uv_handle_t *)o->to))
 		return;
 	all = uv_buf_init(o->out.p, (unsigned int)o->out.n);
+	o->total += o->out.n;
 	n = buf_failed(&o->out) ? UV_ENOMEM : uv_try_write(o->to, &all, 1);
 	if (n == UV_EAGAIN)
 		n = 0;
@@ -156,4 +160,27 @@ bool
 output_buffer_is_full(const struct output_buffer *o)
 {
 	return output_buffer_left(o) >= OUTPUT_BUFFER_FULL;
+}
+
+/* Bytes that libuv or the kernel holds, and has not sent yet. */
+static size_t
+count_unsent(const struct output_buffer *o)
+{
+	int fd, n = 0;
+
+	if (uv_fileno((uv_handle_t *)o->to, &fd) != 0 ||
+	    ioctl(fd, SIOCOUTQNSD, &n) != 0)
+		n = 0;
+	return uv_stream_get_write_queue_size(o->to) + (size_t)n;
+}
+
+bool
+output_buffer_is_draining(struct output_buffer *o)
+{
+	size_t unsent = o->sent == o->total ? 0 : count_unsent(o);
+	bool is_draining = o->was_held_up && o->sent + unsent < o->total;
+
+	o->sent = o->total - unsent;
+	o->was_held_up = unsent > 0;
+	return is_draining;
 }

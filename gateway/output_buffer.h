@@ -8,6 +8,7 @@
 #define GATEWAY_OUTPUT_BUFFER_H
 
 #include <stdbool.h>
+#include <stdint.h>
 #include <sys/queue.h>
 #include <uv.h>
 
@@ -41,6 +42,11 @@ struct output_buffer {
 	struct buf going; /* the system takes it when it has room */
 	uv_write_t request;
 	struct output_queue *all;
+	uint64_t total; /* bytes that have ever left out */
+	/* At the last output_buffer_is_draining(): how many of those had been
+	 * sent, and whether others were waiting. */
+	uint64_t sent;
+	bool was_held_up;
 	bool is_due;
 	TAILQ_ENTRY(output_buffer) link;
 };
@@ -67,5 +73,12 @@ size_t output_buffer_left(const struct output_buffer *);
 
 /* Whether so much is left that the owner should stop adding to it. */
 bool output_buffer_is_full(const struct output_buffer *);
+
+/*
+ * Whether bytes that waited for room at the last call have been sent since.
+ * That shows a peer that reads slowly.  A write alone shows nothing: the kernel
+ * of a frozen peer takes bytes until its buffer is full.  For TCP sockets only.
+ */
+bool output_buffer_is_draining(struct output_buffer *);
 
 #endif

@@ -22,9 +22,6 @@
  */
 #define MOST_EARLY_RESETS 1000
 
-#define SILENCE_MS 20000 /* after which a client is asked if it is there */
-#define ANSWER_MS  20000 /* for which it may think about that */
-
 static struct call *
 call_of(nghttp2_session *h2, int32_t id)
 {
@@ -291,24 +288,24 @@ fill_output(void *owner)
 		end_session(s);
 }
 
-static void
-on_written(void *owner)
-{
-	struct session *s = owner;
-
-	s->alive_ms = (int64_t)uv_now(&s->gateway->loop);
-}
-
 static const struct output_events output_events = {
-    .fill = fill_output, .written = on_written, .broken = close_session};
+    .fill = fill_output, .broken = close_session};
 
-/* That the question itself was written is no sign of life. */
+/* A slow reader cannot answer a PING before it has read what precedes it. */
 static void
 ask_if_alive(struct session *s, int64_t now)
 {
-	if (s->has_failed || (s->is_asked && now - s->asked_ms >= ANSWER_MS)) {
+	int64_t most = s->gateway->options->ping_ms;
+
+	if (output_buffer_is_draining(&s->output))
+		s->alive_ms = now;
+	if (s->has_failed) {
 		close_session(s);
-	} else if (!s->is_asked && now - s->alive_ms >= SILENCE_MS) {
+	} else if (s->is_asked && now - s->asked_ms >= most &&
+		   now - s->alive_ms >= 2 * most) {
+		gateway_note_limit(s->gateway, LIMIT_SILENCE);
+		close_session(s);
+	} else if (!s->is_asked && now - s->alive_ms >= most) {
 		s->is_asked = true;
 		s->asked_ms = now;
 		http2_succeeded(s, 0,

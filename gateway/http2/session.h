@@ -21,7 +21,7 @@ struct session {
 	size_t held;           /* bytes of requests that all its calls hold */
 	struct call *favoured; /* is collected while the others wait, or NULL */
 	struct buf parameters; /* that all its calls have */
-	int64_t alive_ms;      /* when it last took or said something */
+	int64_t alive_ms;      /* when it last spoke, or was seen to read */
 	int64_t asked_ms;      /* when it was last asked if it is there */
 	unsigned int early_resets; /* of unanswered calls, in this second */
 	bool is_asked;             /* and has said nothing since */

@@ -348,6 +348,8 @@ on_check(void *owner, int64_t now)
 	const struct options *o = s->gateway->options;
 	bool has_part = s->in.n > 0 && s->is_reading;
 
+	if (output_buffer_is_draining(&s->output))
+		s->alive_ms = now;
 	tcp_calls_admit(s->gateway);
 	if (s->state == TCP_SESSION_ENDING) {
 		if (now - s->ending_ms >= ENDING_MS)
