@@ -95,6 +95,9 @@ export const STREAM_EXISTS: number;
  * @property {number} [messageTimeoutMs] A message that is not acknowledged in this time is
  *   redelivered. Default: 10,000.
  * @property {number} [maxRetries] After so many retries a message is parked. Default: 10.
+ * @property {number} [retryDelayMs] The delay before a message's first retry. It doubles with each
+ *   later one. Default: 0.
+ * @property {number} [maxRetryDelayMs] The limit of that delay. Default: 60,000.
  * @property {boolean} [pinned] Deliver the events of each stream one at a time, in order.
  * @property {string | string[]} [types] A filter, for a group of "$all".
  * @property {string | string[]} [streams] A filter, for a group of "$all".
@@ -221,7 +224,7 @@ export class Group {
      * Creates the group, as an administrator. If it exists, changes nothing and returns false.
      * @param {GroupSettings} [settings]
      */
-    create({ start, messageTimeoutMs, maxRetries, pinned, types, streams, acl, ...unknown }?: GroupSettings): Promise<boolean>;
+    create({ start, messageTimeoutMs, maxRetries, retryDelayMs, maxRetryDelayMs, pinned, types, streams, acl, ...unknown }?: GroupSettings): Promise<boolean>;
     /** Deletes the group and its parked messages, if it exists, as an administrator. */
     delete(): Promise<void>;
     /**
@@ -243,8 +246,8 @@ export class Group {
      */
     ack(messages: Message | Message[]): Promise<void>;
     /**
-     * Rejects messages, to be redelivered now or after a delay. Only a retry without a delay counts
-     * towards the group's `maxRetries`.
+     * Rejects messages, to be redelivered after the group's back-off or after a delay. Only a retry
+     * without a delay counts towards the group's `maxRetries`.
      * @param {Message | Message[]} messages
      * @param {{afterMs?: number}} [options]
      */
@@ -261,7 +264,8 @@ export class Group {
     /**
      * Calls `handler` for one message after another until `signal` aborts, also across outages. When
      * the handler returns, its message is acknowledged, unless the handler has settled it. When it
-     * throws, the message is retried.
+     * throws, the message is retried. In a pinned group, fetched messages that must wait for a
+     * retried one go back to the group.
      * @param {(message: Message) => unknown} handler
      * @param {ConsumeOptions} [options]
      */
@@ -437,6 +441,15 @@ export type GroupSettings = {
      * After so many retries a message is parked. Default: 10.
      */
     maxRetries?: number | undefined;
+    /**
+     * The delay before a message's first retry. It doubles with each
+     * later one. Default: 0.
+     */
+    retryDelayMs?: number | undefined;
+    /**
+     * The limit of that delay. Default: 60,000.
+     */
+    maxRetryDelayMs?: number | undefined;
     /**
      * Deliver the events of each stream one at a time, in order.
      */

@@ -22,6 +22,7 @@ export const ANY = /** @type {number} */ (-2);
 export const NO_STREAM = /** @type {number} */ (-1);
 export const STREAM_EXISTS = /** @type {number} */ (-4);
 
+const GIVE_BACK = "nack?action=retry&after=0&"; // With "after", it does not count as a retry.
 const LINES = { Accept: "application/x-ndjson" };
 
 /**
@@ -108,6 +109,9 @@ const LINES = { Accept: "application/x-ndjson" };
  * @property {number} [messageTimeoutMs] A message that is not acknowledged in this time is
  *   redelivered. Default: 10,000.
  * @property {number} [maxRetries] After so many retries a message is parked. Default: 10.
+ * @property {number} [retryDelayMs] The delay before a message's first retry. It doubles with each
+ *   later one. Default: 0.
+ * @property {number} [maxRetryDelayMs] The limit of that delay. Default: 60,000.
  * @property {boolean} [pinned] Deliver the events of each stream one at a time, in order.
  * @property {string | string[]} [types] A filter, for a group of "$all".
  * @property {string | string[]} [streams] A filter, for a group of "$all".
@@ -346,13 +350,17 @@ export class Group {
    * Creates the group, as an administrator. If it exists, changes nothing and returns false.
    * @param {GroupSettings} [settings]
    */
-  async create({ start = 0, messageTimeoutMs = 10_000, maxRetries = 10, pinned, types, streams, acl, ...unknown } = {}) {
+  async create({
+    start = 0, messageTimeoutMs = 10_000, maxRetries = 10, retryDelayMs, maxRetryDelayMs, pinned, types, streams, acl, ...unknown
+  } = {}) {
     refuseOptions(unknown);
     const list = (/** @type {string | string[] | undefined} */ names) => (names?.length ? [names].flat() : undefined);
     const body = JSON.stringify({
       startFrom: start === "end" ? -1 : start,
       messageTimeoutMilliseconds: messageTimeoutMs,
       maxRetryCount: maxRetries,
+      retryDelayMilliseconds: retryDelayMs,
+      maxRetryDelayMilliseconds: maxRetryDelayMs,
       namedConsumerStrategy: pinned ? "Pinned" : "RoundRobin",
       filter: (list(types) ?? list(streams)) && { type: list(types), stream: list(streams) },
       acl: list(acl),
@@ -402,13 +410,14 @@ export class Group {
   }
 
   /**
-   * Rejects messages, to be redelivered now or after a delay. Only a retry without a delay counts
-   * towards the group's `maxRetries`.
+   * Rejects messages, to be redelivered after the group's back-off or after a delay. Only a retry
+   * without a delay counts towards the group's `maxRetries`.
    * @param {Message | Message[]} messages
    * @param {{afterMs?: number}} [options]
    */
   async retry(messages, { afterMs, ...unknown } = {}) {
     refuseOptions(unknown);
+    for (const message of [messages].flat()) retried.add(message);
     const delay = afterMs === undefined ? "" : `after=${Math.ceil(afterMs / 1000)}&`;
     await this.#settle(`nack?action=retry&${delay}`, messages);
   }
@@ -429,7 +438,8 @@ export class Group {
   /**
    * Calls `handler` for one message after another until `signal` aborts, also across outages. When
    * the handler returns, its message is acknowledged, unless the handler has settled it. When it
-   * throws, the message is retried.
+   * throws, the message is retried. In a pinned group, fetched messages that must wait for a
+   * retried one go back to the group.
    * @param {(message: Message) => unknown} handler
    * @param {ConsumeOptions} [options]
    */
@@ -441,15 +451,20 @@ export class Group {
       try {
         // A short poll, because abandoning a long one could strand its messages.
         const earliest = performance.now() + 250;
-        messages = await this.#receive(count, 1, () => signal?.aborted);
+        messages = await this.#receive(count, 1, () => signal?.aborted, "?inOrder=true");
         if (!messages.length) await sleep(earliest - performance.now()); // A busy server ends long polls early.
-        for (; messages.length && !signal?.aborted; messages.shift()) await this.#handle(handler, messages[0], onError);
+        while (messages.length && !signal?.aborted) {
+          const [message, ...rest] = messages;
+          await this.#handle(handler, message, onError);
+          if (retried.has(message)) await this.#settle(GIVE_BACK, successors(message, rest), () => signal?.aborted);
+          messages = rest.filter((each) => !each.settled);
+        }
       } catch (error) {
         if (!(error instanceof UnavailableError)) throw error;
         if (!signal?.aborted) onError(error);
       } finally {
         const left = messages.filter((message) => !message.settled);
-        await this.#settle("nack?action=retry&after=0&", left, () => true).catch(() => {}); // Otherwise they time out.
+        await this.#settle(GIVE_BACK, left, () => true).catch(() => {}); // Otherwise they time out.
       }
     }
   }
@@ -477,10 +492,14 @@ export class Group {
    * @param {() => unknown} [cancelled]
    * @returns {Promise<Message[]>}
    */
-  async #receive(count, seconds, cancelled) {
+  async #receive(count, seconds, cancelled, query = "") {
     const headers = seconds ? { ...LINES, "ES-LongPoll": String(seconds) } : LINES;
-    const { text } = await this.#nodes.request("GET", `${this.#path}/${count}`, { headers, waitMs: seconds * 1000, cancelled });
-    return parseLines(text).map((line) => ({ ...decodeEvent(line), messageId: line.messageId, group: this, settled: false }));
+    const { text } = await this.#nodes.request("GET", `${this.#path}/${count}${query}`, { headers, waitMs: seconds * 1000, cancelled });
+    return parseLines(text).map((line) => {
+      const message = { ...decodeEvent(line), messageId: line.messageId, group: this, settled: false };
+      if (line.orderKey !== undefined) orderKeys.set(message, line.orderKey);
+      return message;
+    });
   }
 
   /**
@@ -500,6 +519,17 @@ export class Group {
       for (const message of batch) message.settled = true;
     }
   }
+}
+
+/** @type {WeakMap<Message, string>} Messages with the same key must stay in order. */
+const orderKeys = new WeakMap();
+
+/** @type {WeakSet<Message>} Those that were passed to retry(). */
+const retried = new WeakSet();
+
+/** Those of `rest` that must not overtake `message`. @param {Message} message @param {Message[]} rest */
+function successors(message, rest) {
+  return orderKeys.has(message) ? rest.filter((each) => orderKeys.get(each) === orderKeys.get(message)) : [];
 }
 
 /** Sends requests to the current node, and moves on to the next one when that fails. */

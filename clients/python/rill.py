@@ -45,6 +45,7 @@ NO_STREAM = -1
 STREAM_EXISTS = -4
 
 _LINES = {"Accept": "application/x-ndjson"}
+_GIVE_BACK = "nack?action=retry&after=0&"  # With "after", it does not count as a retry.
 _CONNECTION_ERRORS = (OSError, http.client.HTTPException)
 _log = logging.getLogger("rill")
 
@@ -138,6 +139,10 @@ class Message(Event):
     message_id: str
     group: Group = field(repr=False)
     settled: bool = False  # you have acknowledged, retried or parked it
+
+    def __post_init__(self) -> None:
+        self._order_key: str | None = None  # shared by messages that must stay in order
+        self._retried = False
 
 
 class Client:
@@ -369,13 +374,16 @@ class Group:
 
     def create(self, *, start: int | Literal["end"] = 0, message_timeout: float = 10,
                max_retries: int = 10, pinned: bool = False, types: str | Sequence[str] = (),
-               streams: str | Sequence[str] = (), acl: str | Sequence[str] = ()) -> bool:
+               streams: str | Sequence[str] = (), acl: str | Sequence[str] = (),
+               retry_delay: float | None = None, max_retry_delay: float | None = None) -> bool:
         """Create the group, as an administrator. If it exists, change nothing and return False.
 
         A message that is not acknowledged within `message_timeout` is redelivered, and
         parked after `max_retries`. A `pinned` group delivers the events of each stream one
         at a time, in order. `types` and `streams` filter a group of "$all". `acl` lists the
-        accounts and account groups that are allowed to consume.
+        accounts and account groups that are allowed to consume. The first retry of a
+        message waits for `retry_delay` (default 0), and each later one for twice as long
+        as the last, up to `max_retry_delay` (default 60).
         """
         settings: dict[str, Any] = {
             "startFrom": -1 if start == "end" else start,
@@ -387,6 +395,10 @@ class Group:
                                   (("type", types), ("stream", streams)) if names}
         if acl:
             settings["acl"] = _names(acl)
+        if retry_delay is not None:
+            settings["retryDelayMilliseconds"] = math.ceil(retry_delay * 1000)
+        if max_retry_delay is not None:
+            settings["maxRetryDelayMilliseconds"] = math.ceil(max_retry_delay * 1000)
         try:
             self._nodes.request(_Request("PUT", self._path, body=_json(settings)))
         except RillError as error:
@@ -413,10 +425,13 @@ class Group:
         self._settle("ack?", messages)
 
     def retry(self, messages: Message | Sequence[Message], *, after: float | None = None) -> None:
-        """Reject messages, to be redelivered now or `after` a delay.
+        """Reject messages, to be redelivered after the group's back-off or `after` a delay.
 
         Only a retry without a delay counts towards the group's `max_retries`.
         """
+        messages = [messages] if isinstance(messages, Message) else list(messages)
+        for each in messages:
+            each._retried = True
         delay = "" if after is None else f"after={math.ceil(after)}&"
         self._settle("nack?action=retry&" + delay, messages)
 
@@ -436,6 +451,7 @@ class Group:
         settled it. When it raises, the exception is logged and the message is retried.
         Messages are fetched `count` at a time, and all must be handled within the group's
         `message_timeout`. Those left over when the loop ends go back to the group.
+        In a pinned group, so do those that must wait for a message that is retried.
         """
         stopped = (stop or threading.Event()).is_set
         while not stopped():
@@ -443,18 +459,19 @@ class Group:
             try:
                 # A short poll, because abandoning a long one could strand its messages.
                 earliest = time.monotonic() + 0.25
-                messages = self._receive(count, 1, stopped)
+                messages = self._receive(count, 1, stopped, "?inOrder=true")
                 if not messages:  # A busy server ends long polls early.
                     time.sleep(max(0, earliest - time.monotonic()))
                 while messages and not stopped():
                     self._handle(handler, messages[0])
-                    del messages[0]
+                    self._return_successors(messages.pop(0), messages, stopped)
+                    messages = [each for each in messages if not each.settled]
             except UnavailableError as error:
                 if not stopped():
                     _log.warning("The consumer is disconnected and keeps trying: %s", error)
             finally:
                 with contextlib.suppress(RillError):  # Otherwise they time out.
-                    self._settle("nack?action=retry&after=0&",
+                    self._settle(_GIVE_BACK,
                                  [each for each in messages if not each.settled], lambda: True)
 
     def _handle(self, handler: Callable[[Message], object], message: Message) -> None:
@@ -469,13 +486,23 @@ class Group:
         if not message.settled:
             settle(message)
 
-    def _receive(self, count: int, wait: int,
-                 cancelled: Callable[[], bool] | None = None) -> list[Message]:
+    def _return_successors(self, message: Message, rest: list[Message],
+                           cancelled: Callable[[], bool]) -> None:
+        """If `message` will come again, give back those that must not overtake it."""
+        if message._retried and (key := message._order_key) is not None:
+            self._settle(_GIVE_BACK, [each for each in rest if each._order_key == key], cancelled)
+
+    def _receive(self, count: int, wait: int, cancelled: Callable[[], bool] | None = None,
+                 query: str = "") -> list[Message]:
         headers = {**_LINES, "ES-LongPoll": str(wait)} if wait else _LINES
-        response = self._nodes.request(
-            _Request("GET", f"{self._path}/{count}", headers, wait=wait, cancelled=cancelled))
-        return [Message(*_decode_event(line), line["messageId"], self)
-                for line in map(_parse, response.body.splitlines())]
+        response = self._nodes.request(_Request(
+            "GET", f"{self._path}/{count}{query}", headers, wait=wait, cancelled=cancelled))
+        return [self._decode(_parse(line)) for line in response.body.splitlines()]
+
+    def _decode(self, line: dict[str, Any]) -> Message:
+        message = Message(*_decode_event(line), line["messageId"], self)
+        message._order_key = line.get("orderKey")
+        return message
 
     def _settle(self, action: str, messages: Message | Sequence[Message],
                 cancelled: Callable[[], bool] | None = None) -> None:

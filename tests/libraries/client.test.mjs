@@ -267,6 +267,65 @@ test("consume settles what the handler has not", async () => {
   assert.deepEqual([info.parkedMessageCount, info.unansweredMessageCount], [1, 1]);
 });
 
+/** Has 0, 1 and 2 of one stream, then "other" of another. A second retry parks. */
+async function newPinnedGroup() {
+  const stream = await filled(3);
+  await client.append(`${stream}b`, { type: "other", data: "other" });
+  const group = client.group(`$ce-${stream.split("-")[0]}`, "pinned");
+  assert(await group.create({ messageTimeoutMs: 0, maxRetries: 1, pinned: true }));
+  return group;
+}
+
+function fail() {
+  throw new Error("broken");
+}
+
+/** The data of `count` calls of a handler that does firstTime[data] once for each. */
+async function calls(group, count, firstTime) {
+  const [stop, handled] = [new AbortController(), []];
+  const deadline = setTimeout(() => stop.abort(), 60_000);
+  await group.consume(async (message) => {
+    const isFirst = !handled.includes(message.data);
+    if (handled.push(message.data) === count) stop.abort();
+    if (isFirst) await firstTime[message.data]?.(message);
+  }, { count: 9, signal: stop.signal, onError: () => {} });
+  clearTimeout(deadline);
+  return handled;
+}
+
+test("a pinned stream waits for a failed message", async () => {
+  assert.deepEqual(await calls(await newPinnedGroup(), 5, { 0: fail }), [0, "other", 0, 1, 2]);
+});
+
+test("a pinned stream waits for a postponed message", async () => {
+  const postpone = (message) => message.group.retry(message, { afterMs: 1000 });
+  assert.deepEqual(await calls(await newPinnedGroup(), 5, { 1: postpone }), [0, 1, "other", 1, 2]);
+});
+
+test("a pinned stream does not wait for a parked message", async () => {
+  const park = (message) => message.group.park(message);
+  assert.deepEqual(await calls(await newPinnedGroup(), 4, { 0: park }), [0, 1, 2, "other"]);
+});
+
+test("waiting for a failed message uses up no retries", async () => {
+  assert.deepEqual(await calls(await newPinnedGroup(), 7, { 0: fail, 1: fail, 2: fail }), [0, "other", 0, 1, 1, 2, 2]);
+});
+
+test("nothing waits for a failed message unless the group is pinned", async () => {
+  assert.deepEqual(await calls(await newGroup(), 4, { 0: fail }), [0, 1, 2, 0]);
+});
+
+test("receive returns one message of each pinned stream", async () => {
+  assert.deepEqual(await data((await newPinnedGroup()).receive(9)), [0, "other"]);
+});
+
+test("a group is created with a back-off", async () => {
+  const group = client.group(newName(), "g");
+  await group.create({ retryDelayMs: 500, maxRetryDelayMs: 8000 });
+  const { config } = await group.info();
+  assert.deepEqual([config.retryDelayMilliseconds, config.maxRetryDelayMilliseconds], [500, 8000]);
+});
+
 test("a stopped consumer returns its messages", async () => {
   const [group, stop] = [await newGroup(), new AbortController()];
   await group.consume(() => stop.abort(), { count: 3, signal: stop.signal });

@@ -278,6 +278,68 @@ def test_consume_settles_what_the_handler_has_not(group, caplog):
     assert (info["parkedMessageCount"], info["unansweredMessageCount"]) == (1, 1)
 
 
+@pytest.fixture
+def pinned(client, stream):
+    """Has 0, 1 and 2 of one stream, then "other" of another.  A second retry parks."""
+    client.append(stream, numbered(3))
+    client.append(stream + "b", NewEvent("other", "other"))
+    created = client.group("$ce-" + stream.split("-")[0], "pinned")
+    assert created.create(message_timeout=0, max_retries=1, pinned=True)
+    return created
+
+
+def fail(_):
+    raise OSError("broken")
+
+
+def calls(group, count, first_time):
+    """The data of `count` calls of a handler that does first_time[data] once for each."""
+    stop, handled = threading.Event(), []
+
+    def handle(message):
+        handled.append(message.data)
+        if len(handled) == count:
+            stop.set()
+        first_time.pop(message.data, lambda _: None)(message)
+
+    deadline = threading.Timer(60, stop.set)
+    deadline.start()
+    group.consume(handle, count=9, stop=stop)
+    deadline.cancel()
+    return handled
+
+
+def test_a_pinned_stream_waits_for_a_failed_message(pinned):
+    assert calls(pinned, 5, {0: fail}) == [0, "other", 0, 1, 2]
+
+
+def test_a_pinned_stream_waits_for_a_postponed_message(pinned):
+    assert calls(pinned, 5, {1: lambda m: pinned.retry(m, after=1)}) == [0, 1, "other", 1, 2]
+
+
+def test_a_pinned_stream_does_not_wait_for_a_parked_message(pinned):
+    assert calls(pinned, 4, {0: pinned.park}) == [0, 1, 2, "other"]
+
+
+def test_waiting_for_a_failed_message_uses_up_no_retries(pinned):
+    assert calls(pinned, 7, {0: fail, 1: fail, 2: fail}) == [0, "other", 0, 1, 1, 2, 2]
+
+
+def test_nothing_waits_for_a_failed_message_unless_the_group_is_pinned(group):
+    assert calls(group, 4, {0: fail}) == [0, 1, 2, 0]
+
+
+def test_receive_returns_one_message_of_each_pinned_stream(pinned):
+    assert data(pinned.receive(9)) == [0, "other"]
+
+
+def test_a_group_is_created_with_a_back_off(client, stream):
+    group = client.group(stream, "g")
+    group.create(retry_delay=0.5, max_retry_delay=8)
+    config = group.info()["config"]
+    assert (config["retryDelayMilliseconds"], config["maxRetryDelayMilliseconds"]) == (500, 8000)
+
+
 def test_an_interrupted_consumer_returns_its_messages(group):
     def interrupt(_):
         raise KeyboardInterrupt
