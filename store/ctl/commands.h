@@ -33,6 +33,14 @@ int ctl_groups_create(struct ctl_remote *);
 int ctl_groups_change(struct ctl_remote *);
 int ctl_groups_delete(struct ctl_remote *);
 int ctl_groups_replay(struct ctl_remote *);
+int ctl_groups_pause(struct ctl_remote *);
+int ctl_groups_resume(struct ctl_remote *);
+int ctl_groups_seek(struct ctl_remote *);
+int ctl_groups_in_flight(struct ctl_remote *);
+
+/* Until --count or a signal.  What it could not print goes back to the group.
+ */
+int ctl_groups_consume(struct ctl_remote *);
 
 int ctl_parked_list(struct ctl_remote *);
 int ctl_parked_replay(struct ctl_remote *);

@@ -157,6 +157,17 @@ offer_settings(const struct completion *c, const struct ctl_command *command)
 		offer_with(c, "", known(i), "=");
 }
 
+static void
+offer_targets(const struct completion *c)
+{
+	static const char *const targets[] = {
+	    "start", "end", "number=", "position=", "time="};
+	size_t i;
+
+	for (i = 0; i < sizeof(targets) / sizeof(targets[0]); i++)
+		ctl_quoting_offer(&c->line, targets[i]);
+}
+
 /* Names that must exist already. */
 static void
 offer_existing(
@@ -215,6 +226,8 @@ offer_argument(struct completion *c, const struct ctl_command *command)
 	else if (slice_is(kind, "SETTING=VALUE") ||
 		 slice_is(kind, "NAME=VALUE"))
 		offer_settings(c, command);
+	else if (slice_is(kind, "TARGET"))
+		offer_targets(c);
 	else if (slice_is(kind, "HOST:PORT") || slice_is(kind, "OLD") ||
 		 slice_is(kind, "NEW"))
 		offer_nodes(c,

@@ -6,9 +6,11 @@
 #include <inttypes.h>
 #include <jansson.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sysexits.h>
 
+#include "store/base/alloc.h"
 #include "store/ctl/args.h"
 #include "store/ctl/commands.h"
 #include "store/ctl/remote.h"
@@ -16,10 +18,10 @@
 #include "store/ctl/table.h"
 #include "store/ctl/text.h"
 
-#define GROUP       "/subscriptions/*/*"
-#define STOP        "stopAt=" /* what says where a replay ends */
-#define PARKED_PAGE 100
-#define PATH_SIZE   100
+#define GROUP     "/subscriptions/*/*"
+#define STOP      "stopAt=" /* what says where a replay ends */
+#define PAGE      100
+#define PATH_SIZE 100
 
 /* An older node tells only up to where all messages are answered for. */
 static long long
@@ -56,7 +58,9 @@ print_groups(json_t *groups, bool as_json)
 		{"BACKLOG", "backlog", CTL_TABLE_NUMBER},
 		{"IN FLIGHT", "totalInFlightMessages", CTL_TABLE_NUMBER},
 		{"AWAITING RETRY", "retryBufferCount", CTL_TABLE_NUMBER},
-		{"PARKED", "parkedMessageCount", CTL_TABLE_NUMBER}}};
+		{"PARKED", "parkedMessageCount", CTL_TABLE_NUMBER},
+		{"CONSUMERS", "connectionCount", CTL_TABLE_NUMBER},
+		{"STATUS", "status", CTL_TABLE_TEXT}}};
 	bool is_for_script = !as_json && !ctl_table_is_aligned();
 	json_t *group;
 	size_t i;
@@ -89,21 +93,45 @@ ctl_groups_list(struct ctl_remote *r)
 	return status;
 }
 
+static void
+print_consumers(const json_t *consumers)
+{
+	struct ctl_table table = {
+	    .columns = {{"PROTOCOL", "protocol", CTL_TABLE_TEXT},
+		{"FROM", "from", CTL_TABLE_TEXT},
+		{"USER", "username", CTL_TABLE_TEXT},
+		{"IN FLIGHT", "inFlightMessages", CTL_TABLE_NUMBER},
+		{"FREE SLOTS", "availableSlots", CTL_TABLE_NUMBER},
+		{"SINCE", "since", CTL_TABLE_TEXT},
+		{"NAME", "connectionName", CTL_TABLE_TEXT}}};
+
+	if (json_array_size(consumers) == 0)
+		return;
+	ctl_table_print(&table, consumers);
+	putchar('\n');
+}
+
 int
 ctl_groups_show(struct ctl_remote *r)
 {
 	int status = ctl_remote_get(r, GROUP "/info");
+	const json_t *consumers = json_object_get(r->document, "connections");
 	json_t *one;
 
 	if (status != EX_OK)
 		return status;
+	if (!r->args->json)
+		json_object_set_new(r->document, "connectionCount",
+		    json_integer((json_int_t)json_array_size(consumers)));
 	one = json_pack("[O]", r->document);
 	print_groups(one, r->args->json);
 	json_decref(one);
 	if (r->args->json)
 		return EX_OK;
-	if (ctl_table_is_aligned())
+	if (ctl_table_is_aligned()) {
 		putchar('\n');
+		print_consumers(consumers);
+	}
 	ctl_settings_print(json_object_get(r->document, "config"));
 	return EX_OK;
 }
@@ -143,6 +171,50 @@ ctl_groups_delete(struct ctl_remote *r)
 	return ctl_remote_delete(r, GROUP);
 }
 
+int
+ctl_groups_pause(struct ctl_remote *r)
+{
+	return ctl_remote_post(r, GROUP "/pause");
+}
+
+int
+ctl_groups_resume(struct ctl_remote *r)
+{
+	return ctl_remote_post(r, GROUP "/resume");
+}
+
+/* The node checks the value. */
+static int
+send_seek(struct ctl_remote *r, struct slice name, struct slice value)
+{
+	char *escaped = ctl_http_escape(value);
+	char *path =
+	    xasprintf(GROUP "/seek?%.*s=%s", (int)name.n, name.p, escaped);
+	int status = ctl_remote_post(r, path);
+
+	free(path);
+	free(escaped);
+	return status;
+}
+
+int
+ctl_groups_seek(struct ctl_remote *r)
+{
+	struct slice value = slice_str(r->args->words[2]), name;
+
+	if (slice_is(value, "start") || slice_is(value, "end"))
+		return send_seek(r, slice_str("to"), value);
+	name = slice_take(&value, '=');
+	if (value.n > 0 &&
+	    (slice_is(name, "number") || slice_is(name, "position") ||
+		slice_is(name, "time")))
+		return send_seek(r, name, value);
+	return ctl_text_fail(EX_DATAERR,
+	    "expected start, end, number=NUMBER, position=POSITION or "
+	    "time=TIME, not \"%s\"",
+	    r->args->words[2]);
+}
+
 /* Digits, and few enough to fit. */
 static bool
 is_number(const char *text)
@@ -167,6 +239,89 @@ ctl_groups_replay(struct ctl_remote *r)
 	return ctl_remote_post(r, path);
 }
 
+/* The rows of the page that has just arrived. */
+typedef const json_t *get_rows_f(struct ctl_remote *);
+
+/* Print a list of the group's messages, as --from and --count say. */
+static int
+print_pages(struct ctl_remote *r, struct ctl_table *table, const char *list,
+    get_rows_f *get_rows)
+{
+	int64_t left = r->args->count < 0 ? INT64_MAX : r->args->count;
+	int64_t next = r->args->from < 0 ? 0 : r->args->from, from = -1;
+	char path[PATH_SIZE];
+	const json_t *page;
+	int status;
+
+	while (left > 0 && next > from && !ferror(stdout)) {
+		from = next;
+		snprintf(path, sizeof(path),
+		    GROUP "/%s?from=%" PRId64 "&count=%" PRId64, list, from,
+		    left < PAGE ? left : PAGE);
+		if ((status = ctl_remote_get(r, path)) != EX_OK)
+			return status;
+		page = get_rows(r);
+		ctl_table_print(table, page);
+		left -= (int64_t)json_array_size(page);
+		next = ctl_text_number(r->document, "next");
+	}
+	return EX_OK;
+}
+
+/* What is known of it, which a table prints with commas between. */
+static json_t *
+describe_consumer(const json_t *consumer)
+{
+	static const char *const members[] = {
+	    "protocol", "from", "username", "connectionName"};
+	json_t *known = json_array();
+	size_t i;
+
+	for (i = 0; i < sizeof(members) / sizeof(members[0]); i++)
+		if (ctl_text_of(consumer, members[i])[0] != '\0')
+			json_array_append(
+			    known, json_object_get(consumer, members[i]));
+	return known;
+}
+
+/* A get_rows_f. */
+static const json_t *
+get_in_flight(struct ctl_remote *r)
+{
+	json_t *rows = json_object_get(r->document, "inFlight"), *row;
+	size_t i;
+
+	if (r->args->json)
+		return rows;
+	json_array_foreach(rows, i, row) {
+		json_object_set_new(row, "consumer",
+		    describe_consumer(json_object_get(row, "consumer")));
+	}
+	return rows;
+}
+
+int
+ctl_groups_in_flight(struct ctl_remote *r)
+{
+	struct ctl_table table = {.as_json = r->args->json,
+	    .columns = {{"NUMBER", "number", CTL_TABLE_NUMBER},
+		{"SINCE", "since", CTL_TABLE_TEXT},
+		{"STREAM", "streamId", CTL_TABLE_TEXT},
+		{"EVENT", "eventNumber", CTL_TABLE_NUMBER},
+		{"TYPE", "eventType", CTL_TABLE_TEXT},
+		{"RETRIES", "retryCount", CTL_TABLE_NUMBER},
+		{"CONSUMER", "consumer", CTL_TABLE_TEXT}}};
+
+	return print_pages(r, &table, "in-flight", get_in_flight);
+}
+
+/* A get_rows_f. */
+static const json_t *
+get_parked(struct ctl_remote *r)
+{
+	return json_object_get(r->document, "parked");
+}
+
 int
 ctl_parked_list(struct ctl_remote *r)
 {
@@ -177,25 +332,8 @@ ctl_parked_list(struct ctl_remote *r)
 		{"EVENT", "eventNumber", CTL_TABLE_NUMBER},
 		{"TYPE", "eventType", CTL_TABLE_TEXT},
 		{"REASON", "reason", CTL_TABLE_PROSE}}};
-	int64_t left = r->args->count < 0 ? INT64_MAX : r->args->count;
-	int64_t next = r->args->from < 0 ? 0 : r->args->from, from = -1;
-	char path[PATH_SIZE];
-	const json_t *page;
-	int status;
 
-	while (left > 0 && next > from && !ferror(stdout)) {
-		from = next;
-		snprintf(path, sizeof(path),
-		    GROUP "/parked?from=%" PRId64 "&count=%" PRId64, from,
-		    left < PARKED_PAGE ? left : PARKED_PAGE);
-		if ((status = ctl_remote_get(r, path)) != EX_OK)
-			return status;
-		page = json_object_get(r->document, "parked");
-		ctl_table_print(&table, page);
-		left -= (int64_t)json_array_size(page);
-		next = ctl_text_number(r->document, "next");
-	}
-	return EX_OK;
+	return print_pages(r, &table, "parked", get_parked);
 }
 
 /* Either numbers or --all, so that a forgotten argument discards nothing. */

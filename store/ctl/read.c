@@ -8,12 +8,11 @@
 #include <sysexits.h>
 
 #include "store/base/alloc.h"
-#include "store/base/buf.h"
 #include "store/base/clock.h"
-#include "store/base/json.h"
 #include "store/base/json_string.h"
 #include "store/ctl/args.h"
 #include "store/ctl/commands.h"
+#include "store/ctl/event.h"
 #include "store/ctl/http.h"
 #include "store/ctl/login.h"
 #include "store/ctl/refusal.h"
@@ -26,74 +25,8 @@
 #define USUAL_RETRY_MS   1500
 #define LONGEST_RETRY_MS 60000
 
-/* What a string of JSON says. */
-static void
-print_string(struct json_value string)
-{
-	struct buf text = {0};
-
-	if (string.kind == JSON_STRING)
-		json_unescape(&text, string.text);
-	if (!buf_failed(&text))
-		ctl_text_print(stdout, buf_slice(&text));
-	buf_fini(&text);
-}
-
-/* An event as a node sends it, a line of JSON, from which all is borrowed. */
-struct sent_event {
-	struct slice line;
-	struct json_value stream, type;
-	struct slice data; /* JSON; bytes that are no text: Base64 */
-	int64_t event_number;
-	int64_t number; /* in what was asked for; in $all its position */
-};
-
-/* False: it is none, and the user has been told. */
-static bool
-parse_event(struct sent_event *e, struct slice line)
-{
-	struct json_value all;
-
-	*e = (struct sent_event){.line = line, .number = -1};
-	if (json_parse(&all, line, NULL)) {
-		e->stream = json_member(all, "streamId");
-		json_int(
-		    json_member(all, "eventNumber").text, &e->event_number);
-		json_int(json_member(all, "number").text, &e->number);
-		e->type = json_member(all, "eventType");
-		e->data = json_member(all, "data").text;
-		if (e->data.n == 0)
-			e->data = json_member(all, "dataBase64").text;
-	}
-	return (e->stream.kind == JSON_STRING && e->type.kind == JSON_STRING &&
-		   e->number >= 0) ||
-	       ctl_text_fail(
-		   false, "the node sent something that is not an event");
-}
-
-/*
- * Print a line: number@stream, type and data with tabs between them, or the
- * JSON that came.  False: standard output has failed.
- */
-static bool
-print_event(const struct sent_event *e, bool as_json)
-{
-	if (as_json) {
-		ctl_text_print_json(e->line);
-		return !ferror(stdout);
-	}
-	printf("%" PRId64 "@", e->event_number);
-	print_string(e->stream);
-	putchar('\t');
-	print_string(e->type);
-	putchar('\t');
-	ctl_text_print(stdout, e->data);
-	putchar('\n');
-	return !ferror(stdout);
-}
-
 /* Told of each event.  False: stop. */
-typedef bool take_event_f(void *arg, const struct sent_event *);
+typedef bool take_event_f(void *arg, const struct ctl_event *);
 
 /* A walk over the events of a stream. */
 struct walk {
@@ -122,11 +55,11 @@ static bool
 take_event(void *arg, struct slice line)
 {
 	struct walk *w = arg;
-	struct sent_event e;
+	struct ctl_event e;
 
 	if (w->left == 0 || line.n == 0)
 		return true;
-	if (!parse_event(&e, line) || !w->take(w->arg, &e))
+	if (!ctl_event_parse(&e, line) || !w->take(w->arg, &e))
 		return false;
 	if (w->left > 0)
 		w->left--;
@@ -243,12 +176,12 @@ go_behind(struct feed *feed, int64_t number)
 static bool
 show_event(struct feed *feed, struct slice data)
 {
-	struct sent_event e;
+	struct ctl_event e;
 
 	if (feed->is_word)
 		return true;
-	feed->has_failed = !parse_event(&e, data) ||
-			   !print_event(&e, feed->as_json) ||
+	feed->has_failed = !ctl_event_parse(&e, data) ||
+			   !ctl_event_print(&e, feed->as_json) ||
 			   fflush(stdout) != 0;
 	if (!feed->has_failed)
 		go_behind(feed, e.number);
@@ -330,11 +263,11 @@ follow_stream(struct feed *feed)
 
 /* A take_event_f. */
 static bool
-print_each(void *arg, const struct sent_event *e)
+print_each(void *arg, const struct ctl_event *e)
 {
 	const struct ctl_args *args = arg;
 
-	return print_event(e, args->json);
+	return ctl_event_print(e, args->json);
 }
 
 static int
@@ -375,7 +308,7 @@ struct last {
 
 /* A take_event_f. */
 static bool
-collect(void *arg, const struct sent_event *e)
+collect(void *arg, const struct ctl_event *e)
 {
 	struct last *l = arg;
 
@@ -390,13 +323,13 @@ collect(void *arg, const struct sent_event *e)
 static bool
 print_last(struct last *l, bool as_json)
 {
-	struct sent_event e;
+	struct ctl_event e;
 	bool ok = true;
 
 	while (l->n > 0) {
 		l->n--;
-		ok = ok && parse_event(&e, slice_str(l->lines[l->n])) &&
-		     print_event(&e, as_json);
+		ok = ok && ctl_event_parse(&e, slice_str(l->lines[l->n])) &&
+		     ctl_event_print(&e, as_json);
 		free(l->lines[l->n]);
 	}
 	free(l->lines);

@@ -47,6 +47,18 @@ const struct ctl_command ctl_syntax_commands[] = {
 	REMOTE, NULL, ctl_groups_delete},
     {"groups", "replay", "STREAM GROUP [stopAt=NUMBER]",
 	"replay its parked messages", REMOTE, NULL, ctl_groups_replay},
+    {"groups", "pause", "STREAM GROUP", "stop delivering its messages", REMOTE,
+	NULL, ctl_groups_pause},
+    {"groups", "resume", "STREAM GROUP", "deliver them again", REMOTE, NULL,
+	ctl_groups_resume},
+    {"groups", "seek", "STREAM GROUP TARGET",
+	"to start, end, number=, position=, time=", REMOTE, NULL,
+	ctl_groups_seek},
+    {"groups", "in-flight", "STREAM GROUP",
+	"list the messages that consumers hold",
+	REMOTE | TAKES_COUNT | TAKES_FROM, NULL, ctl_groups_in_flight},
+    {"groups", "consume", "STREAM GROUP", "print and acknowledge messages",
+	REMOTE | TAKES_COUNT, NULL, ctl_groups_consume},
 
     {"parked", "list", "STREAM GROUP", "list a group's parked messages",
 	REMOTE | TAKES_COUNT | TAKES_FROM, NULL, ctl_parked_list},
@@ -139,7 +151,8 @@ static const char *const synonyms[][2] = {{"ls", "list"}, {"get", "show"},
     {"info", "show"}, {"add", "create"}, {"create", "add"}, {"rm", "delete"},
     {"remove", "delete"}, {"update", "change"}, {"edit", "change"},
     {"start", "enable"}, {"stop", "disable"}, {"delete", "discard"},
-    {"subscriptions", "groups"}, {"write", "append"}, {"cat", "read"}};
+    {"subscriptions", "groups"}, {"write", "append"}, {"cat", "read"},
+    {"rewind", "seek"}, {"skip", "seek"}};
 
 static void
 consider_command(struct ctl_spelling *s, const char *known)

@@ -81,9 +81,9 @@ def test_a_terminal_gets_a_header_and_aligned_columns(node, name):
     for group in "g", "日本語ü":
         said(admin(node, "groups", "create", name, group))
     assert [line[len(name):] for line in on_a_terminal(node, "groups", "list", name)] == [
-        "  GROUP    BACKLOG  IN FLIGHT  AWAITING RETRY  PARKED",
-        "  g             12          0               0       0",
-        "  日本語ü       12          0               0       0"]
+        "  GROUP    BACKLOG  IN FLIGHT  AWAITING RETRY  PARKED  CONSUMERS  STATUS",
+        "  g             12          0               0       0          0  Live",
+        "  日本語ü       12          0               0       0          0  Live"]
 
 
 def test_a_script_gets_the_rows_of_earlier_versions(node, name):

@@ -17,7 +17,7 @@ def help_of(*words):
                           capture_output=True, timeout=30, check=True).stdout
 
 
-ROWS = set(re.findall(r"^  ([a-z][a-z-]*(?: [a-z]+)?)", help_of(), re.M))
+ROWS = set(re.findall(r"^  ([a-z][a-z-]*(?: [a-z][a-z-]*)?)", help_of(), re.M))
 COMMANDS = {row.split()[0] for row in ROWS}
 
 
