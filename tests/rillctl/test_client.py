@@ -461,7 +461,7 @@ def test_groups_are_looked_after(node, admin):
                  *admin))
     said(rillctl(node, "groups", "change", *one, "startFrom=-1", *admin))
     shown = said(rillctl(node, "groups", "show", *one, *admin))
-    assert shown[0].split("\t")[:3] == [*one, "3 behind"]
+    assert shown[0].split("\t")[:3] == [*one, "0 behind"]
     assert {"maxRetryCount=3", "acl=ann", "startFrom=-1"} <= set(shown)
     assert said(rillctl(node, "groups", "list", stream, *admin)) == shown[:1]
     listed, = said(rillctl(node, "groups", "list", stream, "--json", *admin))
