@@ -123,7 +123,6 @@ strategy_share_pins(struct handling *h, uint32_t seat)
 	if (!subscription_settings_pin(&h->sub.settings))
 		return;
 	h->has_new_pins = true;
-	h->sub.pin_epoch++;
 	while ((s = measure_spread(h)).gap > 1 && s.fewest == seat) {
 		for (bucket = 0; get_pin(h, bucket) != s.most; bucket++)
 			continue;

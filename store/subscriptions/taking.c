@@ -534,6 +534,11 @@ may_take_new(const struct taking *t)
 {
 	const struct subscription *s = &t->h->sub;
 
+	/* With few streams, it would read the whole backlog to fill its page.
+	 */
+	if (t->is_pinned && !t->h->task->keeps_order &&
+	    page_count(t->page) > 0 && s->waiting >= MOST_LEFT)
+		return false;
 	return !is_full(t) && !t->is_blocked && s->next <= t->h->origin.last &&
 	       s->out < (t->is_pinned ? MOST_PINNED : MOST_OUT) &&
 	       s->waiting < MOST_WAITING;

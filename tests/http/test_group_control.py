@@ -153,3 +153,13 @@ def test_messages_in_flight_follow_a_new_strategy(node, stream):
     ids = take(node, stream)
     command(node, "POST", stream, namedConsumerStrategy="PinnedByCorrelation")
     assert take(node, stream) == [ids[0], ids[2]]
+
+
+def test_fetches_of_one_pinned_stream_do_not_read_its_whole_backlog(node, stream):
+    for _ in range(3):
+        fill(node, stream, 1000)
+    source = category(stream)
+    make(node, source, namedConsumerStrategy="Pinned")
+    for _ in range(4):
+        answer_for(node, source, take(node, source))
+    assert info(node, source)["readBufferCount"] > 1900
