@@ -69,7 +69,8 @@ print_confirmation(struct request *r, struct slice stream, const char *id)
 	read_response_consumer(&r->reply.body, id);
 }
 
-/* If a deleted group were "not found", .NET's loop would end without an error.
+/*
+ * If a deleted group were "not found", .NET's loop would end without an error.
  */
 static void
 consume(struct request *r)

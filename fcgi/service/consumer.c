@@ -202,7 +202,8 @@ free_consumer(struct consumer *c)
 	free(c);
 }
 
-/* A client that reconnects after its worker died may find its own seat taken.
+/*
+ * A client that reconnects after its worker died may find its own seat taken.
  */
 static enum err
 take_seat(struct consumer *c)

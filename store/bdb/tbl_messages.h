@@ -23,6 +23,9 @@
 #define MESSAGE_BLOCK_BYTES (MESSAGE_BLOCK * (1 + 3 * VARINT_MOST + 16))
 #define MESSAGE_HOLDERS     500000
 
+/* The due time of a redelivery that need not wait, whatever the clock does. */
+#define MESSAGE_AT_ONCE SUBSCRIPTION_LOOK_IS_TIME
+
 enum message_state { MESSAGE_OUT, MESSAGE_WAITS };
 
 struct message {

@@ -38,7 +38,8 @@ int ctl_groups_resume(struct ctl_remote *);
 int ctl_groups_seek(struct ctl_remote *);
 int ctl_groups_in_flight(struct ctl_remote *);
 
-/* Until --count or a signal.  What it could not print goes back to the group.
+/*
+ * Until --count or a signal.  What it could not print goes back to the group.
  */
 int ctl_groups_consume(struct ctl_remote *);
 

@@ -485,8 +485,9 @@ bool
 subscription_settings_show(
     const struct subscription_settings *s, enum subscription_setting i)
 {
-	return i < SUBSCRIPTION_FIRST_OWN ||
-	       s->numbers[i] != members[i].otherwise;
+	bool is_own = i >= SUBSCRIPTION_FIRST_OWN;
+
+	return s->numbers[i] != members[i].otherwise || !is_own;
 }
 
 void

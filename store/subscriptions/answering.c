@@ -71,13 +71,16 @@ static enum err
 answer_for(
     struct handling *h, const struct verdict *a, struct message *m, bool *stays)
 {
+	int64_t after = h->task->after_ms;
+
 	*stays = a->what == TASK_RETRY || a->what == TASK_LATER;
 	if (!*stays)
 		handling_finish(h, m);
 	if (a->what == TASK_PARK)
 		return park(h, m, a->reason);
 	if (a->what == TASK_LATER)
-		handling_postpone(h, m, h->now + h->task->after_ms);
+		handling_postpone(
+		    h, m, after > 0 ? h->now + after : MESSAGE_AT_ONCE);
 	if (a->what == TASK_RETRY && may_reject(h, m))
 		return handling_give_back(h, m, stays);
 	return ERR_OK;

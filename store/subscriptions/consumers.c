@@ -146,7 +146,7 @@ recall(struct handling *h, struct message *m, bool *stays)
 		return ERR_OK;
 	for (i = 0; i < h->consumer.nplaces; i++)
 		if (h->consumer.places[i] == m->place)
-			handling_postpone(h, m, h->now);
+			handling_postpone(h, m, MESSAGE_AT_ONCE);
 	return ERR_OK;
 }
 

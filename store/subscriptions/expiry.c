@@ -97,7 +97,7 @@ free_own(struct handling *h, struct message *m, bool *stays)
 {
 	*stays = true;
 	if (m->holder == h->seat->number)
-		handling_postpone(h, m, h->now);
+		handling_postpone(h, m, MESSAGE_AT_ONCE);
 	return ERR_OK;
 }
 

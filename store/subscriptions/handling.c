@@ -278,7 +278,7 @@ enum err
 handling_bring_back(struct handling *h, int64_t place, struct page *pg)
 {
 	struct message m = {
-	    .place = place, .state = MESSAGE_WAITS, .due = h->now};
+	    .place = place, .state = MESSAGE_WAITS, .due = MESSAGE_AT_ONCE};
 	enum err e;
 
 	page_reset(pg);

@@ -52,7 +52,8 @@ void handling_close(struct handling *);
 /* NULL: the holder is no connected consumer. */
 struct seat *handling_seat(struct handling *, uint32_t holder);
 
-/* Have a consumer look for messages after the commit, unless it is the task's.
+/*
+ * Have a consumer look for messages after the commit, unless it is the task's.
  */
 void handling_wake(struct handling *, const struct seat *);
 
@@ -85,7 +86,8 @@ typedef enum err handling_visit_f(
 enum err handling_visit(struct handling *, handling_visit_f *, uint64_t held);
 uint64_t handling_count_held(const struct handling *);
 
-/* Write to one of the group's streams, as the server.  *outcome: see append.h.
+/*
+ * Write to one of the group's streams, as the server.  *outcome: see append.h.
  */
 enum err handling_append(struct handling *, struct slice stream,
     const struct event *, enum err *outcome);

@@ -238,7 +238,8 @@ cancel_reservation(struct handling *h, struct message *m, bool *stays)
 	return ERR_OK;
 }
 
-/* Nobody can collect a reservation meanwhile, and would seem to have stalled.
+/*
+ * Nobody can collect a reservation meanwhile, and would seem to have stalled.
  */
 enum err
 managing_pause(struct handling *h)

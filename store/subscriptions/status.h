@@ -94,7 +94,8 @@ typedef enum err status_each_f(void *arg, const struct status *);
 struct status_query {
 	struct slice stream, name;
 	const struct identity *who;
-	/* List so many messages in flight from a place on, or else the oldest.
+	/*
+	 * List so many messages in flight from a place on, or else the oldest.
 	 */
 	int64_t messages, messages_from;
 	bool wants_oldest;

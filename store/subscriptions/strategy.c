@@ -112,7 +112,8 @@ strategy_owner(struct handling *h, uint64_t order_key)
 	return get_pin(h, bucket);
 }
 
-/* The others differ by one bucket at most, so any wider gap is the new one's.
+/*
+ * The others differ by one bucket at most, so any wider gap is the new one's.
  */
 void
 strategy_share_pins(struct handling *h, uint32_t seat)

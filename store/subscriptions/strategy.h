@@ -31,7 +31,8 @@ void strategy_reserve(struct handling *, struct message *, struct seat *);
 /* The task's consumer has come for its messages, so it has not stalled. */
 void strategy_note_visit(struct handling *);
 
-/* The number of the seat that an order key is pinned to.  There must be seats.
+/*
+ * The number of the seat that an order key is pinned to.  There must be seats.
  */
 uint32_t strategy_owner(struct handling *, uint64_t order_key);
 

@@ -3,7 +3,7 @@
 #include "store/events/page.h"
 #include "store/subscriptions/expiry.h"
 #include "store/subscriptions/strategy.h"
-#include "store/subscriptions/handling.h"
+#include "store/subscriptions/dispatch.h"
 #include "store/subscriptions/source_set.h"
 #include "store/subscriptions/taking.h"
 
@@ -41,154 +41,11 @@
  */
 #define MOST_DENIED 250
 
-/* When to look again if a request had to stop before it found anything. */
-#define SOON_MS 100
-
-struct taking {
-	struct handling *h;
-	struct page *page;
-	size_t wanted;
-	bool is_pinned;
-	bool knows_out;  /* held has all streams with messages in flight */
-	bool is_blocked; /* all that follows is behind a held message */
-	uint32_t holder;
-	int64_t first_own;   /* the lowest place that may be pinned to it */
-	int64_t look;        /* when the next message can be had, so far ... */
-	int64_t next;        /* ... and the next that cannot be had already */
-	unsigned int left;   /* messages, to others */
-	unsigned int walks;  /* along the source */
-	unsigned int denied; /* see MOST_DENIED */
-	uint64_t begin;      /* the block to look for new streams from ... */
-	uint64_t stopped;    /* ... and to go on from; 0: there are no more */
-	struct source_set closed;   /* to who asks */
-	struct source_set held;     /* Pinned: with a consumer, or there is a
-				       message that comes first */
-	struct message_block block; /* the newest */
-	bool is_changed;
-};
-
 static bool
-is_held(const struct taking *t, uint64_t source)
+is_full(const struct dispatch *d)
 {
-	return t->is_pinned && source_set_may_have(&t->held, source);
-}
-
-static bool
-is_full(const struct taking *t)
-{
-	return t->wanted == 0 || page_count(t->page) >= t->wanted ||
-	       page_bytes(t->page) >= PAGE_BYTES;
-}
-
-/* It comes again then, at the latest. */
-static void
-expect_at(struct taking *t, int64_t ms)
-{
-	if (ms < t->look)
-		t->look = ms;
-	if (ms < t->next && ms > t->h->now)
-		t->next = ms;
-}
-
-/* There may be more, of which this request has not found any. */
-static void
-expect_soon(struct taking *t)
-{
-	if (t->next > t->h->now + SOON_MS)
-		t->next = t->h->now + SOON_MS;
-}
-
-static void
-hand_out(struct taking *t, struct message *m, struct entry *entry)
-{
-	struct handling *h = t->h;
-	int64_t timeout = expiry_timeout(h);
-
-	handling_release(h, m);
-	m->state = MESSAGE_OUT;
-	m->due = h->now + timeout;
-	m->holder = t->holder;
-	entry->retries = m->retries;
-	entry->order_key = t->is_pinned && h->task->keeps_order ? m->source : 0;
-	h->sub.out++;
-	h->sub.delivered++;
-	rate_add(&h->sub.rate, h->now);
-	if (h->seat != NULL)
-		h->seat->out++;
-	if (timeout > 0) {
-		handling_expire_at(h, m->due);
-		expect_at(t, m->due);
-	}
-	if (t->is_pinned && !h->task->keeps_order)
-		source_set_add(&t->held, m->source);
-}
-
-/* It is not for this consumer, or not yet. */
-static void
-leave_to_others(struct taking *t, const struct message *m)
-{
-	const struct handling *h = t->h;
-	bool is_out = m->state == MESSAGE_OUT;
-
-	if (t->is_pinned &&
-	    !(is_out && h->origin.by_correlation && h->seat != NULL &&
-		m->holder == t->holder && m->retries == 0))
-		source_set_add(&t->held, m->source);
-	if (is_out ? expiry_timeout(h) > 0 : m->holder == 0)
-		expect_at(t, m->due);
-}
-
-/* The consumer may not read it, so it goes to the first that may. */
-static void
-leave_unreadable(struct taking *t, struct message *m)
-{
-	struct handling *h = t->h;
-
-	if (h->seat != NULL && !m->is_restricted) {
-		handling_postpone(h, m, m->due);
-		m->is_restricted = true;
-		h->sub.pin_epoch++;
-	}
-	if (h->origin.by_correlation)
-		source_set_add(&t->held, m->source);
-	expect_at(t, m->due);
-}
-
-/* The seat that a message is pinned to, if that is another consumer's; else 0.
- */
-static uint32_t
-find_other_owner(struct taking *t, const struct message *m)
-{
-	uint32_t owner;
-
-	if (!t->is_pinned || t->h->seat == NULL)
-		return 0;
-	if (m->is_restricted) {
-		t->first_own = 0; /* what holds it back may be anybody's */
-		return 0;
-	}
-	if ((owner = strategy_owner(t->h, m->source)) != t->holder)
-		return owner;
-	if (m->place < t->first_own)
-		t->first_own = m->place;
-	return 0;
-}
-
-/* Whether it is this consumer's turn.  If it is another's, reserve the message.
- */
-static bool
-claim(struct taking *t, struct message *m)
-{
-	struct handling *h = t->h;
-	struct seat *next;
-
-	if (h->seat == NULL || t->is_pinned || m->holder == t->holder)
-		return true;
-	if (m->is_restricted)
-		return strategy_has_room(h->seat);
-	if ((next = strategy_next(h)) != NULL && next != h->seat)
-		strategy_reserve(h, m, next);
-	return next == h->seat;
+	return d->wanted == 0 || page_count(d->page) >= d->wanted ||
+	       page_bytes(d->page) >= PAGE_BYTES;
 }
 
 static bool
@@ -202,38 +59,19 @@ was_delivered(const struct message *m)
  * was handed out before is not: it is soon to come again.
  */
 static bool
-is_for_later(struct taking *t, const struct message *m)
+is_for_later(struct dispatch *d, const struct message *m)
 {
 	uint64_t block = (uint64_t)m->place / MESSAGE_BLOCK;
 
 	if (was_delivered(m) || m->holder > 0)
 		return false;
 	/* Consumers that take turns must not always find the same half. */
-	if (t->denied + t->h->now % 64 >= MOST_DENIED && t->stopped == 0 &&
+	if (d->denied + d->h->now % 64 >= MOST_DENIED && d->stopped == 0 &&
 	    block < SUBSCRIPTION_LOOK_IS_TIME) {
-		t->stopped = block;
-		expect_soon(t);
+		d->stopped = block;
+		dispatch_expect_soon(d);
 	}
-	return t->stopped > 0 || block < t->begin;
-}
-
-/*
- * ERR_DENIED: the consumer may not have it, nor any other of its stream, unless
- * it is only the link to it that they may not read.
- */
-static enum err
-check_entry(struct taking *t, const struct entry *entry)
-{
-	struct origin *s = &t->h->origin;
-	uint64_t number = origin_number(entry);
-	enum err e;
-
-	if (source_set_has(&t->closed, number))
-		return ERR_DENIED;
-	e = origin_lets(s, entry);
-	if (e == ERR_DENIED && !origin_is_linked(s, entry))
-		source_set_add(&t->closed, number);
-	return e;
+	return d->stopped > 0 || block < d->begin;
 }
 
 /*
@@ -241,34 +79,34 @@ check_entry(struct taking *t, const struct entry *entry)
  * ERR_DENIED: who asks may not have it.
  */
 static enum err
-try_waiting(struct taking *t, struct message *m)
+try_waiting(struct dispatch *d, struct message *m)
 {
-	struct handling *h = t->h;
-	size_t n = page_count(t->page);
-	enum err e = origin_read_one(&h->origin, m->place, t->page);
+	struct handling *h = d->h;
+	size_t n = page_count(d->page);
+	enum err e = origin_read_one(&h->origin, m->place, d->page);
 
 	if (e != ERR_OK)
 		return e;
 	if (m->source < SOURCE_OLD)
-		m->source = origin_number(page_entry(t->page, n));
-	if ((e = check_entry(t, page_entry(t->page, n))) != ERR_OK) {
-		page_drop_last(t->page, 1);
+		m->source = origin_number(page_entry(d->page, n));
+	if ((e = dispatch_check_right(d, page_entry(d->page, n))) != ERR_OK) {
+		page_drop_last(d->page, 1);
 		return e;
 	}
-	hand_out(t, m, page_entry(t->page, n));
+	dispatch_hand_out(d, m, page_entry(d->page, n));
 	return ERR_OK;
 }
 
 static bool
-is_available(const struct taking *t, const struct message *m)
+is_available(const struct dispatch *d, const struct message *m)
 {
-	if (m->state != MESSAGE_WAITS || m->due > t->h->now ||
-	    (m->holder != 0 && m->holder != t->holder))
+	if (m->state != MESSAGE_WAITS || m->due > d->h->now ||
+	    (m->holder != 0 && m->holder != d->holder))
 		return false;
-	if ((t->h->seat == NULL || m->is_restricted) &&
-	    source_set_has(&t->closed, m->source))
+	if ((d->h->seat == NULL || m->is_restricted) &&
+	    source_set_has(&d->closed, m->source))
 		return false;
-	return !is_full(t) && !is_held(t, m->source);
+	return !is_full(d) && !dispatch_is_held(d, m->source);
 }
 
 /*
@@ -276,19 +114,19 @@ is_available(const struct taking *t, const struct message *m)
  * hold back a restricted one, so only a scan from the start notes them.
  */
 static bool
-is_left(struct taking *t, const struct message *m)
+is_left(struct dispatch *d, const struct message *m)
 {
-	bool is_partial = t->h->consumer.scan_from > 0;
+	bool is_partial = d->h->consumer.scan_from > 0;
 
-	if (find_other_owner(t, m) != 0) {
+	if (dispatch_other_owner(d, m) != 0) {
 		if (is_partial)
 			return true;
 	} else if (m->is_restricted && is_partial) {
-		expect_soon(t);
-	} else if (is_available(t, m) && !is_for_later(t, m)) {
+		dispatch_expect_soon(d);
+	} else if (is_available(d, m) && !is_for_later(d, m)) {
 		return false;
 	}
-	leave_to_others(t, m);
+	dispatch_leave(d, m);
 	return true;
 }
 
@@ -296,58 +134,58 @@ is_left(struct taking *t, const struct message *m)
 static bool
 note_held(void *arg, const struct message_block *b)
 {
-	struct taking *t = arg;
+	struct dispatch *d = arg;
 	unsigned int i;
 
 	for (i = 0; i < b->n; i++)
 		if (b->messages[i].state == MESSAGE_OUT)
-			source_set_add(&t->held, b->messages[i].source);
+			source_set_add(&d->held, b->messages[i].source);
 	return false;
 }
 
 /* Only behind a redelivery can later messages of its stream be in flight. */
 static enum err
-look_behind(struct taking *t, const struct message *m)
+look_behind(struct dispatch *d, const struct message *m)
 {
 	const struct messages_search search = {
-	    (uint64_t)m->place / MESSAGE_BLOCK, note_held, t};
+	    (uint64_t)m->place / MESSAGE_BLOCK, note_held, d};
 	struct message_block unused;
 	enum err e;
 
-	if (!t->is_pinned || t->knows_out || !was_delivered(m))
+	if (!d->is_pinned || d->knows_out || !was_delivered(m))
 		return ERR_OK;
-	t->knows_out = true;
-	e = tbl_messages_find(t->h->tx, &t->h->key, &search, &unused);
+	d->knows_out = true;
+	e = tbl_messages_find(d->h->tx, &d->h->key, &search, &unused);
 	return e == ERR_NO_EVENT ? ERR_OK : e;
 }
 
 /* Look at a message that has no answer; *stays becomes false if it is done. */
 static enum err
-look_at(struct taking *t, struct message *m, bool *stays)
+look_at(struct dispatch *d, struct message *m, bool *stays)
 {
 	enum err e = ERR_OK;
 
 	*stays = true;
-	if (is_left(t, m) || (e = look_behind(t, m)) != ERR_OK)
+	if (is_left(d, m) || (e = look_behind(d, m)) != ERR_OK)
 		return e;
-	if (is_held(t, m->source) || !claim(t, m)) {
-		leave_to_others(t, m);
+	if (dispatch_is_held(d, m->source) || !dispatch_claim(d, m)) {
+		dispatch_leave(d, m);
 		return ERR_OK;
 	}
-	e = try_waiting(t, m);
+	e = try_waiting(d, m);
 	if (e == ERR_DENIED) {
-		t->denied++;
-		leave_unreadable(t, m);
+		d->denied++;
+		dispatch_leave_unreadable(d, m);
 	}
 	if (e == ERR_NO_EVENT) {
-		handling_release(t->h, m);
+		handling_release(d->h, m);
 		*stays = false;
 	}
 	return e == ERR_DENIED || e == ERR_NO_EVENT ? ERR_OK : e;
 }
 
 static enum err
-look_at_block(struct taking *t, struct message_block *b)
+look_at_block(struct dispatch *d, struct message_block *b)
 {
 	struct message before;
 	bool stays, is_changed = false;
@@ -356,7 +194,7 @@ look_at_block(struct taking *t, struct message_block *b)
 
 	for (i = 0; i < b->n; i++) {
 		before = b->messages[i];
-		if ((e = look_at(t, &b->messages[i], &stays)) != ERR_OK)
+		if ((e = look_at(d, &b->messages[i], &stays)) != ERR_OK)
 			return e;
 		if (!stays || message_differs(&b->messages[i], &before))
 			is_changed = true;
@@ -364,118 +202,119 @@ look_at_block(struct taking *t, struct message_block *b)
 			b->messages[n++] = b->messages[i];
 	}
 	b->n = n;
-	return is_changed ? tbl_messages_put(t->h->tx, &t->h->key, b) : ERR_OK;
+	return is_changed ? tbl_messages_put(d->h->tx, &d->h->key, b) : ERR_OK;
 }
 
 /* A tbl_messages_picks_f: a block in which a message does not stay as it is. */
 static bool
 has_work(void *arg, const struct message_block *b)
 {
-	struct taking *t = arg;
+	struct dispatch *d = arg;
 	unsigned int i;
 
 	for (i = 0; i < b->n; i++)
-		if (!is_left(t, &b->messages[i]))
+		if (!is_left(d, &b->messages[i]))
 			return true;
 	return false;
 }
 
 /* Whether a message that has no answer may be had, or holds others back. */
 static bool
-is_worth_a_look(const struct taking *t)
+is_worth_a_look(const struct dispatch *d)
 {
-	const struct handling *h = t->h;
+	const struct handling *h = d->h;
 
 	if (h->sub.out + h->sub.waiting == 0)
 		return false;
-	return t->is_pinned || h->now >= h->sub.look ||
+	return d->is_pinned || h->now >= h->sub.look ||
 	       (h->seat != NULL && h->seat->reserved > 0);
 }
 
 static enum err
-take_waiting(struct taking *t)
+take_waiting(struct dispatch *d)
 {
-	struct handling *h = t->h;
+	struct handling *h = d->h;
 	struct messages_search search = {
-	    (uint64_t)h->consumer.scan_from / MESSAGE_BLOCK, has_work, t};
+	    (uint64_t)h->consumer.scan_from / MESSAGE_BLOCK, has_work, d};
 	struct message_block b;
 	enum err e = ERR_OK;
 
-	if (!is_worth_a_look(t)) {
+	if (!is_worth_a_look(d)) {
 		if (h->sub.out + h->sub.waiting > 0)
-			expect_at(t, h->sub.look);
+			dispatch_expect_at(d, h->sub.look);
 		return ERR_OK;
 	}
-	while (e == ERR_OK && !is_full(t)) {
+	while (e == ERR_OK && !is_full(d)) {
 		e = tbl_messages_find(h->tx, &h->key, &search, &b);
 		if (e != ERR_OK)
 			break;
 		search.from = b.number + 1;
-		e = look_at_block(t, &b);
+		e = look_at_block(d, &b);
 	}
 	if (e != ERR_OK)
 		return e == ERR_NO_EVENT ? ERR_OK : e;
-	t->look = 0; /* the others were not looked at */
-	if (t->begin > 0 && t->stopped == 0)
-		t->stopped = search.from;
+	d->look = 0; /* the others were not looked at */
+	if (d->begin > 0 && d->stopped == 0)
+		d->stopped = search.from;
 	return ERR_OK;
 }
 
 static enum err
-write_block(struct taking *t)
+write_block(struct dispatch *d)
 {
 	enum err e = ERR_OK;
 
-	if (t->is_changed)
-		e = tbl_messages_put(t->h->tx, &t->h->key, &t->block);
-	t->is_changed = false;
+	if (d->is_changed)
+		e = tbl_messages_put(d->h->tx, &d->h->key, &d->block);
+	d->is_changed = false;
 	return e;
 }
 
 /* Add a message behind all others. */
 static enum err
-add_message(struct taking *t, const struct message *m)
+add_message(struct dispatch *d, const struct message *m)
 {
 	uint64_t number = (uint64_t)m->place / MESSAGE_BLOCK;
-	struct handling *h = t->h;
+	struct handling *h = d->h;
 	enum err e;
 
-	if (t->block.number != number) {
-		if ((e = write_block(t)) != ERR_OK)
+	if (d->block.number != number) {
+		if ((e = write_block(d)) != ERR_OK)
 			return e;
-		e = tbl_messages_next(h->tx, &h->key, number, &t->block);
+		e = tbl_messages_next(h->tx, &h->key, number, &d->block);
 		if (e == ERR_NO_EVENT)
-			t->block.n = 0;
+			d->block.n = 0;
 		else if (e != ERR_OK)
 			return e;
-		t->block.number = number;
+		d->block.number = number;
 	}
-	t->block.messages[t->block.n++] = *m;
-	t->is_changed = true;
+	d->block.messages[d->block.n++] = *m;
+	d->is_changed = true;
 	return ERR_OK;
 }
 
 /* Hand out what was never handed out, or have it wait. */
 static enum err
-take_entry(struct taking *t, struct entry *entry, struct message *m)
+take_entry(struct dispatch *d, struct entry *entry, struct message *m)
 {
-	struct seat *owner = handling_seat(t->h, find_other_owner(t, m));
+	struct seat *owner = handling_seat(d->h, dispatch_other_owner(d, m));
 	enum err e;
 
-	t->h->sub.waiting++;
-	t->h->is_changed = true;
+	d->h->sub.waiting++;
+	d->h->is_changed = true;
 	if (owner != NULL && strategy_has_room(owner))
-		handling_wake(t->h, owner);
-	if (owner != NULL || is_held(t, m->source) || !claim(t, m))
-		leave_to_others(t, m);
-	else if ((e = check_entry(t, entry)) == ERR_OK)
-		hand_out(t, m, entry);
+		handling_wake(d->h, owner);
+	if (owner != NULL || dispatch_is_held(d, m->source) ||
+	    !dispatch_claim(d, m))
+		dispatch_leave(d, m);
+	else if ((e = dispatch_check_right(d, entry)) == ERR_OK)
+		dispatch_hand_out(d, m, entry);
 	else if (e == ERR_DENIED)
-		leave_unreadable(t, m);
+		dispatch_leave_unreadable(d, m);
 	else
 		return e;
-	t->left += m->state == MESSAGE_WAITS;
-	return add_message(t, m);
+	d->left += m->state == MESSAGE_WAITS;
+	return add_message(d, m);
 }
 
 /*
@@ -484,13 +323,14 @@ take_entry(struct taking *t, struct entry *entry, struct message *m)
  */
 static bool
 blocks_stream(
-    struct taking *t, const struct entry *entry, const struct message *m)
+    struct dispatch *d, const struct entry *entry, const struct message *m)
 {
-	const struct origin *o = &t->h->origin;
+	const struct origin *o = &d->h->origin;
 
-	if (!t->is_pinned || origin_may_lead_on(o) || o->by_correlation)
+	if (!d->is_pinned || origin_may_lead_on(o) || o->by_correlation)
 		return false;
-	return (is_held(t, m->source) || find_other_owner(t, m) != 0) &&
+	return (dispatch_is_held(d, m->source) ||
+		   dispatch_other_owner(d, m) != 0) &&
 	       m->source == origin_number(entry);
 }
 
@@ -499,61 +339,62 @@ blocks_stream(
  * request goes on with the rest.
  */
 static enum err
-take_entries(struct taking *t, size_t from)
+take_entries(struct dispatch *d, size_t from)
 {
-	const struct origin *o = &t->h->origin;
-	size_t i, n = from, count = page_count(t->page);
+	const struct origin *o = &d->h->origin;
+	size_t i, n = from, count = page_count(d->page);
 	struct entry *entry;
 	struct message m;
 	enum err e;
 
-	for (i = from; i < count && n < t->wanted; i++) {
-		entry = page_entry(t->page, i);
+	for (i = from; i < count && n < d->wanted; i++) {
+		entry = page_entry(d->page, i);
 		m = (struct message){.place = origin_place(o, entry),
 		    .state = MESSAGE_WAITS,
 		    .source = origin_order_key(o, entry),
 		    .id = origin_id(o, entry)};
-		if ((t->is_blocked = blocks_stream(t, entry, &m)))
+		if ((d->is_blocked = blocks_stream(d, entry, &m)))
 			break;
-		if ((e = take_entry(t, entry, &m)) != ERR_OK)
+		if ((e = take_entry(d, entry, &m)) != ERR_OK)
 			return e;
 		if (m.state == MESSAGE_OUT)
-			*page_entry(t->page, n++) = *entry;
+			*page_entry(d->page, n++) = *entry;
 	}
 	if (i < count)
-		t->h->sub.next =
-		    origin_place(&t->h->origin, page_entry(t->page, i));
-	page_drop_last(t->page, count - n);
+		d->h->sub.next =
+		    origin_place(&d->h->origin, page_entry(d->page, i));
+	page_drop_last(d->page, count - n);
 	if (n == 0)
-		page_reset(t->page); /* what was left takes no room */
+		page_reset(d->page); /* what was left takes no room */
 	return ERR_OK;
 }
 
 static bool
-may_take_new(const struct taking *t)
+may_take_new(const struct dispatch *d)
 {
-	const struct subscription *s = &t->h->sub;
+	const struct subscription *s = &d->h->sub;
 
-	/* With few streams, it would read the whole backlog to fill its page.
+	/*
+	 * With few streams, it would read the whole backlog to fill its page.
 	 */
-	if (t->is_pinned && !t->h->task->keeps_order &&
-	    page_count(t->page) > 0 && s->waiting >= MOST_LEFT)
+	if (d->is_pinned && !d->h->task->keeps_order &&
+	    page_count(d->page) > 0 && s->waiting >= MOST_LEFT)
 		return false;
-	return !is_full(t) && !t->is_blocked && s->next <= t->h->origin.last &&
-	       s->out < (t->is_pinned ? MOST_PINNED : MOST_OUT) &&
+	return !is_full(d) && !d->is_blocked && s->next <= d->h->origin.last &&
+	       s->out < (d->is_pinned ? MOST_PINNED : MOST_OUT) &&
 	       s->waiting < MOST_WAITING;
 }
 
 /* What the group's filter leaves out, as its consumer has found. */
 static void
-pass_over(struct taking *t)
+pass_over(struct dispatch *d)
 {
-	const struct task *task = t->h->task;
-	struct subscription *s = &t->h->sub;
+	const struct task *task = d->h->task;
+	struct subscription *s = &d->h->sub;
 
-	if (t->h->origin.filter != NULL && s->next >= task->passed_from &&
+	if (d->h->origin.filter != NULL && s->next >= task->passed_from &&
 	    s->next < task->passed_to &&
-	    task->passed_to <= t->h->origin.last + 1)
+	    task->passed_to <= d->h->origin.last + 1)
 		s->next = task->passed_to;
 }
 
@@ -562,102 +403,102 @@ pass_over(struct taking *t)
  * none, if there are messages on the page to hand out first.
  */
 static enum err
-read_new(struct taking *t, struct origin_walk *w)
+read_new(struct dispatch *d, struct origin_walk *w)
 {
-	size_t before = page_count(t->page);
-	enum err e = origin_read(&t->h->origin, w, t->page);
+	size_t before = page_count(d->page);
+	enum err e = origin_read(&d->h->origin, w, d->page);
 
 	if (e != ERR_TOO_LARGE)
 		return e;
 	if (before > 0) {
-		page_drop_last(t->page, page_count(t->page) - before);
+		page_drop_last(d->page, page_count(d->page) - before);
 		w->next = w->from;
-		t->walks = MOST_WALKS;
+		d->walks = MOST_WALKS;
 		return ERR_OK;
 	}
-	page_reset(t->page);
+	page_reset(d->page);
 	w->n = 1;
-	return origin_read(&t->h->origin, w, t->page);
+	return origin_read(&d->h->origin, w, d->page);
 }
 
 static enum err
-take_new(struct taking *t)
+take_new(struct dispatch *d)
 {
-	struct subscription *s = &t->h->sub;
-	bool is_filtered = t->h->origin.filter != NULL;
+	struct subscription *s = &d->h->sub;
+	bool is_filtered = d->h->origin.filter != NULL;
 	struct origin_walk w;
 	size_t before;
 	enum err e = ERR_OK;
 
-	pass_over(t);
-	while (e == ERR_OK && may_take_new(t) && t->left < MOST_LEFT &&
-	       t->walks < MOST_WALKS) {
-		before = page_count(t->page);
+	pass_over(d);
+	while (e == ERR_OK && may_take_new(d) && d->left < MOST_LEFT &&
+	       d->walks < MOST_WALKS) {
+		before = page_count(d->page);
 		w = (struct origin_walk){.from = s->next,
-		    .n = t->wanted - before,
+		    .n = d->wanted - before,
 		    .most_hidden = is_filtered ? FILTERED_HIDDEN : 0};
-		if (w.n > AT_ONCE || t->left > 0)
+		if (w.n > AT_ONCE || d->left > 0)
 			w.n = AT_ONCE;
-		if ((e = read_new(t, &w)) != ERR_OK)
+		if ((e = read_new(d, &w)) != ERR_OK)
 			return e;
 		s->next = w.next;
-		t->walks += is_filtered && page_count(t->page) < before + w.n
+		d->walks += is_filtered && page_count(d->page) < before + w.n
 				? MOST_WALKS / FILTERED_WALKS
 				: 1;
-		e = take_entries(t, before);
+		e = take_entries(d, before);
 	}
-	if (may_take_new(t))
-		expect_soon(t);
-	return e == ERR_OK ? write_block(t) : e;
+	if (may_take_new(d))
+		dispatch_expect_soon(d);
+	return e == ERR_OK ? write_block(d) : e;
 }
 
 /* Whether the same consumer may get more at once, which is not for others. */
 static bool
-has_more(const struct taking *t)
+has_more(const struct dispatch *d)
 {
-	const struct subscription *s = &t->h->sub;
-	bool has_new = s->next <= t->h->origin.last;
+	const struct subscription *s = &d->h->sub;
+	bool has_new = s->next <= d->h->origin.last;
 
-	if (t->is_blocked)
+	if (d->is_blocked)
 		return false;
-	if (page_count(t->page) == 0)
-		return may_take_new(t) && t->h->origin.filter != NULL;
-	return has_new || (is_full(t) && s->waiting > 0);
+	if (page_count(d->page) == 0)
+		return may_take_new(d) && d->h->origin.filter != NULL;
+	return has_new || (is_full(d) && s->waiting > 0);
 }
 
 /* Note where the next request starts to look.  before: where this one read. */
 static void
-note_progress(struct taking *t, int64_t before)
+note_progress(struct dispatch *d, int64_t before)
 {
-	struct handling *h = t->h;
+	struct handling *h = d->h;
 	struct subscription *s = &h->sub;
 	bool may_forget = h->origin.filter != NULL && !h->task->goes_on;
 	int64_t look =
-	    t->stopped > 0 || t->is_pinned ? (int64_t)t->stopped : t->look;
+	    d->stopped > 0 || d->is_pinned ? (int64_t)d->stopped : d->look;
 
 	if (look != s->look || s->next > before + (may_forget ? LITTLE : 0))
 		h->is_changed = true;
 	s->look = look;
-	if (t->is_pinned)
+	if (d->is_pinned)
 		h->consumer.scan_from =
-		    t->first_own < before ? t->first_own : before;
+		    d->first_own < before ? d->first_own : before;
 }
 
 static enum err
-take_messages(struct taking *t)
+take_messages(struct dispatch *d)
 {
-	struct handling *h = t->h;
+	struct handling *h = d->h;
 	int64_t before = h->sub.next;
 	enum err e;
 
 	if (h->sub.look < SUBSCRIPTION_LOOK_IS_TIME)
-		t->begin = (uint64_t)h->sub.look;
-	if ((e = take_waiting(t)) != ERR_OK || (e = take_new(t)) != ERR_OK)
+		d->begin = (uint64_t)h->sub.look;
+	if ((e = take_waiting(d)) != ERR_OK || (e = take_new(d)) != ERR_OK)
 		return e;
 	if (origin_is_index(&h->origin) && !h->origin.resolves_links)
-		source_unfollow(t->page, 0);
-	h->task->goes_on = has_more(t);
-	note_progress(t, before);
+		source_unfollow(d->page, 0);
+	h->task->goes_on = has_more(d);
+	note_progress(d, before);
 	return ERR_OK;
 }
 
@@ -676,7 +517,7 @@ choose_count(const struct handling *h)
 enum err
 taking_run(struct handling *h, uint32_t holder)
 {
-	struct taking t = {.h = h,
+	struct dispatch d = {.h = h,
 	    .page = h->task->page,
 	    .holder = holder,
 	    .is_pinned = subscription_settings_pin(&h->sub.settings),
@@ -692,11 +533,11 @@ taking_run(struct handling *h, uint32_t holder)
 		return e;
 	if (handling_count_held(h) == 0)
 		h->sub.expires = INT64_MAX;
-	if ((t.wanted = choose_count(h)) > 0)
-		e = take_messages(&t);
-	expect_at(&t, h->sub.expires);
-	h->task->wait_ms = t.next == INT64_MAX ? t.next : t.next - h->now;
-	source_set_fini(&t.closed);
-	source_set_fini(&t.held);
+	if ((d.wanted = choose_count(h)) > 0)
+		e = take_messages(&d);
+	dispatch_expect_at(&d, h->sub.expires);
+	h->task->wait_ms = d.next == INT64_MAX ? d.next : d.next - h->now;
+	source_set_fini(&d.closed);
+	source_set_fini(&d.held);
 	return e;
 }

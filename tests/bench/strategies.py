@@ -73,7 +73,7 @@ def compare(nodes, options):
 def main():
     parser = argparse.ArgumentParser(description=__doc__.splitlines()[0])
     parser.add_argument("--rounds", type=int, default=3)
-    parser.add_argument("--seconds", type=int, default=2)
+    parser.add_argument("--seconds", type=int, default=1)
     parser.add_argument("--only", default="", help="the rows that contain this")
     parser.add_argument("builds", nargs="+", metavar="BUILD")
     options = parser.parse_args()

@@ -32,14 +32,14 @@ def test_messages_are_handed_out_answered_for_and_parked(application, node):
 
 
 def test_who_goes_leaves_messages_to_others(application, start, node):
-    """Before their time is up, which would count as a retry."""
+    """That counts as a try."""
     events = [event() for _ in range(2)]
     stream = written(application, *events)
     application.group(stream, name=GROUP)
-    for answer in ("", "ack"):
+    for tries, answer in enumerate(("", "ack")):
         got = application.consume(stream, name=GROUP, answers=[answer] * 2)
         assert ids(got) == [each["id"] for each in events]
-        assert got["retries"] == [0, 0]
+        assert got["retries"] == [tries] * 2
     await_done(node, stream)
 
 

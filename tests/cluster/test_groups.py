@@ -123,17 +123,15 @@ def test_a_consumer_at_a_replica_shares_a_group_with_others(cluster, stream):
         assert take(cluster.master, stream) == ids[1:4]
 
 
-@pytest.mark.parametrize("method,status", [
-    ("POST", grpc.StatusCode.CANCELLED), ("DELETE", grpc.StatusCode.NOT_FOUND)])
-def test_a_consumer_hears_at_a_replica_what_becomes_of_its_group(
-        cluster, stream, method, status):
+@pytest.mark.parametrize("method", ["POST", "DELETE"])
+def test_a_consumer_hears_at_a_replica_what_becomes_of_its_group(cluster, stream, method):
     make(cluster.master, stream)
     with by_grpc(cluster.followers[0]) as client, client.consume(stream) as consumer:
         consumer.begin()
         assert command(cluster.master, method, stream).status == 200
         with pytest.raises(grpc.RpcError) as caught:
             consumer.take()
-        assert caught.value.code() == status
+        assert caught.value.code() == grpc.StatusCode.CANCELLED
 
 
 def test_every_node_has_a_group_with_a_filter(cluster, stream):

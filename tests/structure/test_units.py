@@ -91,6 +91,7 @@ APART = {
         "repeat": "the rules for event ids, of which there are two sets",
     },
     "store/subscriptions": {
+        "dispatch": "decides about one message, and walks nothing",
         "holders": "reads with other rights than the rest of a status",
         "managing": "the tasks that change a group's settings",
         "taking": "one kind of task",

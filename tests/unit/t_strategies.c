@@ -1,4 +1,5 @@
-/* Connected consumers of a group, in sequences that need control of the clock.
+/*
+ * Connected consumers of a group, in sequences that need control of the clock.
  */
 #include "config.h"
 
@@ -182,6 +183,7 @@ an_evicted_consumer_cannot_act_for_the_next_in_its_seat(void **state)
 
 	take(f, &old);
 	run(f, &(struct task){.kind = TASK_EVICT, .consumer = old});
+	at(f, -60000); /* the next master may have another clock */
 	next = join(f, 2);
 	assert_int_equal(next.seat, old.seat);
 	assert_string_equal(take(f, &next), "ab");
