@@ -1,5 +1,6 @@
 #include "config.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 
 #include "fcgi/auth/auth.h"
@@ -250,15 +251,11 @@ join_group(struct consumer *c, struct request *r)
 static void
 confirm(struct consumer *c, struct request *r)
 {
-	struct buf id = {0};
+	char id[SUBSCRIPTION_KEY_MOST + 1];
 
-	buf_add_slice(&id, c->stream);
-	buf_add_str(&id, "::");
-	buf_add_slice(&id, c->group);
-	buf_add_char(&id, '\0');
-	if (!buf_failed(&id))
-		c->codec->confirm(r, c->stream, id.p);
-	buf_fini_part(&id, &r->reply.body);
+	snprintf(id, sizeof(id), "%.*s::%.*s", (int)c->stream.n, c->stream.p,
+	    (int)c->group.n, c->group.p);
+	c->codec->confirm(r, c->stream, id);
 	c->is_confirmed = true;
 }
 
