@@ -12,6 +12,8 @@
  * a seat: a consumer that is connected by gRPC or TCP.  Above that it is a
  * fetcher: an HTTP client.  Fetchers never leave, so they share a fixed number
  * of rows, and a later one may take the row of an earlier one.
+ *
+ * The table has no snapshots, so a reader may find a seat whose row is gone.
  */
 #ifndef STORE_BDB_TBL_CONSUMERS_H
 #define STORE_BDB_TBL_CONSUMERS_H

@@ -54,7 +54,9 @@ search_group(struct search *s, struct handling *h)
 	for (i = 0; i < h->roster.n && e == ERR_OK; i++) {
 		job.seat = h->roster.seats[i].number;
 		e = tbl_consumers_get(h->tx, &h->key, job.seat, &c);
-		if (e == ERR_OK && is_gone(s, &c.profile)) {
+		if (e == ERR_NO_EVENT) {
+			e = ERR_OK; /* it has just left */
+		} else if (e == ERR_OK && is_gone(s, &c.profile)) {
 			job.token = c.profile.token;
 			buf_add(&s->jobs, &job, sizeof(job));
 		}

@@ -45,8 +45,10 @@ list_consumers(struct listing *l)
 		return e;
 	st->consumers = xcalloc(r->n, sizeof(*st->consumers));
 	for (s = r->seats; s < r->seats + r->n; s++) {
-		if ((e = read_holder(l, s->number, &c)) != ERR_OK)
-			return e == ERR_NO_EVENT ? ERR_CORRUPT : e;
+		if ((e = read_holder(l, s->number, &c)) == ERR_NO_EVENT)
+			continue; /* it has just left */
+		if (e != ERR_OK)
+			return e;
 		st->consumers[st->nconsumers++] =
 		    (struct status_consumer){.profile = c.profile,
 			.since = c.since,

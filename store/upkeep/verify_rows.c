@@ -572,7 +572,8 @@ check_groups(struct txn *tx, void *arg)
 	    (e = tbl_subscriptions_next(tx, slice("", 0), &k, &s)) == ERR_OK) {
 		verify_add(v, 1);
 		if ((e = add_up(tx, &k, &sum)) != ERR_OK ||
-		    (s.has_roster && (e = check_roster(tx, &k)) != ERR_OK))
+		    (v->is_alone && s.has_roster &&
+			(e = check_roster(tx, &k)) != ERR_OK))
 			return e;
 		blocks += sum.blocks;
 		if (v->is_alone)

@@ -1,6 +1,7 @@
 """Which connected consumer gets a message, on a node with several workers."""
 
 import collections
+import concurrent.futures
 import contextlib
 
 import pytest
@@ -155,3 +156,19 @@ def test_a_consumer_stays_through_a_pause_and_a_rewind(node, group, strategy):
     assert numbers(consumer.take()) == [1]
     control(node, group.source, "seek", ADMIN, to="start")
     assert numbers(consumer.take()) == [0]
+
+
+def test_the_status_can_be_read_while_consumers_leave(node, group):
+    def come_and_go():
+        for _ in range(300):
+            with group.client.consume(group.source) as consumer:
+                consumer.begin()
+
+    make(node, group.source, maxSubscriberCount=0)
+    for n in range(60):  # their rows are read first, which widens the gap
+        group.join(str(n))
+    with concurrent.futures.ThreadPoolExecutor() as pool:
+        churn = pool.submit(come_and_go)
+        while not churn.done():
+            assert len(group.client.info(group.source).consumers) >= 60
+        churn.result()
