@@ -68,7 +68,7 @@ grpc_check_leader(struct request *r)
 static bool
 refuse_group_call(struct request *r, const struct grpc_method *m)
 {
-	if (m->writes || m == grpc_consumer_methods)
+	if (m->writes)
 		return master_redirect(r);
 	return fail_titled(r, ERR_NOT_MASTER, "Server Is Not Ready", NULL);
 }
@@ -76,7 +76,7 @@ refuse_group_call(struct request *r, const struct grpc_method *m)
 bool
 grpc_check_role(struct request *r, const struct grpc_method *m)
 {
-	if (r->server->conf->strict_leader && r->duplex.state == NULL &&
+	if (r->server->conf->strict_leader && m != grpc_consumer_methods &&
 	    slice_starts(slice_str(m->path), GRPC_GROUPS) &&
 	    master_is_elsewhere(r, NULL))
 		return refuse_group_call(r, m);

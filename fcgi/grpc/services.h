@@ -47,8 +47,9 @@ bool grpc_check_leader(struct request *);
 
 /*
  * Whether this node may run the method: as grpc_check_leader() if it writes.
- * With strict_leader, a replica fails every new call about a group: a
- * change or a consumer with ERR_REDIRECT, any other with ERR_NOT_MASTER.
+ * With strict_leader, a replica fails every call about a group: a change with
+ * ERR_REDIRECT, a query with ERR_NOT_MASTER.  A consumer is redirected only
+ * when its options have come, or grpc.aio reports "Internal error from Core".
  */
 bool grpc_check_role(struct request *, const struct grpc_method *);
 

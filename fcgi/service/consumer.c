@@ -232,9 +232,10 @@ static bool
 join_group(struct consumer *c, struct request *r)
 {
 	struct consumer_profile *p = &c->member.profile;
+	bool is_strict = c->server->conf->strict_leader && !c->is_confirmed;
 	enum err e;
 
-	if (c->needs_master && master_is_elsewhere(r, NULL))
+	if ((c->needs_master || is_strict) && master_is_elsewhere(r, NULL))
 		return master_redirect(r);
 	p->protocol = c->codec->protocol;
 	callers_describe(r, p);

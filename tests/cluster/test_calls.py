@@ -153,6 +153,13 @@ def test_with_strict_leader_a_consumer_stays_when_its_node_steps_down(strict_lab
             wait_until(lambda: consumer.take()[0].event.data == b"1", START_SECONDS, "the next one comes")
 
 
+def test_with_strict_leader_a_replica_reads_a_consumers_options_first(strict_lab):
+    node = strict_lab.followers[0]
+    with GroupClient(f"{node.host}:{node.port}") as client, \
+            pytest.raises(grpc.RpcError, match="buffer size"):
+        client.consume("led", buffer=0).begin()
+
+
 def test_with_strict_leader_a_replica_refuses_what_kurrentdbs_would(strict_lab):
     def consume(client):
         with client.consume("led") as consumer:
