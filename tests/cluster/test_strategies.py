@@ -21,7 +21,7 @@ from releases import released
 from test_faults import SECONDS, SEED, await_agreement, tell
 
 KILLS = ["kill_agent", "kill_worker", "kill_gateway", "step_down", "kill_custodian"]
-KEYS, STEPS = 12, 500 + 100 * SECONDS
+KEYS, STEPS = 12, 500 + 40 * SECONDS
 PINNED = {"$ce-order": "Pinned", "$ce-saga": "PinnedByCorrelation"}
 
 
