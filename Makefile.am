@@ -9,7 +9,7 @@ AM_CPPFLAGS = -D_GNU_SOURCE -DRILL_SYSCONFDIR='"$(rillconfdir)"' \
 AM_CFLAGS = -std=c11 $(WARN_CFLAGS) $(SAN_CFLAGS) -pthread \
 	$(LIBCURL_CFLAGS) $(JANSSON_CFLAGS) $(NETTLE_CFLAGS) $(NGHTTP2_CFLAGS) \
 	$(PCRE2_CFLAGS) $(PROTOBUF_CFLAGS) $(UUID_CFLAGS) $(UV_CFLAGS) $(XML_CFLAGS) \
-	$(ZLIB_CFLAGS) \
+	$(OPENSSL_CFLAGS) $(SYSTEMD_CFLAGS) $(YAML_CFLAGS) $(ZLIB_CFLAGS) \
 	$(agent_cflags)
 AM_LDFLAGS = $(SAN_CFLAGS) $(SAN_LDFLAGS) -pthread
 
@@ -37,17 +37,24 @@ store_librill_a_SOURCES = $(store_accounts_files) $(store_base_files) \
 	$(store_projections_files) $(store_settings_files) $(store_streams_files) \
 	$(store_subscriptions_files) $(store_upkeep_files)
 store_libs = store/librill.a $(DB_LIBS) $(JANSSON_LIBS) $(NETTLE_LIBS) \
-	$(PCRE2_LIBS) $(UUID_LIBS)
+	$(PCRE2_LIBS) $(SYSTEMD_LIBS) $(UUID_LIBS)
 
 bin_PROGRAMS = store/rillctl
 include store/ctl/files.am
 include store/ctl/migrate/files.am
 store_rillctl_SOURCES = $(store_ctl_files) $(store_ctl_migrate_files)
-store_rillctl_LDADD = $(store_libs) protocol/libprotocol.a $(CRYPT_LIBS) $(LIBCURL_LIBS) \
-	$(PROTOBUF_LIBS)
+store_rillctl_LDADD = $(tls_libs) $(store_libs) protocol/libprotocol.a $(CRYPT_LIBS) \
+	$(LIBCURL_LIBS) $(PROTOBUF_LIBS)
 
 dist_man_MANS = store/rill.json.5 store/rillctl.1
 EXTRA_DIST += store/rill.json store/rillctl.bash
+
+# tls: reads certificates.
+
+noinst_LIBRARIES += tls/libtls.a
+include tls/files.am
+tls_libtls_a_SOURCES = $(tls_files)
+tls_libs = tls/libtls.a $(OPENSSL_LIBS)
 
 # cluster-agent: looks after the store.
 
@@ -57,9 +64,9 @@ cluster_agent_libagent_a_SOURCES = $(cluster_agent_files)
 
 sbin_PROGRAMS = cluster-agent/rill-agent
 cluster_agent_rill_agent_SOURCES = cluster-agent/main.c
-cluster_agent_rill_agent_LDADD = cluster-agent/libagent.a $(store_libs) \
-	protocol/libprotocol.a $(PROTOBUF_LIBS) $(RAFT_LIBS)
-# No other program uses libraft or OpenSSL.
+cluster_agent_rill_agent_LDADD = cluster-agent/libagent.a $(tls_libs) $(store_libs) \
+	protocol/libprotocol.a $(LIBCURL_LIBS) $(PROTOBUF_LIBS) $(RAFT_LIBS)
+# No other program uses libraft.
 cluster-agent/%.o tests/unit/%.o: agent_cflags = $(RAFT_CFLAGS)
 
 dist_man_MANS += cluster-agent/rill-agent.8
@@ -73,8 +80,9 @@ gateway_libgateway_a_SOURCES = $(gateway_files)
 
 sbin_PROGRAMS += gateway/rill-gateway
 gateway_rill_gateway_SOURCES = gateway/main.c
-gateway_rill_gateway_LDADD = gateway/libgateway.a store/librill.a protocol/libprotocol.a \
-	$(HTTP_PARSER_LIBS) $(NETTLE_LIBS) $(NGHTTP2_LIBS) $(PROTOBUF_LIBS) $(UV_LIBS)
+gateway_rill_gateway_LDADD = gateway/libgateway.a $(tls_libs) store/librill.a \
+	protocol/libprotocol.a $(HTTP_PARSER_LIBS) $(NETTLE_LIBS) $(NGHTTP2_LIBS) \
+	$(PROTOBUF_LIBS) $(SYSTEMD_LIBS) $(UV_LIBS)
 
 dist_man_MANS += gateway/rill-gateway.8
 
@@ -133,6 +141,11 @@ dist_man_MANS += projector/rill-projector.8
 
 include www/files.am
 dist_man_MANS += www/rill.1
+
+# deploy, monitoring: examples for container engines, Prometheus and Grafana.
+
+include deploy/files.am
+include monitoring/files.am
 
 # clients: a library for Python and one for JavaScript, which are used as they are.
 

@@ -41,6 +41,8 @@ PKG_CHECK_MODULES([NETTLE], [nettle], [],
     [RILL_NEED([the library nettle], [nettle-dev])])
 PKG_CHECK_MODULES([NGHTTP2], [libnghttp2 >= 1.52], [],
     [RILL_NEED([the library libnghttp2], [libnghttp2-dev])])
+PKG_CHECK_MODULES([OPENSSL], [openssl >= 3], [],
+    [RILL_NEED([the library OpenSSL 3], [libssl-dev])])
 PKG_CHECK_MODULES([PCRE2], [libpcre2-8 >= 10.32], [],
     [RILL_NEED([the library PCRE2], [libpcre2-dev])])
 PKG_CHECK_MODULES([PROTOBUF], [libprotobuf-c >= 1.4], [],
@@ -48,12 +50,16 @@ PKG_CHECK_MODULES([PROTOBUF], [libprotobuf-c >= 1.4], [],
 AC_PATH_PROG([PROTOC_C], [protoc-c])
 AS_IF([test -z "$PROTOC_C"],
     [RILL_NEED([the program protoc-c], [protobuf-c-compiler])])
+PKG_CHECK_MODULES([SYSTEMD], [libsystemd], [],
+    [RILL_NEED([the library libsystemd], [libsystemd-dev])])
 PKG_CHECK_MODULES([UUID], [uuid], [],
     [RILL_NEED([the library libuuid], [uuid-dev])])
 PKG_CHECK_MODULES([UV], [libuv >= 1.44], [],
     [RILL_NEED([the library libuv], [libuv1-dev])])
 PKG_CHECK_MODULES([XML], [libxml-2.0 >= 2.9], [],
     [RILL_NEED([the library libxml2], [libxml2-dev])])
+PKG_CHECK_MODULES([YAML], [yaml-0.1], [],
+    [RILL_NEED([the library libyaml], [libyaml-dev])])
 PKG_CHECK_MODULES([ZLIB], [zlib], [],
     [RILL_NEED([the library zlib], [zlib1g-dev])])
 
@@ -89,18 +95,18 @@ AC_CHECK_LIB([crypt], [crypt_r], [AC_SUBST([CRYPT_LIBS], [-lcrypt])],
 # What only a cluster needs, and so only rill-agent.
 
 AC_ARG_WITH([raft], [AS_HELP_STRING([--without-raft],
-    [build without libraft and OpenSSL: a node then runs alone, not in a cluster])],
+    [build without libraft: a node then runs alone, not in a cluster])],
     [], [with_raft=check])
 have_raft=no
 AS_IF([test "$with_raft" != no],
-    [PKG_CHECK_MODULES([RAFT], [raft >= 0.22 openssl >= 3 zlib], [have_raft=yes], [:])])
+    [PKG_CHECK_MODULES([RAFT], [raft >= 0.22 zlib], [have_raft=yes], [:])])
 AS_IF([test $have_raft = yes],
     [AC_DEFINE([HAVE_RAFT], [1], [Define to 1 if rill-agent can be a node of a cluster.])],
     [RAFT_CFLAGS= RAFT_LIBS=])
 AM_CONDITIONAL([HAVE_RAFT], [test $have_raft = yes])
-rill_raft_advice="Clusters need libraft 0.22 or later and OpenSSL 3.
-  Debian's packages libraft-dev (on Debian 12 from bookworm-backports) and
-  libssl-dev have them; ./autogen.sh --install-deps=run installs them."
+rill_raft_advice="Clusters need libraft 0.22 or later.
+  Debian's package libraft-dev (on Debian 12 from bookworm-backports) has it;
+  ./autogen.sh --install-deps=run installs it."
 AS_IF([test "$with_raft" = yes && test $have_raft = no],
     [AC_MSG_ERROR([--with-raft: a library is missing or too old.
   $rill_raft_advice])])
@@ -160,6 +166,7 @@ AC_SUBST([systemdsystemunitdir], [$with_systemdsystemunitdir])
 missing_packages=
 RILL_WANT_PROGRAM([LIGHTTPD], [lighttpd], [lighttpd])
 RILL_WANT_PROGRAM([CURL], [curl], [curl])
+RILL_WANT_PROGRAM([OPENSSL], [openssl], [openssl])
 RILL_WANT_PROGRAM([BRIDGE], [bridge], [iproute2])
 RILL_WANT_PROGRAM([MANDOC], [mandoc], [mandoc])
 RILL_WANT_PROGRAM([SYSTEMD_ANALYZE], [systemd-analyze], [systemd])
@@ -189,7 +196,7 @@ AS_IF([test -z "$PYTHON"],
     [RILL_WANT([python3-pytest])])
 # As they are imported, and as Debian calls them.
 for rill_try in feedparser xdist:pytest-xdist hypothesis seccomp grpc:grpcio h2 \
-    google.protobuf:protobuf; do
+    google.protobuf:protobuf yaml; do
     rill_package=${rill_try#*:}
     AS_IF([test -n "$PYTHON" &&
         ! "$PYTHON" -c "import ${rill_try%:*}" >/dev/null 2>&1],

@@ -8,13 +8,13 @@
 #include <sysexits.h>
 
 #include "gateway/gateway.h"
+#include "gateway/listen_socket.h"
 #include "gateway/listener.h"
 #include "gateway/protocol_detection.h"
 #include "gateway/tcp/session.h"
 #include "store/base/alloc.h"
 #include "store/base/clock.h"
 
-#define BACKLOG     4096
 #define KEEPALIVE_S 60
 #define OTHER_FILES \
 	128 /* listeners, idle connections to workers and the like */
@@ -93,35 +93,6 @@ on_connection(uv_stream_t *listener, int status)
 		gateway_note_limit(g, LIMIT_CONNECTIONS);
 		uv_prepare_start(&g->full, go_on_if_there_is_room);
 	}
-}
-
-/* False: it cannot, and the gateway cannot do without. */
-static bool
-listen_at(struct gateway *g, uv_tcp_t *listener, const struct port *port)
-{
-	struct sockaddr_storage s = endpoint_socket_address(&port->at);
-	const char *topic = port->is_tcp ? "tcp" : "listen";
-	char where[ENDPOINT_TEXT_SIZE];
-	int error;
-
-	endpoint_print(where, &port->at);
-	uv_tcp_init(&g->loop, listener);
-	listener->data = g;
-	error = uv_tcp_bind(listener, (struct sockaddr *)&s, 0);
-	if (error == 0)
-		error =
-		    uv_listen((uv_stream_t *)listener, BACKLOG, on_connection);
-	if (error == 0)
-		log_info(topic, "address=%s", where);
-	else if (port->is_optional)
-		log_warn(topic,
-		    "address=%s error=\"%s\"; the TCP protocol is disabled; "
-		    "use --tcp to choose another address",
-		    where, uv_strerror(error));
-	else
-		log_error(topic, "address=%s error=\"%s\"", where,
-		    uv_strerror(error));
-	return error == 0 || port->is_optional;
 }
 
 static void
@@ -288,13 +259,11 @@ int
 listener_run(const struct options *o)
 {
 	struct gateway *g = make_gateway(o);
-	bool listens = true;
-	size_t i;
+	bool listens;
 
 	signal(SIGPIPE, SIG_IGN);
 	set_process_limits(g);
-	for (i = 0; i < o->nports && listens; i++)
-		listens = listen_at(g, &g->listeners[i], &o->ports[i]);
+	listens = listen_socket_open_all(g, on_connection);
 	if (listens) {
 		log_info("start", "version=" PACKAGE_VERSION " workers=%zu",
 		    o->nworkers);

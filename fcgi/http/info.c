@@ -91,7 +91,7 @@ info(struct request *r)
 }
 
 static const char *const durabilities[] = {"disk", "os", NULL};
-static const char *const sign_ins[] = {"optional", "required", NULL};
+static const char *const sign_ins[] = {"optional", "required", "off", NULL};
 static const char *const rule_sets[] = {"rill", "kurrentdb", NULL};
 static const char *const readers[] = {"all", "ops", NULL};
 

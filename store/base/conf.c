@@ -9,6 +9,7 @@
 #include "store/base/conf.h"
 #include "store/base/conf_cluster.h"
 #include "store/base/conf_text.h"
+#include "store/base/conf_tls.h"
 #include "store/base/encoding.h"
 #include "store/base/json_cause.h"
 #include "store/base/place.h"
@@ -24,7 +25,7 @@
 #define FOLDER \
 	"the path of a folder, of 1 to 1023 bytes without control characters"
 #define ADDRESSES "an array of at most 100 IP addresses, as in [\"127.0.0.1\"]"
-#define MEMBERS   29 /* rows of members[] */
+#define MEMBERS   34 /* rows of members[] */
 
 /* A file while it is read. */
 struct file {
@@ -109,6 +110,15 @@ read_cluster(void *file, const struct conf_member *m, struct json_value v)
 	return conf_cluster_read(&f->conf.cluster, v, &f->fault) == ERR_OK;
 }
 
+static bool
+read_tls(void *file, const struct conf_member *m, struct json_value v)
+{
+	struct file *f = file;
+
+	(void)m;
+	return conf_tls_read(&f->conf.tls, v, &f->fault) == ERR_OK;
+}
+
 #define FIELD(key) .name = #key, .field = offsetof(struct conf, key)
 #define NUMBER(n, least, most)                                      \
 	{                                                           \
@@ -149,8 +159,11 @@ static const struct conf_member members[MEMBERS] = {
     {FIELD(trusted_proxies), .read = read_addresses, .must = ADDRESSES,
 	.max = 100},
     {FIELD(sign_in), .read = conf_read_word,
-	.must = "\"optional\" or \"required\"",
-	.words = {"optional", "required"}},
+	.must = "\"optional\", \"required\" or \"off\"",
+	.words = {"optional", "required", "off"}},
+    {FIELD(anonymous_access), .read = conf_read_word,
+	.must = "\"none\", \"streams\", \"endpoints\" or \"both\"",
+	.words = {"none", "streams", "endpoints", "both"}},
     {FIELD(permissions), .read = conf_read_word,
 	.must = "\"rill\" or \"kurrentdb\"", .words = {"rill", "kurrentdb"}},
     {.name = "stats",
@@ -160,8 +173,15 @@ static const struct conf_member members[MEMBERS] = {
 	.words = {"all", "ops"}},
     {FIELD(strict_leader), .read = conf_read_bool, .must = "true or false"},
     {FIELD(strict_schemas), .read = conf_read_bool, .must = "true or false"},
+    {FIELD(strict_url), .read = conf_read_bool, .must = "true or false"},
+    {FIELD(state_names), .read = conf_read_word,
+	.must = "\"master\" or \"leader\"", .words = {"master", "leader"}},
+    {FIELD(dashboard_metrics), .read = conf_read_word,
+	.must = "\"kurrentdb\", \"eventstore\", \"both\" or \"off\"",
+	.words = {"kurrentdb", "eventstore", "both", "off"}},
     NUMBER(tcp_port, 0, 65535),
     NUMBER(secure_tcp_port, 0, 65535),
+    {.name = "tls", .read = read_tls},
     {.name = "cluster", .read = read_cluster},
 };
 
@@ -283,6 +303,18 @@ place_folder(struct file *f, char **path)
 	return ERR_OK;
 }
 
+static enum err
+place_certificates(struct file *f, struct conf_tls *t)
+{
+	enum err e;
+
+	if ((e = place_folder(f, &t->certificate_file)) != ERR_OK ||
+	    (e = place_folder(f, &t->key_file)) != ERR_OK ||
+	    (e = place_folder(f, &t->password_file)) != ERR_OK)
+		return e;
+	return place_folder(f, &t->ca_file);
+}
+
 /* A backup in the data folder would be lost with it. */
 static enum err
 place_folders(struct file *f)
@@ -335,7 +367,8 @@ set_url(struct conf *c)
 	if (c->url == NULL && c->cluster != NULL)
 		c->url = xstrdup(c->cluster->nodes[c->cluster->self].url);
 	if (c->url == NULL)
-		c->url = xstrdup("http://127.0.0.1:2113");
+		c->url = xasprintf(
+		    "%s://127.0.0.1:2113", c->tls != NULL ? "https" : "http");
 	if (c->cluster != NULL && c->cluster->nseeds > 0)
 		c->cluster->nodes[0].url = xstrdup(c->url);
 }
@@ -353,6 +386,7 @@ free_members(struct conf *c)
 	free(c->hosts);
 	free(c->trusted_auth.items);
 	free(c->trusted_proxies.items);
+	conf_tls_free(&c->tls);
 	conf_cluster_free(&c->cluster);
 }
 
@@ -378,6 +412,8 @@ conf_read(struct conf **conf, const char *path, char why[CONF_WHY_SIZE])
 
 	if (e == ERR_OK && (e = read_document(&f)) == ERR_OK)
 		e = place_folders(&f);
+	if (e == ERR_OK && f.conf.tls != NULL)
+		e = place_certificates(&f, f.conf.tls);
 	if (e == ERR_OK) {
 		set_url(&f.conf);
 		*conf = xmalloc(sizeof(**conf));

@@ -23,12 +23,36 @@ enum conf_durability {
 	CONF_OS    /* after write; the system writes back when it likes */
 };
 
-enum conf_sign_in { CONF_SIGN_IN_OPTIONAL, CONF_SIGN_IN_REQUIRED };
+enum conf_sign_in {
+	CONF_SIGN_IN_OPTIONAL,
+	CONF_SIGN_IN_REQUIRED,
+	CONF_SIGN_IN_OFF /* every caller has all rights */
+};
+
+/* What needs no account although sign-in is required; a set of bits. */
+enum conf_anonymous {
+	CONF_ANONYMOUS_NONE,
+	CONF_ANONYMOUS_STREAMS,   /* those that their ACL opens to $all */
+	CONF_ANONYMOUS_ENDPOINTS, /* statistics and metrics */
+	CONF_ANONYMOUS_BOTH
+};
+
+/* What /info and /gossip call the roles of nodes. */
+enum conf_state_names { CONF_STATES_MASTER, CONF_STATES_LEADER };
+
+/* The prefixes under which /metrics feeds Kurrent's dashboards. */
+enum conf_dashboard_metrics {
+	CONF_DASHBOARD_KURRENTDB,
+	CONF_DASHBOARD_EVENTSTORE,
+	CONF_DASHBOARD_BOTH,
+	CONF_DASHBOARD_OFF
+};
 
 /* Whose rules apply where Rill's allow what KurrentDB's refuse. */
 enum conf_permissions { CONF_PERMISSIONS_RILL, CONF_PERMISSIONS_KURRENTDB };
 
 struct conf_cluster;
+struct conf_tls;
 
 struct conf {
 	char *data; /* folder of the store; absolute; required */
@@ -61,12 +85,17 @@ struct conf {
 	 * these at most 100 each, and none if the file does not say. */
 	struct address_list trusted_auth;
 	struct address_list trusted_proxies;
-	enum conf_sign_in sign_in; /* "optional", the default, or "required" */
+	enum conf_sign_in sign_in;            /* "optional" */
+	enum conf_anonymous anonymous_access; /* "none" */
 	enum conf_permissions
 	    permissions;     /* "rill", the default, or "kurrentdb" */
 	bool stats_public;   /* "stats" is "all", the default, not "ops" */
 	bool strict_leader;  /* replicas refuse what KurrentDB's do; false */
 	bool strict_schemas; /* KurrentDB's rules for records; false */
+	bool strict_url; /* gossip names url, however a client came; false */
+	enum conf_state_names state_names;             /* "master" */
+	enum conf_dashboard_metrics dashboard_metrics; /* "kurrentdb" */
+	struct conf_tls *tls;         /* NULL: the gateway does not encrypt */
 	struct conf_cluster *cluster; /* NULL: a lone node */
 };
 
@@ -77,7 +106,7 @@ struct conf {
 const char *conf_path(const char *option);
 
 /*
- * Read the file at path.  A relative "data" or "backup_folder" is taken from
+ * Read the file at path.  A relative path in it is taken from
  * the folder the file is in.  The caller frees *conf.  When it is not ERR_OK,
  * *conf is untouched and why says, in a line for the operator, what is wrong
  * and what would be right, with the file, the line and the key. ERR_IO: the

@@ -206,7 +206,7 @@ conf_read_word(void *field, const struct conf_member *m, struct json_value v)
 {
 	unsigned int i;
 
-	for (i = 0; i < 2 && v.kind == JSON_STRING; i++)
+	for (i = 0; m->words[i] != NULL && v.kind == JSON_STRING; i++)
 		if (json_says(slice(v.text.p + 1, v.text.n - 2),
 			slice_str(m->words[i]))) {
 			*(unsigned int *)field = i;

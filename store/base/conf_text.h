@@ -32,7 +32,7 @@ struct conf_member {
 	size_t field;         /* offset in the struct that is filled in */
 	const char *must;     /* what it must be; NULL: within min and max */
 	int64_t min, max;     /* max of an array: how long it may be */
-	const char *words[2]; /* for conf_read_word() */
+	const char *words[5]; /* for conf_read_word(); NULL after the last */
 	bool (*fits)(const char *); /* for conf_read_text(); NULL: anything */
 };
 
@@ -40,7 +40,7 @@ struct conf_member {
 bool conf_read_text(void *, const struct conf_member *, struct json_value);
 
 /*
- * A bool, an int, an unsigned, a size_t, and the index of one of two words as
+ * A bool, an int, an unsigned, a size_t, and the index of one of the words as
  * an enum.
  */
 bool conf_read_bool(void *, const struct conf_member *, struct json_value);

@@ -1,0 +1,36 @@
+/*
+ * conf_tls - the section "tls" of rill.json: the node's certificate.
+ */
+#ifndef STORE_BASE_CONF_TLS_H
+#define STORE_BASE_CONF_TLS_H
+
+#include <stdbool.h>
+
+#include "store/base/err.h"
+
+/* The variable that has the password if no file does. */
+#define CONF_TLS_PASSWORD "RILL_TLS_PASSWORD"
+
+struct conf_fault; /* see conf_text.h */
+struct json_value;
+
+/* conf_read() makes the paths absolute. */
+struct conf_tls {
+	char *certificate_file;   /* PEM, DER or PKCS#12; required */
+	char *key_file;           /* NULL: the key is in certificate_file */
+	char *password_file;      /* NULL: none */
+	char *ca_file;            /* a file or a folder; NULL: none */
+	bool client_certificates; /* they sign users in; needs ca_file */
+};
+
+/*
+ * Read the section.  The caller frees *out.  ERR_INVALID: *out is untouched
+ * and the fault says what is wrong.
+ */
+enum err conf_tls_read(
+    struct conf_tls **out, struct json_value, struct conf_fault *);
+
+/* Clears the pointer; accepts NULL inside. */
+void conf_tls_free(struct conf_tls **);
+
+#endif
