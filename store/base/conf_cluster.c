@@ -16,6 +16,7 @@ struct section {
 	char *listen;
 	const char *listen_at;
 	struct json_value nodes;
+	bool has_both_seeds;
 };
 
 static bool
@@ -41,12 +42,16 @@ keep_nodes(void *section, const struct conf_member *m, struct json_value v)
 static bool
 read_seeds(void *section, const struct conf_member *m, struct json_value v)
 {
-	struct conf_cluster *c = section;
+	struct section *s = section;
+	struct conf_cluster *c = &s->c;
 	struct json_value seed;
 	struct json_iter it;
 
-	if (v.kind != JSON_ARRAY)
-		return false;
+	if (c->nseeds > 0)
+		s->has_both_seeds = true;
+	if (s->has_both_seeds || v.kind != JSON_ARRAY)
+		return s->has_both_seeds;
+	c->seeds_are_http = strcmp(m->name, "gossip_seeds") == 0;
 	json_iter_init(&it, v);
 	while (json_iter_next(&it, &seed))
 		if (c->nseeds == CONF_MAX_NODES ||
@@ -59,6 +64,17 @@ static bool
 is_absolute(const char *path)
 {
 	return path[0] == '/';
+}
+
+static bool
+is_ip_and_port(const char *text)
+{
+	struct address address;
+	struct slice host;
+	uint16_t port;
+
+	return conf_text_is_address(text, &host, &port) &&
+	       address_parse(&address, host);
 }
 
 #define PATH \
@@ -84,6 +100,12 @@ static const struct conf_member members[] = {
 	.read = read_seeds,
 	.fits = conf_is_address,
 	.must = "an array of 1 to 9 addresses, as in [\"rill.example:7001\"]"},
+    {.name = "gossip_seeds",
+	.read = read_seeds,
+	.fits = conf_is_address,
+	.must = "an array of 1 to 9 addresses, as in [\"rill.example:2113\"]"},
+    {FIELD(bind), .read = conf_read_text, .fits = is_ip_and_port,
+	.must = "an IP address and a port, as in \"0.0.0.0:7001\""},
     {FIELD(size), .read = conf_read_unsigned, .min = 1, .max = CONF_MAX_NODES},
     {FIELD(votes), .read = conf_read_bool, .must = "true or false"},
     {FIELD(priority), .read = conf_read_int, .min = INT32_MIN,
@@ -92,6 +114,9 @@ static const struct conf_member members[] = {
     {FIELD(certificate_file), PATH},
     {FIELD(key_file), PATH},
     {FIELD(ca_file), PATH},
+    {FIELD(use_tls), .read = conf_read_bool, .must = "true or false"},
+    {FIELD(common_name), .read = conf_read_text,
+	.must = "the common name of the nodes' certificates"},
 };
 #define MEMBERS (sizeof(members) / sizeof(members[0]))
 
@@ -193,6 +218,13 @@ check_credentials(struct section *s, const char *at)
 	int files = (c->certificate_file != NULL) + (c->key_file != NULL) +
 		    (c->ca_file != NULL);
 
+	if (c->common_name != NULL && !c->use_tls)
+		return conf_refuse(
+		    s->fault, at, "\"common_name\" only goes with \"use_tls\"");
+	if (c->use_tls && (files > 0 || c->secret_file != NULL))
+		return conf_refuse(s->fault, at,
+		    "with \"use_tls\", the certificates are those of the "
+		    "\"tls\" section, so \"cluster\" must name no files");
 	if (files == 0 || (files == 3 && c->secret_file == NULL))
 		return ERR_OK;
 	return conf_refuse(s->fault, at,
@@ -204,10 +236,14 @@ check_credentials(struct section *s, const char *at)
 static enum err
 list_self(struct section *s, const char *at)
 {
+	if (s->has_both_seeds)
+		return conf_refuse(s->fault, at,
+		    "\"cluster\" takes either \"seeds\" or \"gossip_seeds\"");
 	if (s->c.size == 0 || s->nodes.text.p != NULL)
 		return conf_refuse(s->fault, at,
-		    "\"seeds\" needs \"size\", the number of nodes, and "
-		    "replaces \"nodes\"");
+		    "\"%s\" needs \"size\", the number of nodes, and "
+		    "replaces \"nodes\"",
+		    s->c.seeds_are_http ? "gossip_seeds" : "seeds");
 	if (strncmp(s->listen, "0.0.0.0:", 8) == 0 ||
 	    strncmp(s->listen, "[::]:", 5) == 0)
 		return conf_refuse(s->fault, s->listen_at,
@@ -290,6 +326,8 @@ conf_cluster_free(struct conf_cluster **cp)
 	}
 	for (i = 0; i < c->nseeds; i++)
 		free(c->seeds[i]);
+	free(c->bind);
+	free(c->common_name);
 	free(c->secret_file);
 	free(c->certificate_file);
 	free(c->key_file);

@@ -3,7 +3,7 @@
  *
  * The same section stands in the file of every node, but for "listen", which
  * says which of the nodes this one is.  It either lists all "nodes", or has
- * "seeds" to find them through and their number, "size".
+ * "seeds" or "gossip_seeds" to find them through and their number, "size".
  */
 #ifndef STORE_BASE_CONF_CLUSTER_H
 #define STORE_BASE_CONF_CLUSTER_H
@@ -47,6 +47,8 @@ struct conf_cluster {
 	size_t self;                 /* which of them this one is */
 	char *seeds[CONF_MAX_NODES]; /* HOST:PORT */
 	size_t nseeds;
+	bool seeds_are_http; /* they were given as "gossip_seeds" */
+	char *bind;          /* IP:PORT; NULL: that of "listen" */
 	unsigned size;       /* 1 to CONF_MAX_NODES; without seeds, nnodes */
 	enum conf_acks acks; /* "quorum" or "all" */
 	enum conf_replica_durability replica_durability; /* "disk", "os" */
@@ -56,6 +58,8 @@ struct conf_cluster {
 	int priority;         /* 0 */
 	/* Absolute paths, or NULL.  The first, or the other three, or none. */
 	char *secret_file, *certificate_file, *key_file, *ca_file;
+	bool use_tls;      /* in place of those: the files of conf.tls */
+	char *common_name; /* with use_tls; NULL: that of its own certificate */
 };
 
 /*

@@ -132,6 +132,30 @@ with_seeds_the_list_has_only_this_node(void **state)
 }
 
 static void
+seeds_may_be_http_ports(void **state)
+{
+	struct conf_cluster *c = accepted("{\"listen\": \"h:1\", \"size\": 3, "
+					  "\"gossip_seeds\": [\"s:2113\"]}");
+
+	(void)state;
+	assert_true(c->seeds_are_http);
+	assert_int_equal(c->nseeds, 1);
+	assert_string_equal(c->seeds[0], "s:2113");
+	conf_cluster_free(&c);
+}
+
+static void
+a_node_may_bind_to_another_address_than_it_advertises(void **state)
+{
+	struct conf_cluster *c = accepted("{" SEEDED ", \"bind\": \"[::]:2\"}");
+
+	(void)state;
+	assert_string_equal(c->bind, "[::]:2");
+	assert_string_equal(c->nodes[c->self].listen, "h:1");
+	conf_cluster_free(&c);
+}
+
+static void
 a_node_has_a_priority_and_need_not_vote(void **state)
 {
 	struct conf_cluster *c = accepted(
@@ -177,6 +201,14 @@ wrong_seeds_and_credentials_are_refused(void **state)
 	    {"{\"seeds\": [\"s:1\", \"s:2\", \"s:3\", \"s:4\", \"s:5\", "
 	     "\"s:6\", \"s:7\", \"s:8\", \"s:9\", \"s:10\"]}",
 		"1 to 9 addresses"},
+	    {"{" SEEDED ", \"gossip_seeds\": [\"s:2\"]}", "either \"seeds\""},
+	    {"{\"listen\": \"h:1\", \"gossip_seeds\": [\"s:1\"]}",
+		"\"gossip_seeds\" needs \"size\""},
+	    {"{\"bind\": \"h:1\"}", "an IP address and a port"},
+	    {"{\"bind\": \"0.0.0.0\"}", "an IP address and a port"},
+	    {"{" SEEDED ", \"common_name\": \"n\"}", "only goes with"},
+	    {"{\"common_name\": \"\"}", "\"common_name\" must be"},
+	    {"{" SEEDED ", " CERTIFICATES ", \"use_tls\": true}", "no files"},
 	    {"{\"size\": 0}", "from 1 to 9"},
 	    {"{\"size\": 10}", "from 1 to 9"},
 	    {"{\"votes\": \"true\"}", "true or false"},
@@ -283,6 +315,9 @@ main(void)
 	    cmocka_unit_test(what_is_wrong_is_refused_with_its_place),
 	    cmocka_unit_test(there_is_a_limit_to_the_nodes),
 	    cmocka_unit_test(with_seeds_the_list_has_only_this_node),
+	    cmocka_unit_test(seeds_may_be_http_ports),
+	    cmocka_unit_test(
+		a_node_may_bind_to_another_address_than_it_advertises),
 	    cmocka_unit_test(a_node_has_a_priority_and_need_not_vote),
 	    cmocka_unit_test(credentials_are_a_secret_or_certificates),
 	    cmocka_unit_test(wrong_seeds_and_credentials_are_refused),
