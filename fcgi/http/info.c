@@ -70,6 +70,7 @@ state_of(struct store *st)
 static void
 info(struct request *r)
 {
+	const struct conf_cluster *cluster = r->server->conf->cluster;
 	bool projects = projector_is_there(r->server->conf->data);
 	struct json_out o = {.buf = &r->reply.body};
 
@@ -87,6 +88,9 @@ info(struct request *r)
 	if (r->http->wanted.type == MEDIA_JSON)
 		json_out_string_member(
 		    &o, "rillVersion", slice_str(PACKAGE_VERSION));
+	if (r->http->wanted.type == MEDIA_JSON && cluster != NULL)
+		json_out_string_member(&o, "replication",
+		    slice_str(cluster->nodes[cluster->self].listen));
 	json_out_close(&o, '}');
 }
 

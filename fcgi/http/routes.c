@@ -11,7 +11,8 @@ extern const struct resource http_info_routes[], http_indexes_routes[],
     http_admin_routes[], http_gossip_routes[], http_clients_routes[],
     http_export_routes[], http_access_routes[], http_all_routes[],
     http_stream_routes[], http_parked_routes[], http_group_control_routes[],
-    http_group_samples_routes[], http_groups_routes[], http_users_routes[];
+    http_group_samples_routes[], http_groups_routes[], http_users_routes[],
+    http_health_routes[];
 
 /*
  * Literal paths come first: /streams/$all before /streams/<any>, and .../parked
@@ -23,7 +24,7 @@ static const struct resource *const tables[] = {http_info_routes,
     http_clients_routes, http_export_routes, http_access_routes,
     http_all_routes, http_stream_routes, http_parked_routes,
     http_group_control_routes, http_group_samples_routes, http_groups_routes,
-    http_users_routes};
+    http_users_routes, http_health_routes};
 
 /* For paths that may only look as if they named an event. */
 #define ABOUT_SLASHES " Write a slash in a stream name as %2F."

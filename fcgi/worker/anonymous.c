@@ -11,7 +11,7 @@
 
 /* Probes, the way to the UI, and what a client asks before it signs in. */
 static const char *const always_open[] = {"/", "/web", "/ping", "/info",
-    "/gossip", "/openapi.json", GRPC "gossip.Gossip/Read",
+    "/health/live", "/gossip", "/openapi.json", GRPC "gossip.Gossip/Read",
     GRPC "server_features.ServerFeatures/GetSupportedMethods", NULL};
 
 /* Prefixes of what KurrentDB never serves anonymously, whatever its options. */

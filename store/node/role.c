@@ -45,6 +45,7 @@ struct role {
 	_Atomic uint64_t is_closing;
 	uint64_t unused_4;
 	_Atomic uint64_t node;
+	_Atomic uint64_t has_served;
 };
 
 _Static_assert(sizeof(struct role) <= FILE_SIZE, "it fits into the file");
@@ -119,6 +120,12 @@ role_is_master(struct role *r, uint64_t *tenure)
 }
 
 bool
+role_has_served(struct role *r)
+{
+	return atomic_load(&r->has_served) != 0;
+}
+
+bool
 role_has_peers(struct role *r)
 {
 	return atomic_load(&r->peers) != NO_PEERS;
@@ -164,6 +171,8 @@ role_assume(struct role *r, enum role_kind kind, const char *url)
 	for (i = 0; i < URL_WORDS; i++)
 		atomic_store(&r->url[i], words[i]);
 	atomic_fetch_add(&r->sequence, 1);
+	if (kind != ROLE_NONE)
+		atomic_store(&r->has_served, true);
 }
 
 void
@@ -173,6 +182,7 @@ role_reset(struct role *r, bool has_peers)
 	role_assume(r, ROLE_NONE, "");
 	atomic_store(&r->acked, 0);
 	role_set_master_position(r, 0);
+	atomic_store(&r->has_served, false);
 	atomic_store(&r->is_closing, false);
 }
 

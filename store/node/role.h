@@ -49,6 +49,9 @@ void role_look(struct role *, struct role_view *);
  */
 bool role_is_master(struct role *, uint64_t *tenure);
 
+/* Whether it has been master or replica since its agent started. */
+bool role_has_served(struct role *);
+
 /* Whether the node is in a cluster. */
 bool role_has_peers(struct role *);
 
