@@ -11,6 +11,7 @@
 #include "cluster-agent/joining.h"
 #include "cluster-agent/peers.h"
 #include "cluster-agent/requests.h"
+#include "cluster-agent/seeds.h"
 #include "cluster-agent/tls.h"
 #include "cluster-agent/transport.h"
 #include "store/base/alloc.h"
@@ -77,6 +78,7 @@ cluster_start(struct cluster *c, const struct cluster_options *o)
 	struct cluster_node *node = &c->node;
 	const struct conf_cluster *conf = node->conf->cluster;
 	const char *listen = conf->nodes[conf->self].listen;
+	const char *bound = conf->bind != NULL ? conf->bind : listen;
 	const struct store_options store = {.program = "rill-agent",
 	    .conf = node->conf,
 	    .patience_ms = PATIENCE_MS};
@@ -87,7 +89,7 @@ cluster_start(struct cluster *c, const struct cluster_options *o)
 		    "anyone who can reach %s can read and write everything; "
 		    "set \"secret_file\" or certificates in the \"cluster\" "
 		    "section",
-		    listen);
+		    bound);
 	if (conf->replica_durability != CONF_REPLICA_DISK)
 		log_warn("cluster",
 		    "\"replica_durability\" no longer has an effect, because "
@@ -100,12 +102,16 @@ cluster_start(struct cluster *c, const struct cluster_options *o)
 	    (e = coordinator_new(&c->coordinator, node, o)) != ERR_OK ||
 	    (e = transport_listen(
 		 (struct listener){c->tls, requests_serve_peer, node},
-		 listen)) != ERR_OK ||
+		 bound)) != ERR_OK ||
+	    (e = seeds_start(node->conf, node->peers)) != ERR_OK ||
 	    (e = transport_listen_locally(
 		 (struct listener){NULL, requests_serve_worker, node},
 		 node->conf->data)) != ERR_OK)
 		return e;
-	log_info("cluster", "listening on %s", listen);
+	if (conf->bind == NULL)
+		log_info("cluster", "listening on %s", listen);
+	else
+		log_info("cluster", "listening on %s, advertised as %s", bound, listen);
 	coordinator_start(c->coordinator);
 	return ERR_OK;
 }

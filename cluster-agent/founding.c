@@ -131,7 +131,8 @@ take_census(const struct survey *s, const struct conf_cluster *conf)
 		c.has_cluster |= node->cluster != NULL || node->was_member;
 		if (!is_expected(node, conf))
 			continue;
-		c.nodes++;
+		/* With seeds, "size" counts only the nodes that vote. */
+		c.nodes += conf->nseeds == 0 || node->votes;
 		c.voters += node->votes != 0;
 		c.has_repmgr |= node->store->kind == REPMGR;
 		c.upgraded +=

@@ -39,7 +39,7 @@ membership_add(const Pb__NodeStatus *node, bool may_vote)
 }
 
 static bool
-plan_removal(const struct survey *s, struct member_change *change)
+plan_removal(const struct survey *s, const struct conf_cluster *conf, struct member_change *change)
 {
 	const Pb__Cluster *c = survey_self(s)->cluster;
 	const Pb__NodeStatus *there = survey_find_at(s, change->member.listen);
@@ -47,12 +47,15 @@ plan_removal(const struct survey *s, struct member_change *change)
 	    there == NULL ? NULL : survey_member(c, there->id);
 
 	change->is_removed = true;
-	return heir != NULL && strcmp(heir->listen, there->listen) == 0 &&
+	if (heir == NULL || (conf->seeds_are_http &&
+		!heir->may_vote != !change->member.may_vote))
+		return false;
+	return strcmp(heir->listen, there->listen) == 0 &&
 	       survey_has_majority(s, c, change->member.id);
 }
 
 static bool
-plan_member(const struct survey *s, const Pb__ClusterMember *m,
+plan_member(const struct survey *s, const struct conf_cluster *conf, const Pb__ClusterMember *m,
     struct member_change *change)
 {
 	const Pb__Cluster *c = survey_self(s)->cluster;
@@ -61,7 +64,7 @@ plan_member(const struct survey *s, const Pb__ClusterMember *m,
 
 	*change = (struct member_change){.member = *m};
 	if (node == NULL)
-		return plan_removal(s, change);
+		return plan_removal(s, conf, change);
 	former = survey_member_at(c, node->listen);
 	/* A silent member at the same address may be on the move as well. */
 	if (node->cluster != NULL && strcmp(node->listen, m->listen) != 0 &&
@@ -78,20 +81,107 @@ plan_member(const struct survey *s, const Pb__ClusterMember *m,
 }
 
 static bool
-plan_admission(const Pb__Cluster *c, const struct conf_cluster *conf,
+is_gone(const struct survey *s, const Pb__ClusterMember *m)
+{
+	return survey_silence_ms(s, m->id) >= MEMBERSHIP_GONE_MS;
+}
+
+static size_t
+count_gone(const struct survey *s, bool may_vote)
+{
+	const Pb__Cluster *c = survey_self(s)->cluster;
+	size_t i, n = 0;
+
+	for (i = 0; i < c->n_members; i++)
+		n += !c->members[i]->may_vote == !may_vote &&
+		     is_gone(s, c->members[i]);
+	return n;
+}
+
+/* Whether a member of the node's kind is gone, and not yet being replaced. */
+static bool
+can_replace_gone(const struct survey *s, const struct conf_cluster *conf,
+    const Pb__NodeStatus *node)
+{
+	const size_t voters = count_voters(survey_self(s)->cluster, true);
+	const size_t gone = count_gone(s, node->votes);
+
+	return conf->seeds_are_http && gone > 0 &&
+	       (!node->votes || voters - gone < conf->size);
+}
+
+/* The member that a new node replaces because it has its address, or NULL. */
+static const Pb__ClusterMember *
+find_predecessor(const struct survey *s, const struct conf_cluster *conf,
+    const Pb__NodeStatus *node)
+{
+	const Pb__ClusterMember *m =
+	    survey_member_at(survey_self(s)->cluster, node->listen);
+
+	if (m == NULL || !conf->seeds_are_http)
+		return m;
+	return !m->may_vote == !node->votes && survey_find(s, m->id) == NULL
+		   ? m : NULL;
+}
+
+static bool
+plan_admission(const struct survey *s, const struct conf_cluster *conf,
     const Pb__NodeStatus *node, struct member_change *change)
 {
-	const Pb__ClusterMember *former = survey_member_at(c, node->listen);
+	const Pb__Cluster *c = survey_self(s)->cluster;
+	const Pb__ClusterMember *former = find_predecessor(s, conf, node);
 
-	if (node->cluster != NULL || survey_member(c, node->id) != NULL ||
+	if (survey_member(c, node->id) != NULL ||
 	    c->n_members == SURVEY_MAX_MEMBERS ||
 	    !founding_may_replace(node->store, c))
 		return false;
-	*change = membership_add(node, former == NULL || former->may_vote);
-	return former != NULL ||
-	       conf_cluster_find(conf, node->listen) != NULL ||
-	       (conf->nseeds > 0 && node->votes &&
-		   count_voters(c, true) < conf->size);
+	*change = membership_add(node, conf->nseeds == 0 || node->votes);
+	/* It may have been replaced because it was late, in another's stead. */
+	if (node->cluster != NULL)
+		return node->cluster->id == c->id &&
+		       can_replace_gone(s, conf, node);
+	if (former != NULL) {
+		change->member.may_vote = former->may_vote;
+		return true;
+	}
+	if (conf->nseeds == 0)
+		return conf_cluster_find(conf, node->listen) != NULL;
+	return !node->votes || count_voters(c, true) < conf->size ||
+	       can_replace_gone(s, conf, node);
+}
+
+static bool
+has_voter_to_be(const struct survey *s)
+{
+	const Pb__ClusterMember *m;
+	const Pb__NodeStatus *node;
+	size_t i;
+
+	for (i = 1; i < s->nheard; i++) {
+		node = s->nodes[i].status;
+		m = survey_member(survey_self(s)->cluster, node->id);
+		if (m != NULL && m->may_vote && !m->is_voter && node->votes &&
+		    node->is_caught_up && !node->is_disk_full)
+			return true;
+	}
+	return false;
+}
+
+/* A member that is gone makes way for its replacement, or frees a full list. */
+static bool
+plan_eviction(const struct survey *s, const struct conf_cluster *conf,
+    const Pb__ClusterMember *m, struct member_change *change)
+{
+	const Pb__Cluster *c = survey_self(s)->cluster;
+
+	if (!conf->seeds_are_http || !is_gone(s, m) ||
+	    !survey_has_majority(s, c, m->id))
+		return false;
+	*change = (struct member_change){.member = *m, .is_removed = true};
+	if (!m->is_voter && c->n_members == SURVEY_MAX_MEMBERS)
+		return true;
+	return m->may_vote && count_voters(c, true) > conf->size &&
+	       has_voter_to_be(s);
 }
 
 bool
@@ -102,10 +192,13 @@ membership_plan(const struct survey *s, const struct conf_cluster *conf,
 	size_t i;
 
 	for (i = 1; i < s->nheard; i++)
-		if (plan_admission(c, conf, s->nodes[i].status, change))
+		if (plan_admission(s, conf, s->nodes[i].status, change))
 			return true;
 	for (i = 0; i < c->n_members; i++)
-		if (plan_member(s, c->members[i], change))
+		if (plan_eviction(s, conf, c->members[i], change))
+			return true;
+	for (i = 0; i < c->n_members; i++)
+		if (plan_member(s, conf, c->members[i], change))
 			return true;
 	return false;
 }

@@ -5,6 +5,10 @@
  * address; removes the member whose address another one has taken; gives a vote
  * to a member that has caught up; and notes new addresses.  One change at a
  * time.
+ *
+ * "gossip_seeds" are for containers, whose addresses change and are reused.
+ * There a waiting node also replaces a member that is gone, at any address: it
+ * is added, and that member is removed when the new one has caught up.
  */
 #ifndef CLUSTER_AGENT_MEMBERSHIP_H
 #define CLUSTER_AGENT_MEMBERSHIP_H
@@ -12,6 +16,8 @@
 #include <stdbool.h>
 
 #include "cluster-agent/survey.h"
+
+#define MEMBERSHIP_GONE_MS 5000 /* of silence */
 
 struct cluster_node;
 struct conf_cluster;

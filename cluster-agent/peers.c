@@ -18,6 +18,7 @@
 #define SEND_MS       30000
 #define ANNOUNCE_MS   200    /* a status that has not changed */
 #define RESOLVE_MS    1000   /* between two lookups of a name */
+#define RECHECK_MS 3000 /* the same, while its address answers */
 #define FORGET_MS     600000 /* an address that nobody wants */
 #define MAX_ADDRESSES 16     /* of a name */
 #define MAX_QUEUED    ((size_t)16 << 20)
@@ -32,6 +33,7 @@ struct peer {
 	struct peer_address addresses[MAX_ADDRESSES];
 	size_t naddresses, tries;
 	bool is_name;
+	int64_t resolved_ms;
 
 	bool is_connected;
 	struct peer_address connected_to;
@@ -40,12 +42,14 @@ struct peer {
 	struct buf status; /* empty: it was never heard */
 	uint64_t id;
 	char *url;
+	bool votes;
 	int64_t heard_ms;
 };
 
 struct peers {
 	const struct conf_cluster *conf;
 	struct tls *tls;
+	int64_t started_ms;
 	struct mutex mutex; /* of all below, and of each peer */
 	pthread_cond_t has_new_name;
 	struct peer *all[SURVEY_MAX_NODES]; /* NULL: a free place */
@@ -74,6 +78,19 @@ is_wanted(const struct peer *p)
 	       conf_cluster_find(p->peers->conf, p->listen) != NULL;
 }
 
+/* An outdated answer from DNS may have led to another node of the cluster. */
+static bool
+has_moved(const struct peer *p)
+{
+	const struct peer_address *a, *to = &p->connected_to;
+
+	for (a = p->addresses; a < p->addresses + p->naddresses; a++)
+		if (a->len == to->len &&
+		    memcmp(&a->socket, &to->socket, a->len) == 0)
+			return false;
+	return true;
+}
+
 /* Send what is queued until the connection ends.  Unlocks while it writes. */
 static void
 send_queued(struct peer *p, struct channel *c)
@@ -82,7 +99,7 @@ send_queued(struct peer *p, struct channel *c)
 	struct buf out = {0}, empty;
 	enum err e = ERR_OK;
 
-	while (e == ERR_OK && is_wanted(p)) {
+	while (e == ERR_OK && is_wanted(p) && !has_moved(p)) {
 		if (p->queue.n == 0 && !buf_failed(&p->queue)) {
 			mutex_wait(mutex, &p->changed);
 			continue;
@@ -228,27 +245,17 @@ resolve_peer(struct peers *ps, size_t i)
 	if (n > 0 && (p = ps->all[i]) != NULL && strcmp(p->listen, name) == 0) {
 		memcpy(p->addresses, found, n * sizeof(*found));
 		p->naddresses = n;
+		p->resolved_ms = clock_mono_ms();
 		pthread_cond_signal(&p->changed);
 	}
 	free(name);
 }
 
-/* A node that gets our status answers with its own, and its real address. */
-static void
-want_seeds(struct peers *ps)
+static bool
+is_lookup_due(const struct peer *p)
 {
-	struct peer_address found[MAX_ADDRESSES];
-	char text[TRANSPORT_TEXT_SIZE];
-	size_t i, n;
-
-	for (i = 0; i < ps->conf->nseeds; i++) {
-		n = transport_resolve(
-		    ps->conf->seeds[i], found, MAX_ADDRESSES, true);
-		while (n > 0) {
-			transport_print(text, &found[--n]);
-			peers_want(ps, text);
-		}
-	}
+	return p->is_name && (!p->is_connected ||
+		clock_mono_ms() - p->resolved_ms >= RECHECK_MS);
 }
 
 static void *
@@ -259,11 +266,9 @@ resolve_on(void *arg)
 	size_t i;
 
 	for (;;) {
-		want_seeds(ps);
 		mutex_lock(&ps->mutex);
 		for (i = 0; i < SURVEY_MAX_NODES; i++)
-			if ((p = ps->all[i]) != NULL && p->is_name &&
-			    !p->is_connected)
+			if ((p = ps->all[i]) != NULL && is_lookup_due(p))
 				resolve_peer(ps, i);
 		mutex_wait_until(&ps->mutex, &ps->has_new_name,
 		    clock_mono_ms() + RESOLVE_MS);
@@ -280,6 +285,7 @@ peers_start(const struct conf_cluster *conf, struct tls *tls)
 
 	ps->conf = conf;
 	ps->tls = tls;
+	ps->started_ms = clock_mono_ms();
 	mutex_init(&ps->mutex);
 	clock_cond_init(&ps->has_new_name);
 	for (i = 0; i < conf->nnodes; i++)
@@ -345,6 +351,7 @@ keep_status(struct peer *p, const Pb__NodeStatus *status, struct slice bytes)
 	buf_reset(&p->status);
 	buf_add_slice(&p->status, bytes);
 	p->id = status->id;
+	p->votes = status->votes;
 	free(p->url);
 	p->url = xstrdup(status->url);
 	p->heard_ms = clock_mono_ms();
@@ -394,6 +401,7 @@ peers_survey(struct peers *ps, struct survey *s)
 	size_t i;
 
 	s->n = s->nheard = 0;
+	s->uptime_ms = clock_mono_ms() - ps->started_ms;
 	mutex_lock(&ps->mutex);
 	survey_add(s, survey_read_status(buf_slice(&ps->status)), 0);
 	for (i = 0; i < SURVEY_MAX_NODES; i++)
@@ -415,6 +423,20 @@ peers_silence_ms(struct peers *ps, uint64_t id)
 		ms = clock_mono_ms() - p->heard_ms;
 	mutex_unlock(&ps->mutex);
 	return ms;
+}
+
+size_t
+peers_count_voters(struct peers *ps)
+{
+	size_t i, n = ps->conf->votes;
+	const struct peer *p;
+
+	mutex_lock(&ps->mutex);
+	for (i = 0; i < SURVEY_MAX_NODES; i++)
+		if ((p = ps->all[i]) != NULL && p->id != 0 && p->votes)
+			n += clock_mono_ms() - p->heard_ms < SURVEY_SILENT_MS;
+	mutex_unlock(&ps->mutex);
+	return n;
 }
 
 bool

@@ -4,8 +4,8 @@
  * There is a thread for each address, which keeps a connection to it and only
  * sends.  Whatever the other node sends comes over its own connection.  Frames
  * to a node that is not connected are dropped, as Raft allows.  Names are
- * looked up by one more thread, and again while their address does not answer,
- * so that nothing here waits for DNS.
+ * looked up by one more thread, again and again, so that nothing here waits for
+ * DNS.  A connection ends when its name no longer has that address.
  *
  * Any thread may call these functions.  The peers are never freed.
  */
@@ -24,7 +24,7 @@ struct conf_cluster;
 struct peers;
 struct tls;
 
-/* Connect to the nodes and seeds of the settings.  tls may be NULL. */
+/* Connect to the nodes of the settings.  tls may be NULL. */
 struct peers *peers_start(const struct conf_cluster *, struct tls *);
 
 /* Also connect to this HOST:PORT, until it was not wanted for minutes. */
@@ -48,6 +48,9 @@ bool peers_url(struct peers *, uint64_t id, char url[CONF_TEXT_MAX + 1]);
 
 /* How long ago its last status came.  INT64_MAX: none has. */
 int64_t peers_silence_ms(struct peers *, uint64_t id);
+
+/* How many nodes with "votes" are heard now, this one included. */
+size_t peers_count_voters(struct peers *);
 
 /* Whether a frame to this node would be sent, and not dropped at once. */
 bool peers_can_send(struct peers *, uint64_t id);

@@ -175,6 +175,17 @@ survey_has_majority(
 	return heard > voters / 2;
 }
 
+int64_t
+survey_silence_ms(const struct survey *s, uint64_t id)
+{
+	size_t i;
+
+	for (i = 0; i < s->n; i++)
+		if (s->nodes[i].status->id == id)
+			return s->nodes[i].age_ms;
+	return s->uptime_ms;
+}
+
 void
 survey_pack(struct buf *b, const ProtobufCMessage *m)
 {

@@ -28,6 +28,7 @@ struct survey {
 	/* This node first, then those that are heard, then the rest. */
 	struct surveyed_node nodes[SURVEY_MAX_NODES + 1];
 	size_t n, nheard;
+	int64_t uptime_ms; /* for so long this node has been listening */
 };
 
 /*
@@ -66,6 +67,9 @@ const Pb__ClusterMember *survey_member_at(const Pb__Cluster *, const char *);
 /* Whether a majority of the voters is heard, if one member is left out. */
 bool survey_has_majority(
     const struct survey *, const Pb__Cluster *, uint64_t without);
+
+/* How long a node has not been heard, as far as this one knows. */
+int64_t survey_silence_ms(const struct survey *, uint64_t id);
 
 /* Add a message to a buf, which remembers if memory runs out. */
 void survey_pack(struct buf *, const ProtobufCMessage *);

@@ -296,6 +296,8 @@ listen_at(const struct peer_address *a)
 	if (fd < 0)
 		return -errno;
 	set_option(fd, SOL_SOCKET, SO_REUSEADDR, 1);
+	if (a->socket.ss_family == AF_INET6)
+		set_option(fd, IPPROTO_IPV6, IPV6_V6ONLY, 0);
 	if (bind(fd, (const struct sockaddr *)&a->socket, a->len) == 0 &&
 	    listen(fd, SOMAXCONN) == 0)
 		return fd;
