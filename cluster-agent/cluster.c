@@ -45,7 +45,7 @@ cluster_new(struct cluster **out, const struct conf *conf)
 	c->node.conf = conf;
 	c->node.priority = conf->cluster->priority;
 	*out = c;
-	return tls_load(&c->tls, conf->cluster);
+	return tls_load(&c->tls, conf);
 }
 
 /* A txn_propose_f for the agent's own writes: scavenging, and what is
@@ -111,7 +111,8 @@ cluster_start(struct cluster *c, const struct cluster_options *o)
 	if (conf->bind == NULL)
 		log_info("cluster", "listening on %s", listen);
 	else
-		log_info("cluster", "listening on %s, advertised as %s", bound, listen);
+		log_info("cluster", "listening on %s, advertised as %s", bound,
+		    listen);
 	coordinator_start(c->coordinator);
 	return ERR_OK;
 }

@@ -39,7 +39,8 @@ membership_add(const Pb__NodeStatus *node, bool may_vote)
 }
 
 static bool
-plan_removal(const struct survey *s, const struct conf_cluster *conf, struct member_change *change)
+plan_removal(const struct survey *s, const struct conf_cluster *conf,
+    struct member_change *change)
 {
 	const Pb__Cluster *c = survey_self(s)->cluster;
 	const Pb__NodeStatus *there = survey_find_at(s, change->member.listen);
@@ -48,15 +49,15 @@ plan_removal(const struct survey *s, const struct conf_cluster *conf, struct mem
 
 	change->is_removed = true;
 	if (heir == NULL || (conf->seeds_are_http &&
-		!heir->may_vote != !change->member.may_vote))
+				!heir->may_vote != !change->member.may_vote))
 		return false;
 	return strcmp(heir->listen, there->listen) == 0 &&
 	       survey_has_majority(s, c, change->member.id);
 }
 
 static bool
-plan_member(const struct survey *s, const struct conf_cluster *conf, const Pb__ClusterMember *m,
-    struct member_change *change)
+plan_member(const struct survey *s, const struct conf_cluster *conf,
+    const Pb__ClusterMember *m, struct member_change *change)
 {
 	const Pb__Cluster *c = survey_self(s)->cluster;
 	const Pb__NodeStatus *node = survey_find(s, m->id);
@@ -121,7 +122,8 @@ find_predecessor(const struct survey *s, const struct conf_cluster *conf,
 	if (m == NULL || !conf->seeds_are_http)
 		return m;
 	return !m->may_vote == !node->votes && survey_find(s, m->id) == NULL
-		   ? m : NULL;
+		   ? m
+		   : NULL;
 }
 
 static bool

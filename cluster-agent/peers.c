@@ -18,7 +18,7 @@
 #define SEND_MS       30000
 #define ANNOUNCE_MS   200    /* a status that has not changed */
 #define RESOLVE_MS    1000   /* between two lookups of a name */
-#define RECHECK_MS 3000 /* the same, while its address answers */
+#define RECHECK_MS    3000   /* the same, while its address answers */
 #define FORGET_MS     600000 /* an address that nobody wants */
 #define MAX_ADDRESSES 16     /* of a name */
 #define MAX_QUEUED    ((size_t)16 << 20)
@@ -254,8 +254,9 @@ resolve_peer(struct peers *ps, size_t i)
 static bool
 is_lookup_due(const struct peer *p)
 {
-	return p->is_name && (!p->is_connected ||
-		clock_mono_ms() - p->resolved_ms >= RECHECK_MS);
+	return p->is_name &&
+	       (!p->is_connected ||
+		   clock_mono_ms() - p->resolved_ms >= RECHECK_MS);
 }
 
 static void *

@@ -5,24 +5,35 @@
 #include <openssl/err.h>
 #include <openssl/sha.h>
 #include <openssl/ssl.h>
+#include <openssl/x509v3.h>
 #include <poll.h>
 #include <stdio.h>
 #include <string.h>
 
+#include "cluster-agent/node_certificate.h"
 #include "cluster-agent/tls.h"
 #include "store/base/alloc.h"
+#include "store/base/clock.h"
+#include "store/base/conf.h"
 #include "store/base/conf_cluster.h"
 #include "store/base/encoding.h"
 #include "store/base/log.h"
+#include "store/base/mutex.h"
 #include "store/node/channel.h"
+#include "tls/certificates.h"
 
 #define IDENTITY   "rill"
 #define MIN_SECRET 16
 #define MAX_SECRET 4096
+#define RECHECK_MS 500 /* between two checks for changed files */
 
 struct tls {
-	SSL_CTX *context;
+	const struct conf *conf;
 	unsigned char key[SHA256_DIGEST_LENGTH];
+	struct mutex mutex; /* of all below */
+	SSL_CTX *context;
+	uint64_t stamp; /* of the files that were last tried */
+	int64_t checked_ms;
 };
 
 static const char *
@@ -126,29 +137,137 @@ use_certificates(SSL_CTX *context, const struct conf_cluster *c)
 	return ERR_OK;
 }
 
-enum err
-tls_load(struct tls **out, const struct conf_cluster *c)
+/* NULL: logged. */
+static SSL_CTX *
+new_peer_context(void)
 {
+	SSL_CTX *context = SSL_CTX_new(TLS_method());
+
+	if (context == NULL) {
+		log_error("cluster", "OpenSSL: %s", last_reason());
+		return NULL;
+	}
+	SSL_CTX_set_min_proto_version(context, TLS1_3_VERSION);
+	/* With a secret no CA is trusted, so any certificate is refused. */
+	SSL_CTX_set_verify(
+	    context, SSL_VERIFY_PEER | SSL_VERIFY_FAIL_IF_NO_PEER_CERT, NULL);
+	/* A ticket would make an idle channel look readable. */
+	SSL_CTX_set_num_tickets(context, 0);
+	SSL_CTX_set_mode(context, SSL_MODE_ENABLE_PARTIAL_WRITE);
+	SSL_CTX_set_read_ahead(context, 1);
+	return context;
+}
+
+/* Leaves the reason for a refusal in the session's app data. */
+static int
+verify_node(X509_STORE_CTX *chain, void *common_name)
+{
+	SSL *ssl = X509_STORE_CTX_get_ex_data(
+	    chain, SSL_get_ex_data_X509_STORE_CTX_idx());
+	const char *why =
+	    node_certificate_check(X509_STORE_CTX_get0_cert(chain),
+		SSL_CTX_get0_certificate(SSL_get_SSL_CTX(ssl)), common_name);
+
+	if (why != NULL)
+		X509_STORE_CTX_set_error(chain, X509_V_ERR_CERT_REJECTED);
+	else if (X509_verify_cert(chain) != 1)
+		why = X509_verify_cert_error_string(
+		    X509_STORE_CTX_get_error(chain));
+	SSL_set_app_data(ssl, (uintptr_t)why);
+	return why == NULL;
+}
+
+/* False: logged. */
+static bool
+use_tls_section(SSL_CTX *context, const struct conf *conf)
+{
+	char why[CERTIFICATES_WHY_SIZE], *name = conf->cluster->common_name;
+	const char *flaw;
+	X509 *own;
+
+	if (!certificates_load(context, conf->tls, why)) {
+		log_error("cluster", "%s", why);
+		return false;
+	}
+	own = SSL_CTX_get0_certificate(context);
+	if ((flaw = node_certificate_check(own, own, name)) != NULL) {
+		log_error("cluster", "%s cannot identify this node: %s",
+		    conf->tls->certificate_file, flaw);
+		return false;
+	}
+	/* Whichever side has dialed. */
+	SSL_CTX_set_purpose(context, X509_PURPOSE_SSL_SERVER);
+	SSL_CTX_set_cert_verify_callback(context, verify_node, name);
+	return true;
+}
+
+enum err
+tls_load(struct tls **out, const struct conf *conf)
+{
+	const struct conf_cluster *c = conf->cluster;
 	struct tls *t;
 
 	*out = NULL;
-	if (c->secret_file == NULL && c->ca_file == NULL)
+	if (c->secret_file == NULL && c->ca_file == NULL && !c->use_tls)
 		return ERR_OK;
 	*out = t = xcalloc(1, sizeof(*t));
-	if ((t->context = SSL_CTX_new(TLS_method())) == NULL) {
-		log_error("cluster", "OpenSSL: %s", last_reason());
+	t->conf = conf;
+	mutex_init(&t->mutex);
+	if ((t->context = new_peer_context()) == NULL)
+		return ERR_INVALID;
+	if (c->secret_file != NULL)
+		return use_secret(t, c->secret_file);
+	if (!c->use_tls)
+		return use_certificates(t->context, c);
+	if (conf->tls == NULL || conf->tls->ca_file == NULL) {
+		log_error("cluster",
+		    "\"use_tls\" needs a \"tls\" section with a \"ca_file\"");
 		return ERR_INVALID;
 	}
-	SSL_CTX_set_min_proto_version(t->context, TLS1_3_VERSION);
-	/* With a secret no CA is trusted, so any certificate is refused. */
-	SSL_CTX_set_verify(t->context,
-	    SSL_VERIFY_PEER | SSL_VERIFY_FAIL_IF_NO_PEER_CERT, NULL);
-	/* A ticket would make an idle channel look readable. */
-	SSL_CTX_set_num_tickets(t->context, 0);
-	SSL_CTX_set_mode(t->context, SSL_MODE_ENABLE_PARTIAL_WRITE);
-	SSL_CTX_set_read_ahead(t->context, 1);
-	return c->secret_file != NULL ? use_secret(t, c->secret_file)
-				      : use_certificates(t->context, c);
+	t->stamp = certificates_stamp(conf->tls);
+	return use_tls_section(t->context, conf) ? ERR_OK : ERR_INVALID;
+}
+
+static void
+reload_if_changed(struct tls *t)
+{
+	const uint64_t stamp = certificates_stamp(t->conf->tls);
+	SSL_CTX *context;
+
+	t->checked_ms = clock_mono_ms();
+	if (stamp == t->stamp || (context = new_peer_context()) == NULL)
+		return;
+	t->stamp = stamp;
+	if (use_tls_section(context, t->conf)) {
+		SSL_CTX_free(t->context);
+		t->context = context;
+		log_info("cluster", "reloaded the certificates");
+	} else {
+		SSL_CTX_free(context);
+		log_warn("cluster", "keeping the previous certificates");
+	}
+}
+
+static SSL *
+new_peer_session(struct tls *t)
+{
+	SSL *ssl;
+
+	mutex_lock(&t->mutex);
+	if (t->conf->cluster->use_tls &&
+	    clock_mono_ms() - t->checked_ms >= RECHECK_MS)
+		reload_if_changed(t);
+	ssl = SSL_new(t->context);
+	mutex_unlock(&t->mutex);
+	return ssl;
+}
+
+static const char *
+explain_handshake(const SSL *ssl)
+{
+	const char *reason = last_reason(), *refusal = SSL_get_app_data(ssl);
+
+	return refusal != NULL ? refusal : reason;
 }
 
 /* Make the result of a read or write one of recv(2) or send(2). */
@@ -197,7 +316,7 @@ tls_handshake(
 {
 	static const struct channel_layer layer = {
 	    read_session, write_session, free_session};
-	SSL *ssl = SSL_new(t->context);
+	SSL *ssl = new_peer_session(t);
 	int result, error;
 
 	c->layer = &layer;
@@ -212,7 +331,7 @@ tls_handshake(
 		error = SSL_get_error(ssl, result);
 		if (error != SSL_ERROR_WANT_READ &&
 		    error != SSL_ERROR_WANT_WRITE)
-			return last_reason();
+			return explain_handshake(ssl);
 		if (channel_await(c,
 			error == SSL_ERROR_WANT_READ ? POLLIN : POLLOUT,
 			deadline) != ERR_OK)

@@ -2,8 +2,9 @@
  * tls - authentication and encryption between the nodes of a cluster.
  *
  * TLS 1.3, either with a key derived from a shared secret, or with certificates
- * on both sides.  Any certificate that the configured CA has signed is a
- * node's; names are not compared.
+ * on both sides.  With the cluster's own "ca_file", any certificate that the CA
+ * has signed is a node's.  With "use_tls", node_certificate.h decides, and
+ * files that have changed are read again before the next handshake.
  */
 #ifndef CLUSTER_AGENT_TLS_H
 #define CLUSTER_AGENT_TLS_H
@@ -14,14 +15,14 @@
 #include "store/base/err.h"
 
 struct channel;
-struct conf_cluster;
+struct conf;
 struct tls;
 
 /*
  * Read the files that the settings name.  *out is NULL if they name none, and
  * is never freed.  ERR_INVALID: logged.
  */
-enum err tls_load(struct tls **out, const struct conf_cluster *);
+enum err tls_load(struct tls **out, const struct conf *);
 
 /*
  * Shake hands on a new channel, which is encrypted from then on.  Returns NULL,

@@ -287,7 +287,8 @@ members_endpoint(const struct request *r, struct slice url)
 	const struct conf *conf = r->server->conf;
 	struct host_port node = host_port_of_url(url), own, asked;
 
-	if (r->base.n == 0) /* neither Host nor url can be used */
+	/* Without a base, neither Host nor url can be used. */
+	if (conf->strict_url || r->base.n == 0)
 		return node;
 	own = host_port_of_url(slice_str(conf->url));
 	asked = host_port_of_url(buf_slice(&r->base));

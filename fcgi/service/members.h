@@ -68,6 +68,7 @@ enum err members_find(
  * Where a gRPC client reaches the node of this url: at the port by which it
  * came here, if the nodes' urls have the same port, since they will have the
  * same ports for gRPC as well.  One that is alone is reached as it just was.
+ * With "strict_url", it is always the host and port of the url.
  */
 struct host_port members_endpoint(const struct request *, struct slice url);
 
