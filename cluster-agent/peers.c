@@ -9,6 +9,7 @@
 #include "store/base/alloc.h"
 #include "store/base/clock.h"
 #include "store/base/conf_cluster.h"
+#include "store/base/log.h"
 #include "store/base/mutex.h"
 
 #define DIAL_MS       1000
@@ -230,7 +231,22 @@ peers_want(struct peers *ps, const char *address)
 	mutex_unlock(&ps->mutex);
 }
 
-/* Unlocks meanwhile.  If the lookup fails, the old addresses stay. */
+/* If the lookup has failed, the old addresses stay. */
+static void
+keep_addresses(struct peer *p, const struct peer_address *found, size_t n)
+{
+	if (n == 0 && p->resolved_ms == 0)
+		log_info("cluster", "the name in %s does not resolve yet",
+		    p->listen);
+	p->resolved_ms = clock_mono_ms();
+	if (n == 0)
+		return;
+	memcpy(p->addresses, found, n * sizeof(*found));
+	p->naddresses = n;
+	pthread_cond_signal(&p->changed);
+}
+
+/* Unlocks meanwhile. */
 static void
 resolve_peer(struct peers *ps, size_t i)
 {
@@ -242,12 +258,8 @@ resolve_peer(struct peers *ps, size_t i)
 	mutex_unlock(&ps->mutex);
 	n = transport_resolve(name, found, MAX_ADDRESSES, true);
 	mutex_lock(&ps->mutex);
-	if (n > 0 && (p = ps->all[i]) != NULL && strcmp(p->listen, name) == 0) {
-		memcpy(p->addresses, found, n * sizeof(*found));
-		p->naddresses = n;
-		p->resolved_ms = clock_mono_ms();
-		pthread_cond_signal(&p->changed);
-	}
+	if ((p = ps->all[i]) != NULL && strcmp(p->listen, name) == 0)
+		keep_addresses(p, found, n);
 	free(name);
 }
 

@@ -21,9 +21,21 @@ def address(node):
 def configure(node, **section):
     """Write its rill.json, with this as "cluster"."""
     node.configure([])
-    settings = json.loads(node.config.read_text())
-    settings["cluster"] = {"listen": node.member["listen"], **node.lab.cluster, **section}
-    node.config.write_text(json.dumps(settings, indent=2))
+    update_settings(node, cluster={"listen": node.member["listen"], **node.lab.cluster, **section})
+
+
+def update_settings(node, **settings):
+    node.config.write_text(json.dumps(json.loads(node.config.read_text()) | settings, indent=2))
+
+
+def share_hosts_file(nodes, folder):
+    """Returns a file that they read as /etc/hosts."""
+    path = folder / "hosts"
+    path.touch()
+    for node in nodes:
+        node.wrapper = ["unshare", "--mount", "sh", "-c",
+                        'mount --bind "$0" /etc/hosts && exec "$@"', path]
+    return path
 
 
 def launch(nodes, among=None, **section):

@@ -1,12 +1,10 @@
 """How nodes find each other and become a cluster, and what becomes of their stores."""
 
-import pytest
-
 import tcp
 from calls import Client
 from lab import AGENT_PORT, TCP_PORT
 from members import (address, await_cluster, await_heard, await_log, await_stream, configure,
-                     form, gossip, has, launch, listed, start_alone, write_alone)
+                     form, gossip, has, launch, listed, share_hosts_file, start_alone, write_alone)
 from netns import NETWORKS, PRIVATE, ip
 from node import START_SECONDS, wait_until
 
@@ -143,22 +141,9 @@ def test_a_member_is_recognised_at_another_address(make_lab):
     assert before not in listed(nodes[0])
 
 
-@pytest.fixture
-def hosts(tmp_path):
-    """use(nodes) has them read the file that it returns as /etc/hosts."""
-    def use(nodes):
-        path = tmp_path / "hosts"
-        path.touch()
-        for node in nodes:
-            node.wrapper = ["unshare", "--mount", "sh", "-c",
-                            'mount --bind "$0" /etc/hosts && exec "$@"', path]
-        return path
-    return use
-
-
-def test_one_name_with_several_addresses_and_a_size_is_enough(make_lab, hosts):
+def test_one_name_with_several_addresses_and_a_size_is_enough(make_lab, tmp_path):
     nodes = make_lab().nodes
-    hosts(nodes).write_text("".join(
+    share_hosts_file(nodes, tmp_path).write_text("".join(
         f"{node.machine.address(PRIVATE)} all.rill.test\n" for node in nodes))
     for node in nodes:
         configure(node, seeds=[f"all.rill.test:{AGENT_PORT}"], size=len(nodes))
@@ -167,9 +152,9 @@ def test_one_name_with_several_addresses_and_a_size_is_enough(make_lab, hosts):
     await_stream(nodes, "after")
 
 
-def test_a_name_is_resolved_again_when_its_address_changes(make_lab, hosts):
+def test_a_name_is_resolved_again_when_its_address_changes(make_lab, tmp_path):
     *_, moved = nodes = make_lab().nodes
-    path = hosts(nodes)
+    path = share_hosts_file(nodes, tmp_path)
     for node in nodes:
         node.listen = f"node{node.machine.number}.rill.test:{AGENT_PORT}"
     path.write_text("".join(f"{node.machine.address(PRIVATE)} {node.listen.split(':')[0]}\n"

@@ -306,10 +306,23 @@ a_successor_was_rebuilt_from_this_cluster(void **state)
 	assert_null(founding_find_successor(&s.survey));
 }
 
+static void
+with_seeds_only_voters_count_toward_the_size(void **state)
+{
+	struct scene s;
+
+	(void)state;
+	scene_begin(&s, "uuu");
+	s.conf.nseeds = 1;
+	s.nodes[2].votes = s.nodes[3].votes = false;
+	assert_int_equal(decide(&s), FOUNDING_TOO_FEW);
+}
+
 int
 main(void)
 {
 	const struct CMUnitTest tests[] = {
+	    cmocka_unit_test(with_seeds_only_voters_count_toward_the_size),
 	    cmocka_unit_test(the_best_store_of_a_majority_founds),
 	    cmocka_unit_test(a_tie_goes_by_votes_then_order_then_address),
 	    cmocka_unit_test(a_later_term_beats_a_longer_log),

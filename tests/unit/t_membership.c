@@ -188,6 +188,93 @@ a_former_self_stays_if_no_majority_would_remain(void **state)
 	assert_string_equal(plan(), "");
 }
 
+/* Of size 3.  The silent nodes have been so for long. */
+static void
+begin_with_gossip_seeds(const char *stores, const char *members)
+{
+	size_t i;
+
+	begin(stores, members);
+	s.conf.nnodes = s.conf.nseeds = 1;
+	s.conf.seeds_are_http = true;
+	s.conf.size = 3;
+	for (i = s.survey.nheard; i < s.survey.n; i++)
+		s.survey.nodes[i].age_ms = MEMBERSHIP_GONE_MS;
+}
+
+static void
+a_waiting_node_replaces_a_member_that_is_gone(void **state)
+{
+	static const struct {
+		const char *stores, *members, *plan;
+	} cases[] = {
+	    {"uu.", "vvv", ""},
+	    {"uuuu", "vvv", ""},
+	    {"uu.l", "vvv", ""},
+	    {"uu.u", "vvv", "4s h4:1"},
+	    {"uu.u", "vvvs", "3- h3:1"},
+	    {"uu.u", "vv.s", "4v h4:1"},
+	    {"uu..u", "vvvs", "5s h5:1"},
+	    {"uu.u", "vvvv", ""},
+	    {"uuu.u", "vvvr", ""},
+	    {"uuu.uuuuuuuuuuuu", "vvvrrrrrrrrrrrrr", "4- h4:1"},
+	};
+	size_t i;
+
+	(void)state;
+	for (i = 0; i < COUNT(cases); i++) {
+		begin_with_gossip_seeds(cases[i].stores, cases[i].members);
+		if (strcmp(plan(), cases[i].plan) != 0)
+			fail_msg("case %zu: \"%s\"", i, plan());
+	}
+}
+
+static void
+a_short_silence_or_plain_seeds_replace_nobody(void **state)
+{
+	(void)state;
+	begin_with_gossip_seeds("uu.u", "vvv");
+	s.survey.nodes[3].age_ms--;
+	assert_string_equal(plan(), "");
+	begin_with_gossip_seeds("uu.u", "vvv");
+	s.conf.seeds_are_http = false;
+	assert_string_equal(plan(), "");
+}
+
+static void
+nothing_changes_while_a_replacement_catches_up(void **state)
+{
+	(void)state;
+	begin_with_gossip_seeds("uu.uu", "vvvs");
+	s.nodes[4].is_caught_up = false;
+	assert_string_equal(plan(), "");
+}
+
+static void
+a_removed_node_returns_only_as_a_replacement(void **state)
+{
+	(void)state;
+	begin_with_gossip_seeds("uuu", "vv");
+	s.nodes[3].cluster = &cluster.c;
+	assert_string_equal(plan(), "");
+	begin_with_gossip_seeds("uuu.", "vv.v");
+	s.nodes[3].cluster = &cluster.c;
+	assert_string_equal(plan(), "3s h3:1");
+}
+
+static void
+a_read_only_replica_does_not_replace_a_voter(void **state)
+{
+	(void)state;
+	begin_with_gossip_seeds("uu.u", "vvv");
+	s.nodes[4].votes = false;
+	s.nodes[4].listen = scene_address(3);
+	assert_string_equal(plan(), "4r h3:1");
+	begin_with_gossip_seeds("uu.u", "vvvr");
+	s.nodes[4].listen = cluster.members[3].listen = scene_address(3);
+	assert_string_equal(plan(), "");
+}
+
 int
 main(void)
 {
@@ -206,6 +293,11 @@ main(void)
 	    cmocka_unit_test(
 		moving_to_a_silent_members_address_does_not_replace_it),
 	    cmocka_unit_test(two_members_may_swap_their_addresses),
+	    cmocka_unit_test(a_waiting_node_replaces_a_member_that_is_gone),
+	    cmocka_unit_test(a_short_silence_or_plain_seeds_replace_nobody),
+	    cmocka_unit_test(nothing_changes_while_a_replacement_catches_up),
+	    cmocka_unit_test(a_removed_node_returns_only_as_a_replacement),
+	    cmocka_unit_test(a_read_only_replica_does_not_replace_a_voter),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
