@@ -9,6 +9,7 @@
 #include <sys/stat.h>
 #include <sys/wait.h>
 #include <sysexits.h>
+#include <systemd/sd-daemon.h>
 #include <time.h>
 #include <unistd.h>
 
@@ -23,6 +24,7 @@
 #define LAST_PAUSE_MS  2000
 #define CALM_MS        5000 /* a child that lived so long is no failure */
 #define LOOK_MS        50   /* whether the child makes progress */
+#define START_MS       5000 /* the longest that systemd is kept waiting */
 
 struct supervisor {
 	const struct conf *conf;
@@ -32,6 +34,8 @@ struct supervisor {
 	bool stopping;
 	bool is_shut_down;
 	int64_t pause_ms;
+	int64_t started_ms;
+	const char *status; /* what systemd was last told; NULL: nothing */
 };
 
 /* Say whose it is, and what helps. */
@@ -99,6 +103,25 @@ take_signal(struct supervisor *s, int sig)
 	return true;
 }
 
+static void
+notify_systemd(struct supervisor *s)
+{
+	const char *status;
+
+	if (custody_vouched(s->custody))
+		status = "The store is open";
+	else if (s->status == NULL &&
+		 clock_mono_ms() < s->started_ms + START_MS)
+		return;
+	else if (s->conf->cluster != NULL)
+		status = "Recovering the store, or waiting for the cluster";
+	else
+		status = "Recovering the store";
+	if (s->status == NULL || strcmp(status, s->status) != 0)
+		sd_notifyf(0, "READY=1\nSTATUS=%s", status);
+	s->status = status;
+}
+
 /*
  * Wait for the child's end, passing on the wish to stop.  One that makes no
  * progress is ended; if it waits for a disk that hangs, when the disk answers.
@@ -119,6 +142,8 @@ await_child(struct supervisor *s)
 			kill(s->child, SIGKILL);
 			was_ended = true;
 		}
+		if (!s->stopping)
+			notify_systemd(s);
 		if (waitpid(s->child, &status, WNOHANG) == s->child)
 			return status;
 	}
@@ -187,7 +212,9 @@ supervise(struct supervisor *s)
 int
 supervisor_run(const struct conf *conf)
 {
-	struct supervisor s = {.conf = conf, .pause_ms = FIRST_PAUSE_MS};
+	struct supervisor s = {.conf = conf,
+	    .pause_ms = FIRST_PAUSE_MS,
+	    .started_ms = clock_mono_ms()};
 	int status;
 
 	sigemptyset(&s.signals);

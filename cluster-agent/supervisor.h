@@ -15,6 +15,9 @@ struct conf;
  * Run the custodian in a child process, again and again, until SIGTERM or
  * SIGINT.  The data folder is made if it is missing.  Returns an exit
  * status; the log says what was wrong.
+ *
+ * systemd is told that the agent is ready when the store is open, or after 5 s:
+ * a long recovery or a missing quorum must not hold up a boot or an upgrade.
  */
 int supervisor_run(const struct conf *);
 

@@ -1,26 +1,160 @@
 #include "config.h"
 
+#include <errno.h>
+#include <netinet/in.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <systemd/sd-daemon.h>
+#include <unistd.h>
+
 #include "gateway/gateway.h"
 #include "gateway/listen_socket.h"
+#include "store/base/alloc.h"
+#include "store/base/clock.h"
 
-#define BACKLOG 4096
+#define BACKLOG    4096
+#define RELEASE_MS 5000 /* for systemd to close a socket that was dropped */
+#define RETRY_MS   10
+
+struct port_socket {
+	int inherited;         /* a descriptor, or -1 */
+	int64_t bind_until_ms; /* a dropped socket may hold the port so long */
+};
+
+/* The name of a socket in the store, where colons are not allowed. */
+static void
+print_store_name(char out[ENDPOINT_TEXT_SIZE], const struct endpoint *at)
+{
+	char *colon;
+
+	endpoint_print(out, at);
+	while ((colon = strchr(out, ':')) != NULL)
+		*colon = '_';
+}
+
+static void
+add_to_store(int fd, const struct endpoint *at)
+{
+	char name[ENDPOINT_TEXT_SIZE], message[ENDPOINT_TEXT_SIZE + 32];
+	int r;
+
+	print_store_name(name, at);
+	snprintf(message, sizeof(message), "FDSTORE=1\nFDNAME=%s", name);
+	if ((r = sd_pid_notify_with_fds(0, 0, message, &fd, 1)) < 0)
+		log_warn("listen",
+		    "systemd cannot keep port %u open during a restart: %s",
+		    at->port, strerror(-r));
+}
+
+static void
+drop_inherited(int fd, const struct endpoint *at)
+{
+	char text[ENDPOINT_TEXT_SIZE];
+
+	close(fd);
+	print_store_name(text, at);
+	sd_notifyf(0, "FDSTOREREMOVE=1\nFDNAME=%s", text);
+	endpoint_print(text, at);
+	log_info("listen",
+	    "closed the inherited socket %s, which no option names", text);
+}
+
+/* False: it is not a listening TCP socket. */
+static bool
+get_endpoint(int fd, struct endpoint *at)
+{
+	struct sockaddr_storage s = {0};
+	socklen_t size = sizeof(s);
+
+	if (sd_is_socket_inet(fd, AF_UNSPEC, SOCK_STREAM, 1, 0) <= 0 ||
+	    getsockname(fd, (struct sockaddr *)&s, &size) != 0)
+		return false;
+	*at = endpoint_of(&s);
+	return true;
+}
 
 static bool
-listen_at(struct gateway *g, uv_tcp_t *listener, const struct port *port,
-    uv_connection_cb on_connection)
+is_same(const struct endpoint *a, const struct endpoint *b)
 {
-	struct sockaddr_storage s = endpoint_socket_address(&port->at);
+	return a->port == b->port &&
+	       memcmp(a->address.b, b->address.b, sizeof(a->address.b)) == 0;
+}
+
+/* Give it to the port that has its address, or drop it. */
+static void
+assign_inherited(int fd, const struct options *o, struct port_socket *sockets)
+{
+	struct endpoint at;
+	size_t i;
+
+	if (!get_endpoint(fd, &at)) {
+		log_warn("listen",
+		    "inherited descriptor %d is not a listening TCP socket",
+		    fd);
+		return;
+	}
+	for (i = 0; i < o->nports; i++)
+		if (sockets[i].inherited < 0 && is_same(&o->ports[i].at, &at)) {
+			sockets[i].inherited = fd;
+			return;
+		}
+	drop_inherited(fd, &at);
+	for (i = 0; i < o->nports; i++)
+		if (o->ports[i].at.port == at.port)
+			sockets[i].bind_until_ms = clock_mono_ms() + RELEASE_MS;
+}
+
+/* Returns a listening socket, or an error of libuv. */
+static int
+bind_socket(const struct endpoint *at)
+{
+	const struct sockaddr_storage s = endpoint_socket_address(at);
+	const int on = 1, off = 0;
+	int fd = socket(s.ss_family, SOCK_STREAM | SOCK_CLOEXEC, 0), error;
+
+	if (fd < 0)
+		return uv_translate_sys_error(errno);
+	setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &on, sizeof(on));
+	if (s.ss_family == AF_INET6)
+		setsockopt(fd, IPPROTO_IPV6, IPV6_V6ONLY, &off, sizeof(off));
+	if (bind(fd, (const struct sockaddr *)&s, sizeof(s)) == 0 &&
+	    listen(fd, BACKLOG) == 0)
+		return fd;
+	error = uv_translate_sys_error(errno);
+	close(fd);
+	return error;
+}
+
+/* Returns 0, or an error of libuv. */
+static int
+start_listener(uv_tcp_t *listener, const struct endpoint *at,
+    const struct port_socket *s, uv_connection_cb on_connection)
+{
+	int fd = s->inherited, error;
+
+	if (fd < 0) {
+		while ((fd = bind_socket(at)) == UV_EADDRINUSE &&
+		       clock_mono_ms() < s->bind_until_ms)
+			clock_sleep_ms(RETRY_MS);
+		if (fd < 0)
+			return fd;
+		add_to_store(fd, at);
+	}
+	if ((error = uv_tcp_open(listener, fd)) != 0) {
+		close(fd);
+		return error;
+	}
+	return uv_listen((uv_stream_t *)listener, BACKLOG, on_connection);
+}
+
+static void
+log_result(const struct port *port, int error)
+{
 	const char *topic = port->is_tcp ? "tcp" : "listen";
 	char where[ENDPOINT_TEXT_SIZE];
-	int error;
 
 	endpoint_print(where, &port->at);
-	uv_tcp_init(&g->loop, listener);
-	listener->data = g;
-	error = uv_tcp_bind(listener, (struct sockaddr *)&s, 0);
-	if (error == 0)
-		error =
-		    uv_listen((uv_stream_t *)listener, BACKLOG, on_connection);
 	if (error == 0)
 		log_info(topic, "address=%s", where);
 	else if (port->is_optional)
@@ -31,18 +165,31 @@ listen_at(struct gateway *g, uv_tcp_t *listener, const struct port *port,
 	else
 		log_error(topic, "address=%s error=\"%s\"", where,
 		    uv_strerror(error));
-	return error == 0 || port->is_optional;
 }
 
 bool
 listen_socket_open_all(struct gateway *g, uv_connection_cb on_connection)
 {
 	const struct options *o = g->options;
+	struct port_socket *sockets = xcalloc(o->nports, sizeof(*sockets));
+	int count = sd_listen_fds(1), n, error;
+	bool ok = true;
 	size_t i;
 
 	for (i = 0; i < o->nports; i++)
-		if (!listen_at(
-			g, &g->listeners[i], &o->ports[i], on_connection))
-			return false;
-	return true;
+		sockets[i].inherited = -1;
+	for (n = 0; n < count; n++)
+		assign_inherited(SD_LISTEN_FDS_START + n, o, sockets);
+	for (i = 0; i < o->nports && ok; i++) {
+		uv_tcp_init(&g->loop, &g->listeners[i]);
+		g->listeners[i].data = g;
+		error = start_listener(&g->listeners[i], &o->ports[i].at,
+		    &sockets[i], on_connection);
+		log_result(&o->ports[i], error);
+		ok = error == 0 || o->ports[i].is_optional;
+	}
+	free(sockets);
+	if (ok)
+		sd_notify(0, "READY=1");
+	return ok;
 }

@@ -2,6 +2,7 @@
 // rill-projector: runs the projections that people write, on the node that is
 // master; see rill-projector(8).
 
+import { execFile } from "node:child_process";
 import { readFileSync } from "node:fs";
 import { dirname, resolve } from "node:path";
 import { parseArgs } from "node:util";
@@ -80,6 +81,14 @@ async function roleOf(node) {
   return projectionsMode === "None" ? "" : state;
 }
 
+// Node.js cannot send to a Unix datagram socket itself.
+function notifySystemd() {
+  if (!process.env.NOTIFY_SOCKET) return;
+  execFile("systemd-notify", ["--ready"], (error) => {
+    if (error) say(`cannot notify systemd: ${error.message}`);
+  });
+}
+
 const options = readOptions();
 if (options.help) {
   process.stdout.write(HELP);
@@ -91,6 +100,8 @@ const config = readConfig(options.config ?? (process.env.RILL_CONFIG || "/etc/ri
 const node = new Node(options.url ?? config.url, keyIn(config.data));
 // Whatever it waits for: what has not been written yet is computed again, and the engines end with this process.
 for (const signal of ["SIGTERM", "SIGINT"]) process.on(signal, () => process.exit());
+// Without waiting for the node, which may have no master for a long time.
+notifySystemd();
 
 /** @type {Projections | null} */
 let projections = null;

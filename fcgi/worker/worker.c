@@ -5,6 +5,7 @@
 #include <signal.h>
 #include <string.h>
 #include <sys/resource.h>
+#include <systemd/sd-daemon.h>
 #include <time.h>
 #include <unistd.h>
 
@@ -276,6 +277,7 @@ serve_until_signal(struct worker *w, int listen_fd)
 	if (e == ERR_OK) {
 		log_info("worker", "serving with %u threads",
 		    w->server.conf->threads);
+		sd_notify(0, "READY=1");
 		await_signal(w);
 	}
 	atomic_store(&w->server.stopping, true);

@@ -34,11 +34,12 @@ FAMILIES = {"AF_UNIX": 1, "AF_INET": 2, "AF_INET6": 10}
 PROGRAMS_AT = "/srv/rill"
 
 # What the service manager does; a test does as it does, or need not.
-ELSEWHERE = {"AmbientCapabilities", "EnvironmentFile", "ExecReload", "Group",
-             "KillSignal", "Restart", "RestartPreventExitStatus", "RestartSec",
+ELSEWHERE = {"AmbientCapabilities", "EnvironmentFile", "ExecReload",
+             "ExecStartPost", "FileDescriptorStoreMax", "Group", "KillSignal",
+             "NotifyAccess", "Restart", "RestartPreventExitStatus", "RestartSec",
              "RuntimeDirectory", "StandardError", "StandardInput",
              "StandardOutput", "StateDirectoryMode", "SuccessExitStatus",
-             "TimeoutStopSec"}
+             "TimeoutStopSec", "Type"}
 
 libc = ctypes.CDLL(None, use_errno=True)
 
