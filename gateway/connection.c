@@ -2,6 +2,7 @@
 
 #include "gateway/connection.h"
 #include "gateway/fastcgi.h"
+#include "protocol/relay.h"
 
 void
 connection_read_buffer(uv_handle_t *h, size_t n, uv_buf_t *b)
@@ -76,7 +77,21 @@ connection_add_parameters(struct buf *b, const struct connection_ends *ends)
 		address_print(address, &ends->claim.client.address);
 		fastcgi_add_string(b, "HTTP_X_FORWARDED_FOR", address);
 	}
+	if (ends->login[0] != '\0') {
+		fastcgi_add_string(b, "SSL_CLIENT_S_DN_CN", ends->login);
+		fastcgi_add_string(b, "SSL_CIPHER", RELAY_USER_VERIFIED);
+	}
 	fastcgi_add_string(b, "SERVER_PROTOCOL", "HTTP/2.0");
 	fastcgi_add_string(b, "SERVER_SOFTWARE", "rill-gateway");
 	fastcgi_add_string(b, "GATEWAY_INTERFACE", "CGI/1.1");
+}
+
+void
+connection_add_proxy_header(struct buf *b, const struct connection_ends *ends)
+{
+	if (ends->has_tls)
+		proxy_header_add_tls(
+		    b, &ends->client, &ends->server, slice_str(ends->login));
+	else
+		endpoint_add_proxy_line(b, &ends->client, &ends->server);
 }

@@ -13,8 +13,9 @@
 #include "gateway/options.h"
 #include "gateway/proxy_header.h"
 
-#define CONNECTION_READ_SIZE 65536
-#define CONNECTION_TICK_MS   250
+#define CONNECTION_READ_SIZE  65536
+#define CONNECTION_TICK_MS    250
+#define CONNECTION_LOGIN_SIZE 257 /* a common name has up to 64 characters */
 
 /* A callback may free its own connection, but no other. */
 struct connection_ops {
@@ -58,6 +59,8 @@ struct connection_ends {
 	enum proxy_rule rule;           /* PROXY_NEVER once it has been read */
 	bool is_proxied;
 	struct proxy_header claim; /* a header that was tolerated */
+	bool has_tls;
+	char login[CONNECTION_LOGIN_SIZE]; /* by its certificate; "": none */
 };
 
 /* Those of a connection that has been accepted at this port. */
@@ -73,5 +76,8 @@ enum proxy_found connection_take_header(
 
 /* Add the CGI parameters that all calls of a connection share. */
 void connection_add_parameters(struct buf *, const struct connection_ends *);
+
+/* Add the PROXY header that tells the web server the same. */
+void connection_add_proxy_header(struct buf *, const struct connection_ends *);
 
 #endif

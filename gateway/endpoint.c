@@ -10,9 +10,8 @@
 static const unsigned char mapped[12] = {
     0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0xff, 0xff};
 
-/* IPv4 stands behind this in an address. */
-static bool
-is_ipv4(const struct endpoint *e)
+bool
+endpoint_is_ipv4(const struct endpoint *e)
 {
 	return memcmp(e->address.b, mapped, sizeof(mapped)) == 0;
 }
@@ -41,8 +40,8 @@ endpoint_print(char out[ENDPOINT_TEXT_SIZE], const struct endpoint *e)
 	char address[ADDRESS_TEXT_SIZE];
 
 	address_print(address, &e->address);
-	snprintf(out, ENDPOINT_TEXT_SIZE, is_ipv4(e) ? "%s:%u" : "[%s]:%u",
-	    address, e->port);
+	snprintf(out, ENDPOINT_TEXT_SIZE,
+	    endpoint_is_ipv4(e) ? "%s:%u" : "[%s]:%u", address, e->port);
 }
 
 bool
@@ -50,7 +49,7 @@ endpoint_is_loopback(const struct endpoint *e)
 {
 	static const struct in6_addr loopback = IN6ADDR_LOOPBACK_INIT;
 
-	return is_ipv4(e)
+	return endpoint_is_ipv4(e)
 		   ? e->address.b[sizeof(mapped)] == IN_LOOPBACKNET
 		   : memcmp(e->address.b, &loopback, sizeof(loopback)) == 0;
 }
@@ -109,7 +108,7 @@ endpoint_socket_address(const struct endpoint *e)
 	struct sockaddr_in *v4 = (struct sockaddr_in *)&s;
 	struct sockaddr_in6 *v6 = (struct sockaddr_in6 *)&s;
 
-	if (is_ipv4(e)) {
+	if (endpoint_is_ipv4(e)) {
 		v4->sin_family = AF_INET;
 		v4->sin_port = htons(e->port);
 		memcpy(&v4->sin_addr, e->address.b + sizeof(mapped),
@@ -130,10 +129,10 @@ endpoint_add_proxy_line(
 
 	address_print(from, &client->address);
 	/* The line cannot have addresses of two families. */
-	address_print(to, is_ipv4(client) == is_ipv4(server)
+	address_print(to, endpoint_is_ipv4(client) == endpoint_is_ipv4(server)
 			      ? &server->address
 			      : &client->address);
 	buf_printf(b, "PROXY %s %s %s %u %u\r\n",
-	    is_ipv4(client) ? "TCP4" : "TCP6", from, to, client->port,
+	    endpoint_is_ipv4(client) ? "TCP4" : "TCP6", from, to, client->port,
 	    server->port);
 }

@@ -30,6 +30,9 @@ bool endpoint_read(struct endpoint *, const char *text);
 /* Write it so. */
 void endpoint_print(char out[ENDPOINT_TEXT_SIZE], const struct endpoint *);
 
+/* If so, it is in the last four bytes of the address. */
+bool endpoint_is_ipv4(const struct endpoint *);
+
 /* Whether only this machine can reach it. */
 bool endpoint_is_loopback(const struct endpoint *);
 

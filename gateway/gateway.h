@@ -27,7 +27,8 @@ struct gateway {
 	uv_loop_t loop;
 	const struct options *options;
 	uv_tcp_t *listeners; /* one for each of options->ports */
-	uv_signal_t signals[2];
+	uv_signal_t signals[3];
+	struct tls_context *tls; /* NULL: no port has TLS */
 	uv_timer_t tick;
 	uint64_t ticked_ms;  /* CONNECTION_TICK_MS for each tick so far */
 	uv_prepare_t full;   /* active: connections wait to be taken */
@@ -41,8 +42,9 @@ struct gateway {
 	uint64_t max_unread; /* bytes of requests, and as many of answers */
 	uint64_t max_files;  /* that may be open */
 	TAILQ_HEAD(connection_list, connection) connections; /* oldest first */
-	struct log_burst failures;  /* that clients were told of */
-	struct log_burst limits;    /* that were reached */
+	struct log_burst failures; /* that clients were told of */
+	struct log_burst limits;   /* that were reached */
+	struct log_burst tls_failures;
 	uint32_t first_id, last_id; /* of requests that came without one */
 	uint64_t last_ticket;       /* see protocol/relay.h */
 	struct buf message;         /* room to put one together */

@@ -5,6 +5,7 @@
 #include <unistd.h>
 
 #include "gateway/http1_proxy.h"
+#include "gateway/transport.h"
 #include "store/base/alloc.h"
 
 /*
@@ -52,7 +53,7 @@ on_closed(uv_handle_t *h)
 	output_buffer_fini(&side->output);
 	if (--p->nopen > 0)
 		return;
-	free(p->client.stream);
+	transport_free(p->client.stream);
 	free(p);
 }
 
@@ -104,7 +105,7 @@ pass_on_end(struct proxy_side *side)
 	side->is_told = true;
 	side->proxy->told_ms = (int64_t)uv_now(side->stream->loop);
 	side->end.data = side;
-	if (uv_shutdown(&side->end, side->stream, on_end_told) != 0)
+	if (transport_shutdown(&side->end, side->stream, on_end_told) != 0)
 		close_proxy(side->proxy);
 }
 
@@ -142,8 +143,7 @@ on_written(void *owner)
 	if (side->other->has_ended)
 		pass_on_end(side);
 	else
-		uv_read_start(
-		    side->other->stream, connection_read_buffer, on_read);
+		transport_read_start(side->other->stream, on_read);
 }
 
 static void
@@ -158,7 +158,7 @@ on_broken(void *owner)
 	/* The web server may have answered before it closed the connection. */
 	side->is_deaf = true;
 	buf_reset(&side->output.out);
-	uv_read_start(side->other->stream, connection_read_buffer, on_read);
+	transport_read_start(side->other->stream, on_read);
 }
 
 static const struct output_events output_events = {
@@ -224,11 +224,10 @@ http1_proxy_begin(struct gateway *g, uv_tcp_t *tcp,
 		close_proxy(p);
 		return true;
 	}
-	endpoint_add_proxy_line(
-	    &p->server.output.out, &ends->client, &ends->server);
+	connection_add_proxy_header(&p->server.output.out, ends);
 	buf_add_slice(&p->server.output.out, first);
 	output_buffer_flush(&p->server.output);
-	uv_read_start(p->client.stream, connection_read_buffer, on_read);
-	uv_read_start(p->server.stream, connection_read_buffer, on_read);
+	transport_read_start(p->client.stream, on_read);
+	transport_read_start(p->server.stream, on_read);
 	return true;
 }

@@ -1,7 +1,7 @@
 /*
  * http1_proxy - a connection that is handed on to the web server.
  *
- * The web server is told the client's address by a line of the PROXY protocol;
+ * The web server is told the client's address by the PROXY protocol;
  * then bytes go both ways as they come, and as fast as they are read.
  */
 #ifndef GATEWAY_HTTP1_PROXY_H

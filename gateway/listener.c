@@ -12,6 +12,9 @@
 #include "gateway/listener.h"
 #include "gateway/protocol_detection.h"
 #include "gateway/tcp/session.h"
+#include "gateway/tls_context.h"
+#include "gateway/tls_handshake.h"
+#include "gateway/transport.h"
 #include "store/base/alloc.h"
 #include "store/base/clock.h"
 
@@ -28,7 +31,7 @@
 static void
 free_handle(uv_handle_t *h)
 {
-	free(h);
+	transport_free(h);
 }
 
 /*
@@ -44,35 +47,63 @@ has_room(const struct gateway *g)
 	       2 * n + g->metrics.calls + OTHER_FILES < g->max_files;
 }
 
+static bool
+uses_tls(const struct gateway *g, const struct port *port)
+{
+	return g->tls != NULL && !port->is_plain;
+}
+
+static bool
+may_accept(const struct gateway *g, const uv_tcp_t *listener)
+{
+	return has_room(g) &&
+	       (!uses_tls(g, &g->options->ports[listener - g->listeners]) ||
+		   g->metrics.tls.handshakes < g->options->max_handshakes);
+}
+
+static void
+begin_plain(struct gateway *g, uv_tcp_t *tcp, const struct port *port)
+{
+	struct connection_ends ends = connection_ends_of(tcp, port);
+
+	if (port->is_tcp)
+		tcp_session_begin(g, tcp, &ends, slice("", 0));
+	else
+		protocol_detection_begin(g, tcp, &ends, slice("", 0));
+}
+
 /* The next that waits at a listener, if one does; the listener then goes on. */
 static void
 take_connection(struct gateway *g, uv_tcp_t *listener)
 {
 	const struct port *port = &g->options->ports[listener - g->listeners];
-	uv_tcp_t *tcp = xcalloc(1, sizeof(*tcp));
+	uv_tcp_t *tcp = transport_new(&g->loop);
 
-	uv_tcp_init(&g->loop, tcp);
 	if (uv_accept((uv_stream_t *)listener, (uv_stream_t *)tcp) != 0) {
 		uv_close((uv_handle_t *)tcp, free_handle);
 		return;
 	}
 	uv_tcp_nodelay(tcp, 1);
 	uv_tcp_keepalive(tcp, 1, KEEPALIVE_S);
-	if (port->is_tcp)
-		tcp_session_begin(g, tcp, port);
+	if (uses_tls(g, port))
+		tls_handshake_begin(g, tcp, port);
 	else
-		protocol_detection_begin(g, tcp, port);
+		begin_plain(g, tcp, port);
 }
 
 static void
 go_on_if_there_is_room(uv_prepare_t *full)
 {
 	struct gateway *g = full->loop->data;
+	bool is_full = false;
 	size_t i;
 
-	for (i = 0; i < g->options->nports && has_room(g); i++)
-		take_connection(g, &g->listeners[i]);
-	if (has_room(g))
+	for (i = 0; i < g->options->nports; i++) {
+		if (may_accept(g, &g->listeners[i]))
+			take_connection(g, &g->listeners[i]);
+		is_full = is_full || !may_accept(g, &g->listeners[i]);
+	}
+	if (!is_full)
 		uv_prepare_stop(full);
 }
 
@@ -87,10 +118,11 @@ on_connection(uv_stream_t *listener, int status)
 
 	if (status != 0)
 		return;
-	if (has_room(g)) {
+	if (may_accept(g, (uv_tcp_t *)listener)) {
 		take_connection(g, (uv_tcp_t *)listener);
 	} else if (!uv_is_active((uv_handle_t *)&g->full)) {
-		gateway_note_limit(g, LIMIT_CONNECTIONS);
+		gateway_note_limit(
+		    g, has_room(g) ? LIMIT_HANDSHAKES : LIMIT_CONNECTIONS);
 		uv_prepare_start(&g->full, go_on_if_there_is_room);
 	}
 }
@@ -134,6 +166,18 @@ on_signal(uv_signal_t *signal, int number)
 }
 
 static void
+on_hangup(uv_signal_t *signal, int number)
+{
+	struct gateway *g = signal->loop->data;
+
+	(void)number;
+	if (g->tls != NULL)
+		tls_context_reload(g->tls);
+	else
+		log_info("tls", "there is no certificate to reload");
+}
+
+static void
 on_tick(uv_timer_t *tick)
 {
 	struct gateway *g = tick->loop->data;
@@ -151,6 +195,9 @@ on_tick(uv_timer_t *tick)
 	worker_pool_check(&g->workers, now);
 	log_burst_settle(&g->failures, clock_mono_ms());
 	log_burst_settle(&g->limits, clock_mono_ms());
+	log_burst_settle(&g->tls_failures, clock_mono_ms());
+	if (g->tls != NULL)
+		tls_context_check(g->tls);
 }
 
 /*
@@ -185,11 +232,14 @@ start_in_background(struct gateway *g)
 	uv_signal_start(&g->signals[0], on_signal, SIGTERM);
 	uv_signal_init(&g->loop, &g->signals[1]);
 	uv_signal_start(&g->signals[1], on_signal, SIGINT);
+	uv_signal_init(&g->loop, &g->signals[2]);
+	uv_signal_start(&g->signals[2], on_hangup, SIGHUP);
 	uv_unref((uv_handle_t *)&g->full);
 	uv_unref((uv_handle_t *)&g->stop);
 	uv_unref((uv_handle_t *)&g->tick);
 	uv_unref((uv_handle_t *)&g->signals[0]);
 	uv_unref((uv_handle_t *)&g->signals[1]);
+	uv_unref((uv_handle_t *)&g->signals[2]);
 }
 
 static struct gateway *
@@ -209,6 +259,11 @@ make_gateway(const struct options *o)
 	    .what = "limits reached",
 	    .period_ms = 10000,
 	    .most = 5};
+	g->tls_failures = (struct log_burst){.mutex = PTHREAD_MUTEX_INITIALIZER,
+	    .topic = "tls",
+	    .what = "failed handshakes and ignored certificates",
+	    .period_ms = 60000,
+	    .most = 10};
 	TAILQ_INIT(&g->connections);
 	TAILQ_INIT(&g->reservations.queue);
 	getrandom(&g->first_id, sizeof(g->first_id), 0);
@@ -250,6 +305,7 @@ free_gateway(struct gateway *g)
 	uv_loop_close(&g->loop);
 	worker_pool_fini(&g->workers);
 	worker_pool_fini(&g->web_server);
+	tls_context_free(g->tls);
 	buf_fini(&g->message);
 	free(g->listeners);
 	free(g);
@@ -263,6 +319,11 @@ listener_run(const struct options *o)
 
 	signal(SIGPIPE, SIG_IGN);
 	set_process_limits(g);
+	if (o->config != NULL &&
+	    !tls_context_new(&g->tls, o->config, &g->metrics.tls)) {
+		free_gateway(g);
+		return EX_CONFIG;
+	}
 	listens = listen_socket_open_all(g, on_connection);
 	if (listens) {
 		log_info("start", "version=" PACKAGE_VERSION " workers=%zu",

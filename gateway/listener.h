@@ -1,8 +1,8 @@
 /*
  * listener - the top of the gateway: its event loop, ports, timers and signals.
  *
- * It accepts connections and hands each to its protocol.  No other file knows
- * both http2/ and tcp/.
+ * It accepts connections and hands each to its protocol.  On a TLS port,
+ * tls_handshake comes first.
  */
 #ifndef GATEWAY_LISTENER_H
 #define GATEWAY_LISTENER_H

@@ -24,10 +24,36 @@ print_total(struct buf *b, const char *name, const char *help)
 const char *
 metrics_limit_name(enum limit limit)
 {
-	static const char *const names[LIMITS] = {
-	    "connections", "bytes", "head", "silence", "request_time", "stall"};
+	static const char *const names[LIMITS] = {"connections", "bytes",
+	    "head", "silence", "request_time", "stall", "handshakes",
+	    "handshake_time"};
 
 	return names[limit];
+}
+
+static void
+print_outcomes(struct buf *b, const char *name, uint64_t good, uint64_t bad)
+{
+	buf_printf(b,
+	    "rill_gateway_%s{outcome=\"completed\"} %" PRIu64 "\n"
+	    "rill_gateway_%s{outcome=\"failed\"} %" PRIu64 "\n",
+	    name, good, name, bad);
+}
+
+static void
+print_tls(struct buf *b, const struct tls_metrics *m)
+{
+	print_gauge(b, "tls_certificate_expiry_timestamp_seconds",
+	    "When the node's certificate expires.", m->expiry);
+	print_gauge(
+	    b, "tls_handshakes", "TLS handshakes in progress.", m->handshakes);
+	print_total(b, "tls_handshakes_ended_total",
+	    "Finished TLS handshakes, by outcome.");
+	print_outcomes(
+	    b, "tls_handshakes_ended_total", m->completed, m->failed);
+	print_total(
+	    b, "tls_reloads_total", "Reloads of the certificate, by outcome.");
+	print_outcomes(b, "tls_reloads_total", m->reloads, m->failed_reloads);
 }
 
 void
@@ -64,4 +90,6 @@ metrics_print(struct buf *b, const struct metrics *c)
 		buf_printf(b,
 		    "rill_gateway_limited_total{limit=\"%s\"} %" PRIu64 "\n",
 		    metrics_limit_name((enum limit)i), c->refused[i]);
+	if (c->tls.expiry != 0)
+		print_tls(b, &c->tls);
 }

@@ -24,7 +24,16 @@ enum limit {
 	LIMIT_SILENCE, /* after connecting, or after a ping */
 	LIMIT_REQUEST_TIME,
 	LIMIT_STALL, /* a client read nothing while others waited */
+	LIMIT_HANDSHAKES,
+	LIMIT_HANDSHAKE_TIME,
 	LIMITS
+};
+
+struct tls_metrics {
+	uint64_t expiry;     /* of the certificate, in Unix time; 0: no TLS */
+	uint64_t handshakes; /* under way */
+	uint64_t completed, failed;
+	uint64_t reloads, failed_reloads;
 };
 
 struct metrics {
@@ -37,6 +46,7 @@ struct metrics {
 	uint64_t answer_bytes;    /* that clients have not read */
 	uint64_t ended[OUTCOMES];
 	uint64_t refused[LIMITS];
+	struct tls_metrics tls;
 };
 
 /* One word, static. */

@@ -14,8 +14,8 @@ const char options_usage[] =
     "usage: rill-gateway [OPTION]... --workers SOCKET...\n"
     "\n"
     "Accept HTTP/2 (as used by gRPC clients) and Event Store's TCP protocol,\n"
-    "both without TLS, and pass each request to a worker.  Runs in the\n"
-    "foreground; SIGTERM stops it.\n"
+    "and pass each request to a worker.  Runs in the foreground; SIGTERM\n"
+    "stops it, and SIGHUP reloads its certificate.\n"
     "\n"
     "  --workers SOCKET...        the workers' Unix sockets\n"
     "  --listen ADDRESS:PORT      listen on this address; can be repeated;\n"
@@ -25,6 +25,8 @@ const char options_usage[] =
     "                             After either port, each "
     ",proxy=ADDRESS[/BITS]\n"
     "                             names who must send a PROXY protocol header\n"
+    "  --config FILE              rill.json; with a tls section, each port\n"
+    "                             uses TLS unless ,tls=off follows it\n"
     "  --http SOCKET              pass HTTP/1.1 connections to a web server\n"
     "  --http URL                 refer HTTP/1.1 clients to this URL\n"
     "  --insecure                 give everyone full access over gRPC and\n"
@@ -34,6 +36,9 @@ const char options_usage[] =
     "                             default 1000\n"
     "  --max-unread MIB           total size of buffered requests, and\n"
     "                             that of responses; default 256\n"
+    "  --max-handshakes N         concurrent TLS handshakes; default 1024\n"
+    "  --handshake-timeout SECONDS\n"
+    "                             how long each can take; default 10\n"
     "  --silence-timeout SECONDS  how long a new connection can stay silent;\n"
     "                             default 60\n"
     "  --ping-timeout SECONDS     when a silent HTTP/2 client is pinged, and\n"
@@ -58,6 +63,9 @@ enum option_code {
 	OPTION_PING = 'g',
 	OPTION_REQUEST = 'r',
 	OPTION_STALL = 'a',
+	OPTION_CONFIG = 'f',
+	OPTION_HANDSHAKES = 'k',
+	OPTION_HANDSHAKE = 'd',
 	OPTION_HELP = 'h',
 	OPTION_VERSION = 'v',
 	OPTION_OTHER_WORD = 1 /* by getopt_long(), which then keeps the order */
@@ -76,6 +84,9 @@ static const struct option known_options[] = {
     {"ping-timeout", required_argument, NULL, OPTION_PING},
     {"request-timeout", required_argument, NULL, OPTION_REQUEST},
     {"stall-timeout", required_argument, NULL, OPTION_STALL},
+    {"config", required_argument, NULL, OPTION_CONFIG},
+    {"max-handshakes", required_argument, NULL, OPTION_HANDSHAKES},
+    {"handshake-timeout", required_argument, NULL, OPTION_HANDSHAKE},
     {"help", no_argument, NULL, OPTION_HELP},
     {"version", no_argument, NULL, OPTION_VERSION},
     {NULL, 0, NULL, 0},
@@ -107,6 +118,8 @@ take_port_setting(struct port *port, struct slice setting)
 {
 	struct network net;
 
+	if (slice_is(setting, "tls=off"))
+		return port->is_plain = true;
 	if (!slice_is(slice_take(&setting, '='), "proxy"))
 		return false;
 	port->names_proxies = true;
@@ -135,8 +148,9 @@ add_port(struct options *o, const char *text, struct port kind)
 	*port = kind;
 	while (rest.n > 0)
 		if (!take_port_setting(port, slice_take(&rest, ',')))
-			return complain("expected proxy=ADDRESS[/BITS] or "
-					"proxy=none after each comma",
+			return complain(
+			    "expected proxy=ADDRESS[/BITS], "
+			    "proxy=none or tls=off after each comma",
 			    text);
 	return true;
 }
@@ -202,6 +216,13 @@ take_option(struct options *o, int code, char *value)
 		return take_limit(&o->request_ms, 1000, value);
 	case OPTION_STALL:
 		return take_limit(&o->stall_ms, 1000, value);
+	case OPTION_CONFIG:
+		option_set(&o->config, "config", value);
+		return true;
+	case OPTION_HANDSHAKES:
+		return take_limit(&o->max_handshakes, 1, value);
+	case OPTION_HANDSHAKE:
+		return take_limit(&o->handshake_ms, 1000, value);
 	case OPTION_OTHER_WORD:
 	case OPTION_HELP:
 	case OPTION_VERSION:
@@ -240,7 +261,8 @@ is_limit(int code)
 	return code == OPTION_CONNECTIONS || code == OPTION_CALLS ||
 	       code == OPTION_UNREAD || code == OPTION_SILENCE ||
 	       code == OPTION_PING || code == OPTION_REQUEST ||
-	       code == OPTION_STALL;
+	       code == OPTION_STALL || code == OPTION_HANDSHAKES ||
+	       code == OPTION_HANDSHAKE;
 }
 
 enum options_wish
@@ -256,7 +278,9 @@ options_read(struct options *o, int argc, char **argv)
 	    .silence_ms = 60000,
 	    .ping_ms = 20000,
 	    .request_ms = 120000,
-	    .stall_ms = 20000};
+	    .stall_ms = 20000,
+	    .max_handshakes = 1024,
+	    .handshake_ms = 10000};
 	optind = 0; /* glibc's way to begin anew */
 	while (
 	    (code = getopt_long(argc, argv, "-", known_options, &row)) != -1) {

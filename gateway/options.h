@@ -15,6 +15,7 @@ struct port {
 	struct endpoint at;
 	bool is_tcp;        /* for Event Store's TCP protocol; else for HTTP */
 	bool is_optional;   /* nobody has asked for it, and it may be taken */
+	bool is_plain;      /* even if the node has a certificate */
 	bool names_proxies; /* if only as "none" */
 	struct network *proxies; /* whose connections have a PROXY header */
 	size_t nproxies;
@@ -28,6 +29,7 @@ struct options {
 	size_t nworkers;
 	const char *http_socket; /* NULL: none; borrowed */
 	const char *http_url;    /* likewise */
+	const char *config;      /* likewise */
 	bool is_insecure;
 	uint32_t max_connections;
 	uint32_t max_calls;
@@ -36,6 +38,8 @@ struct options {
 	uint32_t ping_ms;
 	uint32_t request_ms;
 	uint32_t stall_ms;
+	uint32_t max_handshakes;
+	uint32_t handshake_ms;
 };
 
 enum options_wish {

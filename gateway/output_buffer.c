@@ -4,6 +4,7 @@
 #include <sys/ioctl.h>
 
 #include "gateway/output_buffer.h"
+#include "gateway/transport.h"
 
 #define KEPT_SIZE 4096 /* memory that a buffer keeps while it has nothing */
 
@@ -81,6 +82,7 @@ write_out(struct output_buffer *o)
 	call_back(o, o->events->fill);
 	if (o->out.n == 0 || uv_is_closing((uv_handle_t *)o->to))
 		return;
+	transport_encrypt(o->to, &o->out);
 	all = uv_buf_init(o->out.p, (unsigned int)o->out.n);
 	o->total += o->out.n;
 	n = buf_failed(&o->out) ? UV_ENOMEM : uv_try_write(o->to, &all, 1);

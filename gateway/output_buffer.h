@@ -65,7 +65,7 @@ void output_buffer_fini(struct output_buffer *);
 /* Have fill called, and all written, before the loop waits again. */
 void output_buffer_flush(struct output_buffer *);
 
-/* Write what there is room for now: the connection is about to be closed. */
+/* Write what there is room for now, to a pipe that is about to be closed. */
 void output_buffer_write_last(struct output_buffer *);
 
 /* How many bytes the other side has not taken. */

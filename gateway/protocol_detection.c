@@ -5,6 +5,7 @@
 #include "gateway/http1_proxy.h"
 #include "gateway/http2/session.h"
 #include "gateway/protocol_detection.h"
+#include "gateway/transport.h"
 #include "store/base/alloc.h"
 #include "store/base/clock.h"
 
@@ -46,7 +47,7 @@ static void
 on_closed(uv_handle_t *tcp)
 {
 	free_detector(tcp->data);
-	free(tcp);
+	transport_free(tcp);
 }
 
 static void
@@ -72,7 +73,7 @@ on_written(void *owner)
 {
 	struct detector *d = owner;
 
-	uv_shutdown(&d->end, (uv_stream_t *)d->tcp, NULL);
+	transport_shutdown(&d->end, (uv_stream_t *)d->tcp, NULL);
 }
 
 static const struct output_events output_events = {
@@ -105,7 +106,7 @@ answer_http1(struct detector *d, bool wants_metrics)
 	d->is_answered = true;
 	output_buffer_flush(&d->output);
 	uv_read_stop((uv_stream_t *)d->tcp);
-	uv_read_start((uv_stream_t *)d->tcp, connection_read_buffer, on_rest);
+	transport_read_start((uv_stream_t *)d->tcp, on_rest);
 }
 
 static void
@@ -151,14 +152,12 @@ pass_header(struct detector *d)
 }
 
 static void
-on_read(uv_stream_t *tcp, ssize_t n, const uv_buf_t *b)
+take_bytes(struct detector *d, struct slice bytes)
 {
-	struct detector *d = tcp->data;
 	struct slice said;
 
-	if (n > 0)
-		buf_add(&d->said, b->base, (size_t)n);
-	if (n < 0 || buf_failed(&d->said)) {
+	buf_add_slice(&d->said, bytes);
+	if (buf_failed(&d->said)) {
 		close_detector(d);
 		return;
 	}
@@ -174,6 +173,17 @@ on_read(uv_stream_t *tcp, ssize_t n, const uv_buf_t *b)
 		answer_http1(d, slice_starts(said, METRICS));
 	else
 		hand_on(d);
+}
+
+static void
+on_read(uv_stream_t *tcp, ssize_t n, const uv_buf_t *b)
+{
+	if (n < 0) {
+		transport_notify_close(tcp);
+		close_detector(tcp->data);
+	} else {
+		take_bytes(tcp->data, slice(b->base, (size_t)n));
+	}
 }
 
 static void
@@ -202,18 +212,20 @@ on_stop(void *owner, int64_t elapsed_ms)
 static const struct connection_ops ops = {1000, on_check, on_stop};
 
 void
-protocol_detection_begin(
-    struct gateway *g, uv_tcp_t *tcp, const struct port *port)
+protocol_detection_begin(struct gateway *g, uv_tcp_t *tcp,
+    const struct connection_ends *ends, struct slice first)
 {
 	struct detector *d = xcalloc(1, sizeof(*d));
 
 	d->gateway = g;
 	d->tcp = tcp;
-	d->ends = connection_ends_of(tcp, port);
+	d->ends = *ends;
 	d->since_ms = (int64_t)uv_now(&g->loop);
 	tcp->data = d;
 	d->connection = (struct connection){.ops = &ops, .owner = d};
 	TAILQ_INSERT_TAIL(&g->connections, &d->connection, link);
 	g->metrics.connections++;
-	uv_read_start((uv_stream_t *)tcp, connection_read_buffer, on_read);
+	transport_read_start((uv_stream_t *)tcp, on_read);
+	if (first.n > 0)
+		take_bytes(d, first);
 }

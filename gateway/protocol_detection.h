@@ -10,8 +10,8 @@
 
 #include "gateway/gateway.h"
 
-/* Take over an accepted connection, and free it when it ends. */
-void protocol_detection_begin(
-    struct gateway *, uv_tcp_t *, const struct port *);
+/* Take over a connection and what was read from it; free it when it ends. */
+void protocol_detection_begin(struct gateway *, uv_tcp_t *,
+    const struct connection_ends *, struct slice first);
 
 #endif

@@ -1,6 +1,7 @@
 #include "config.h"
 
 #include "gateway/proxy_header.h"
+#include "protocol/relay.h"
 
 #define V1_SIGNATURE "PROXY "
 #define V1_MOST      107 /* bytes of the line */
@@ -14,6 +15,8 @@
 
 enum { V2_LOCAL = 0x20, V2_PROXY = 0x21 };
 enum { V2_TCP4 = 0x11, V2_TCP6 = 0x21 };
+enum { V2_SSL = 0x20, V2_SSL_CN = 0x22, V2_SSL_CIPHER = 0x23 };
+enum { V2_CLIENT_SSL = 0x01, V2_CLIENT_CERT = 0x02 };
 
 static bool
 read_port(uint16_t *port, struct slice text)
@@ -114,4 +117,55 @@ proxy_header_take(struct proxy_header *h, struct slice *rest)
 		       slice_begins(v2, *rest)
 		   ? PROXY_PART
 		   : PROXY_ABSENT;
+}
+
+static void
+add16(struct buf *b, size_t n)
+{
+	buf_add_char(b, (char)(n >> 8));
+	buf_add_char(b, (char)n);
+}
+
+/* A type, a length and a value. */
+static void
+add_tlv(struct buf *b, char type, struct slice value)
+{
+	buf_add_char(b, type);
+	add16(b, value.n);
+	buf_add_slice(b, value);
+}
+
+static void
+add_ssl_tlv(struct buf *b, struct slice login)
+{
+	/* Flags, and the result of the verification, where 0 is success. */
+	const char head[5] = {
+	    V2_CLIENT_SSL | (login.n > 0 ? V2_CLIENT_CERT : 0)};
+	struct buf value = {0};
+
+	buf_add(&value, head, sizeof(head));
+	if (login.n > 0) {
+		add_tlv(&value, V2_SSL_CN, login);
+		add_tlv(&value, V2_SSL_CIPHER, slice_str(RELAY_USER_VERIFIED));
+	}
+	add_tlv(b, V2_SSL, buf_slice(&value));
+	buf_fini_part(&value, b);
+}
+
+void
+proxy_header_add_tls(struct buf *b, const struct endpoint *client,
+    const struct endpoint *server, struct slice login)
+{
+	size_t size = endpoint_is_ipv4(client) ? 4 : 16;
+	struct buf body = {0};
+
+	buf_add(&body, client->address.b + 16 - size, size);
+	buf_add(&body, server->address.b + 16 - size, size);
+	add16(&body, client->port);
+	add16(&body, server->port);
+	add_ssl_tlv(&body, login);
+	buf_add(b, V2_SIGNATURE, sizeof(V2_SIGNATURE) - 1);
+	buf_add_char(b, V2_PROXY);
+	add_tlv(b, size == 4 ? V2_TCP4 : V2_TCP6, buf_slice(&body));
+	buf_fini_part(&body, b);
 }

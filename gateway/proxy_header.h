@@ -27,4 +27,11 @@ enum proxy_found {
 /* Read a header of either version from a connection's first bytes. */
 enum proxy_found proxy_header_take(struct proxy_header *, struct slice *rest);
 
+/*
+ * Add a header of version 2 for a client that uses TLS.  login is that of its
+ * certificate, or empty.
+ */
+void proxy_header_add_tls(struct buf *, const struct endpoint *client,
+    const struct endpoint *server, struct slice login);
+
 #endif

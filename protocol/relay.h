@@ -132,4 +132,12 @@ relay_read(struct relay *m, struct slice s)
 	return true;
 }
 
+/*
+ * For any protocol, SSL_CLIENT_S_DN_CN is the login of a user's certificate if
+ * SSL_CIPHER has this value.  lighttpd passes on only a few parameters from a
+ * PROXY header, and a web server that checks certificates by rules of its own
+ * sets the former too.  No client can make one report such a cipher.
+ */
+#define RELAY_USER_VERIFIED "verified-by-rill-gateway"
+
 #endif

@@ -5,6 +5,7 @@
 #include "gateway/http2/call.h"
 #include "gateway/http2/errors.h"
 #include "gateway/http2/session.h"
+#include "gateway/transport.h"
 #include "store/base/alloc.h"
 
 #define CONNECTION_WINDOW 1048576
@@ -191,7 +192,7 @@ on_closed(uv_handle_t *tcp)
 	nghttp2_session_del(s->h2);
 	buf_fini(&s->parameters);
 	free(s);
-	free(tcp);
+	transport_free(tcp);
 }
 
 static void
@@ -236,6 +237,7 @@ on_read(uv_stream_t *tcp, ssize_t n, const uv_buf_t *b)
 	struct session *s = tcp->data;
 
 	if (n < 0) {
+		transport_notify_close(tcp);
 		close_session(s);
 	} else if (n > 0) {
 		s->alive_ms = (int64_t)uv_now(tcp->loop);
@@ -254,7 +256,7 @@ static void
 end_session(struct session *s)
 {
 	s->has_ended = true;
-	if (uv_shutdown(&s->end, (uv_stream_t *)s->tcp, NULL) != 0)
+	if (transport_shutdown(&s->end, (uv_stream_t *)s->tcp, NULL) != 0)
 		close_session(s);
 }
 
@@ -282,7 +284,7 @@ fill_output(void *owner)
 		return;
 	}
 	if (may_read(s))
-		uv_read_start(o->to, connection_read_buffer, on_read);
+		transport_read_start(o->to, on_read);
 	if (o->out.n == 0 && !nghttp2_session_want_read(s->h2) &&
 	    !nghttp2_session_want_write(s->h2))
 		end_session(s);
@@ -380,6 +382,6 @@ http2_session_begin(struct gateway *g, uv_tcp_t *tcp,
 	connection_add_parameters(&s->parameters, ends);
 	if (http2_succeeded(s, 0, make_h2(s), "creating a session"))
 		http2_succeeded(s, 0, send_settings(s), "sending SETTINGS");
-	uv_read_start((uv_stream_t *)tcp, connection_read_buffer, on_read);
+	transport_read_start((uv_stream_t *)tcp, on_read);
 	take_bytes(s, first);
 }

@@ -46,7 +46,7 @@ web_ui_ask(struct call *c)
 	struct slice value;
 	size_t i;
 
-	endpoint_add_proxy_line(out, &ends->client, &ends->server);
+	connection_add_proxy_header(out, ends);
 	buf_add_slice(out, find_parameter(c, "REQUEST_METHOD"));
 	buf_add_char(out, ' ');
 	buf_add_slice(out, find_parameter(c, "REQUEST_URI"));

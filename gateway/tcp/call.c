@@ -248,7 +248,8 @@ add_parameters(struct buf *b, const struct tcp_call *c)
 	buf_fail_with(b, &c->who);
 	fastcgi_add_string(b, "REQUEST_METHOD", "POST");
 	fastcgi_add_string(b, "REQUEST_URI", paths[c->kind]);
-	fastcgi_add_string(b, "REQUEST_SCHEME", "http");
+	fastcgi_add_string(
+	    b, "REQUEST_SCHEME", s->ends.has_tls ? "https" : "http");
 	fastcgi_add_string(b, "CONTENT_TYPE", "application/grpc");
 	if (is_two_way(c))
 		fastcgi_add_string(b, "RILL_TWO_WAY", "1");

@@ -5,6 +5,7 @@
 #include "gateway/fastcgi.h"
 #include "gateway/tcp/send.h"
 #include "gateway/tcp/session.h"
+#include "gateway/transport.h"
 #include "protocol/relay.h"
 #include "store/base/alloc.h"
 
@@ -41,7 +42,7 @@ on_closed(uv_handle_t *tcp)
 	buf_fini(&s->parameters);
 	buf_fini(&s->name);
 	free(s);
-	free(tcp);
+	transport_free(tcp);
 }
 
 static void
@@ -156,8 +157,8 @@ look_at_beginning(struct tcp_session *s, struct slice *rest)
 	    slice_starts(*rest, "\x16\x03\x03"))
 		end_with(s, &nobody,
 		    slice_str("The client uses TLS, but this port does not: "
-			      "connect with UseSslConnection=false, or through "
-			      "a proxy that terminates TLS."));
+			      "connect with UseSslConnection=false, or give "
+			      "the node a certificate."));
 }
 
 /* Returns what is left of the bytes: a part of a package. */
@@ -222,10 +223,23 @@ read_if_there_is_room(struct tcp_session *s)
 	s->is_reading = reads;
 	s->part_ms = now_ms(s);
 	if (reads)
-		uv_read_start(
-		    (uv_stream_t *)s->tcp, connection_read_buffer, on_read);
+		transport_read_start((uv_stream_t *)s->tcp, on_read);
 	else
 		uv_read_stop((uv_stream_t *)s->tcp);
+}
+
+static void
+take_input(struct tcp_session *s, struct slice bytes)
+{
+	s->alive_ms = now_ms(s);
+	s->is_asked = false;
+	take_bytes(s, bytes);
+	tcp_requests_go_on(&s->requests);
+	/* Not with BadRequest, after which a client never comes back. */
+	if (buf_failed(&s->in) || s->requests.is_broken || !tcp_has_room(s))
+		close_session(s);
+	else
+		read_if_there_is_room(s);
 }
 
 static void
@@ -233,23 +247,12 @@ on_read(uv_stream_t *tcp, ssize_t n, const uv_buf_t *b)
 {
 	struct tcp_session *s = tcp->data;
 
-	if (n == UV_EOF) {
+	if (n == UV_EOF)
 		take_end(s);
-	} else if (n < 0) {
+	else if (n < 0)
 		close_session(s);
-	} else if (n > 0) {
-		s->alive_ms = now_ms(s);
-		s->is_asked = false;
-		take_bytes(s, slice(b->base, (size_t)n));
-		tcp_requests_go_on(&s->requests);
-		/* Not with BadRequest, after which a client never comes back.
-		 */
-		if (buf_failed(&s->in) || s->requests.is_broken ||
-		    !tcp_has_room(s))
-			close_session(s);
-		else
-			read_if_there_is_room(s);
-	}
+	else if (n > 0)
+		take_input(s, slice(b->base, (size_t)n));
 }
 
 /*
@@ -260,8 +263,8 @@ static void
 shut_connection(struct tcp_session *s)
 {
 	s->is_shut = true;
-	if (s->has_heard_all ||
-	    uv_shutdown(&s->end, (uv_stream_t *)s->tcp, NULL) != 0)
+	if (transport_shutdown(&s->end, (uv_stream_t *)s->tcp, NULL) != 0 ||
+	    s->has_heard_all)
 		close_session(s);
 }
 
@@ -378,14 +381,15 @@ static const struct connection_ops ops = {
     CONNECTION_TICK_MS, on_check, on_stop};
 
 void
-tcp_session_begin(struct gateway *g, uv_tcp_t *tcp, const struct port *port)
+tcp_session_begin(struct gateway *g, uv_tcp_t *tcp,
+    const struct connection_ends *ends, struct slice first)
 {
 	struct tcp_session *s = xcalloc(1, sizeof(*s));
 	char host[ENDPOINT_TEXT_SIZE];
 
 	s->gateway = g;
 	s->tcp = tcp;
-	s->ends = connection_ends_of(tcp, port);
+	s->ends = *ends;
 	s->is_narrow = true;
 	s->alive_ms = s->sent_ms = now_ms(s);
 	tcp->data = s;
@@ -399,4 +403,6 @@ tcp_session_begin(struct gateway *g, uv_tcp_t *tcp, const struct port *port)
 	endpoint_print(host, &s->ends.server);
 	fastcgi_add_string(&s->parameters, "HTTP_HOST", host);
 	read_if_there_is_room(s);
+	if (first.n > 0)
+		take_input(s, first);
 }

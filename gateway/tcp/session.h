@@ -52,7 +52,8 @@ struct tcp_session {
 	uv_shutdown_t end;
 };
 
-/* Take a connection that was accepted; it is freed at its end. */
-void tcp_session_begin(struct gateway *, uv_tcp_t *, const struct port *);
+/* Take a connection, which is freed at its end, and what was read from it. */
+void tcp_session_begin(struct gateway *, uv_tcp_t *,
+    const struct connection_ends *, struct slice first);
 
 #endif

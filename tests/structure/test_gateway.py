@@ -13,7 +13,8 @@ HALVES = {"http2", "tcp"}
 # The files above the halves, and what each may use besides the shared files.
 TOP = {
     "main": {"listener"},
-    "listener": {"protocol_detection", "tcp"},
+    "listener": {"protocol_detection", "tcp", "tls_handshake"},
+    "tls_handshake": {"protocol_detection", "tcp"},
     "protocol_detection": {"http2"},
 }
 

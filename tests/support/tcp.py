@@ -76,9 +76,11 @@ def identity(name):
 class Connection:
     """It identifies itself, unless its name is None, and answers heartbeats while it waits."""
 
-    def __init__(self, port, who=None, name="tests", host="127.0.0.1"):
+    def __init__(self, port, who=None, name="tests", host="127.0.0.1", tls=None):
         self.socket = socket.create_connection((host, port), timeout=60)
         self.socket.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+        if tls is not None:
+            self.socket = tls.wrap_socket(self.socket, server_hostname=host)
         self.file = self.socket.makefile("rb")
         self.came = collections.defaultdict(collections.deque)  # by correlation id
         if who is not None:
