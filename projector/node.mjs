@@ -29,18 +29,26 @@ export class Node {
   #url;
   #key;
   #isSecret; // what is sent
+  #trust;
   #agent;
   /** @type {number | null} null: it has answered the last time */
   #silentSince = null;
   #isTold = false;
 
-  /** @param {string} url where it answers @param {string} key of its data folder */
-  constructor(url, key) {
+  /** @param {string} url where it answers @param {string} key of its data folder
+   * @param {import("./trust.mjs").Trust} [trust] if it serves TLS itself */
+  constructor(url, key, trust) {
     this.#url = new URL(url);
     this.#isSecret = this.#url.protocol === "https:";
+    this.#trust = trust;
     const how = { keepAlive: true, maxSockets: 16 };
-    this.#agent = this.#isSecret ? new https.Agent(how) : new http.Agent(how);
+    this.#agent = this.#isSecret ? this.#httpsAgent(how) : new http.Agent(how);
     this.#key = key;
+  }
+
+  /** @param {https.AgentOptions} how @returns {https.Agent} */
+  #httpsAgent(how) {
+    return this.#trust?.agent(how) ?? new https.Agent(how);
   }
 
   /**
@@ -62,7 +70,7 @@ export class Node {
     const whole = { host: hostname.replace(/[[\]]/g, ""), port: port || undefined, method, headers: all, signal,
       path: pathname.replace(/\/$/, "") + path, agent: agent ? undefined : this.#agent };
     return new Promise((resolve, reject) => {
-      const request = this.#isSecret ? https.request({ ...whole, ...(agent && { agent: new https.Agent() }) })
+      const request = this.#isSecret ? https.request({ ...whole, ...(agent && { agent: this.#httpsAgent({}) }) })
         : http.request({ ...whole, ...(agent && { agent }) });
       request.on("response", (answer) => {
         this.#silentSince = null;
@@ -80,12 +88,14 @@ export class Node {
   }
 
   /** Say once why the node cannot be reached: behind https at once, since a certificate will not get better.
-   * @param {Error} error */
+   * @param {NodeJS.ErrnoException} error */
   #complain(error) {
     this.#silentSince ??= Date.now();
-    if (this.#isTold || (!this.#isSecret && Date.now() - this.#silentSince < STARTING_MS)) return;
+    const mayBeStarting = !this.#isSecret || error.code === "ECONNREFUSED";
+    if (this.#isTold || (mayBeStarting && Date.now() - this.#silentSince < STARTING_MS)) return;
     this.#isTold = true;
-    const hint = this.#isSecret ? "; you can give the node's local address with --url http://127.0.0.1:PORT" : "";
+    const local = `${this.#trust ? "https" : "http"}://127.0.0.1:PORT`;
+    const hint = this.#isSecret ? `; you can give the node's local address with --url ${local}` : "";
     say(`${this.#url.origin} cannot be reached: ${error.message}${hint}`);
   }
 

@@ -13,6 +13,7 @@ import { Node, pause } from "./node.mjs";
 import { Projections } from "./projections.mjs";
 import { answerIn } from "./questions.mjs";
 import { say } from "./say.mjs";
+import { Trust } from "./trust.mjs";
 
 const LOOK_MS = 1000;
 const FIRST_LOOK_MS = 200; // until it serves: clients may be waiting for that
@@ -53,11 +54,11 @@ function readOptions() {
   }
 }
 
-/** @param {string} path @returns {{ data: string, url: string }} */
+/** @param {string} path @returns {{ data: string, url: string, trust?: Trust }} */
 function readConfig(path) {
   try {
-    const { data, url = "http://127.0.0.1:2113" } = JSON.parse(readFileSync(path, "utf8"));
-    return { data: resolve(dirname(path), data), url };
+    const { data, tls, url = `${tls ? "https" : "http"}://127.0.0.1:2113` } = JSON.parse(readFileSync(path, "utf8"));
+    return { data: resolve(dirname(path), data), url, trust: tls && new Trust(tls, dirname(path), url) };
   } catch (error) {
     return fail(`the configuration cannot be read: ${/** @type {Error} */ (error).message}`);
   }
@@ -97,7 +98,7 @@ if (options.help) {
 SMALL.forEach((flag) => setFlagsFromString(flag));
 process.umask(0o077);
 const config = readConfig(options.config ?? (process.env.RILL_CONFIG || "/etc/rill/rill.json"));
-const node = new Node(options.url ?? config.url, keyIn(config.data));
+const node = new Node(options.url ?? config.url, keyIn(config.data), config.trust);
 // Whatever it waits for: what has not been written yet is computed again, and the engines end with this process.
 for (const signal of ["SIGTERM", "SIGINT"]) process.on(signal, () => process.exit());
 // Without waiting for the node, which may have no master for a long time.

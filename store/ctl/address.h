@@ -26,6 +26,7 @@ struct ctl_address {
 	char *authorities;       /* a file: what they have signed is trusted */
 	char *certificate, *key; /* files: the client's own */
 	char *login, *password;
+	const struct conf *local; /* borrowed, or NULL: see trust.h */
 };
 
 /*

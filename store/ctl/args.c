@@ -26,7 +26,11 @@ const struct ctl_option ctl_args_options[] = {
 	"(default: $RILL_PASSWORD, or prompt for it)"},
     {"cacert", "FILE", TEXT(cacert), TAKES_URL | TAKES_LOGIN,
 	"trust the certificate authorities in FILE"},
-    {"config", "FILE", TEXT(config), TAKES_CONFIG,
+    {"cert", "FILE", TEXT(cert), TAKES_URL | TAKES_LOGIN,
+	"sign in with the PEM certificate in FILE"},
+    {"key", "FILE", TEXT(key), TAKES_URL | TAKES_LOGIN,
+	"its private key (default: in the certificate's file)"},
+    {"config", "FILE", TEXT(config), TAKES_CONFIG | TAKES_URL,
 	"the local node's rill.json (default: $RILL_CONFIG, the\n"
 	"installed one, or that of \"make run\")"},
     {"json", NULL, FLAG(json), TAKES_JSON,

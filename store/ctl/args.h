@@ -61,7 +61,7 @@ struct ctl_args {
 	const char *streams[CTL_ARGS_STREAMS];
 	size_t nstreams; /* of --stream */
 	/* NULL: not given. */
-	const char *config, *full_name, *to, *partition;
+	const char *config, *full_name, *to, *partition, *cert, *key;
 	const char *url, *user, *passfile, *cacert, *type, *id, *since, *reader;
 	int64_t expect;      /* -2: any version */
 	int64_t from, count; /* -1: not given */

@@ -19,6 +19,7 @@
 #include "store/ctl/progress.h"
 #include "store/ctl/refusal.h"
 #include "store/ctl/text.h"
+#include "store/ctl/trust.h"
 
 #define CONNECT_MS      5000L
 #define SILENCE_SECONDS 60L /* a live feed says something every 15 */
@@ -111,25 +112,6 @@ set_nodes(struct ctl_http *h, const struct ctl_address *a)
 		    "http%s://%s", a->has_tls ? "s" : "", a->nodes[h->n]);
 }
 
-static void
-set_trust(struct ctl_http *h, const struct ctl_address *a)
-{
-	h->has_login = a->login != NULL;
-	if (h->has_login) {
-		curl_easy_setopt(h->easy, CURLOPT_HTTPAUTH, CURLAUTH_BASIC);
-		curl_easy_setopt(h->easy, CURLOPT_USERNAME, a->login);
-		curl_easy_setopt(h->easy, CURLOPT_PASSWORD, a->password);
-	}
-	if (a->authorities != NULL)
-		curl_easy_setopt(h->easy, CURLOPT_CAINFO, a->authorities);
-	if (a->trusts_any) {
-		curl_easy_setopt(h->easy, CURLOPT_SSL_VERIFYPEER, 0L);
-		curl_easy_setopt(h->easy, CURLOPT_SSL_VERIFYHOST, 0L);
-	}
-	curl_easy_setopt(h->easy, CURLOPT_SSLCERT, a->certificate);
-	curl_easy_setopt(h->easy, CURLOPT_SSLKEY, a->key);
-}
-
 struct ctl_http *
 ctl_http_open(const struct ctl_address *a)
 {
@@ -157,7 +139,8 @@ ctl_http_open(const struct ctl_address *a)
 	curl_easy_setopt(h->easy, CURLOPT_LOW_SPEED_TIME, SILENCE_SECONDS);
 	curl_easy_setopt(
 	    h->easy, CURLOPT_USERAGENT, "rillctl/" PACKAGE_VERSION);
-	set_trust(h, a);
+	h->has_login = a->login != NULL;
+	ctl_trust_set(h->easy, a);
 	watch_progress(h);
 	return h;
 }

@@ -6,15 +6,18 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <strings.h>
 #include <sysexits.h>
 #include <termios.h>
 #include <unistd.h>
 
 #include "store/accounts/users.h"
 #include "store/base/alloc.h"
+#include "store/base/conf.h"
 #include "store/ctl/address.h"
 #include "store/ctl/args.h"
 #include "store/ctl/http.h"
+#include "store/ctl/local_node.h"
 #include "store/ctl/login.h"
 #include "store/ctl/text.h"
 
@@ -203,10 +206,30 @@ take_either(char **said, const char *option, const char *name)
 		   "the address and --%s disagree; use only one of them", name);
 }
 
+static bool
+is_https_url(const char *url)
+{
+	return strncasecmp(url, "https://", 8) == 0;
+}
+
+/* False: standard error says why it cannot be used. */
+static bool
+take_certificate(struct ctl_address *a, const struct ctl_args *args)
+{
+	if (args->key != NULL && args->cert == NULL)
+		return ctl_text_fail(false, "--key needs --cert");
+	if (args->cert != NULL &&
+	    !(a->url != NULL ? is_https_url(a->url) : a->has_tls))
+		return ctl_text_fail(false, "--cert needs an address with TLS, "
+					    "such as https://host:2113");
+	return take_either(&a->certificate, args->cert, "cert") &&
+	       take_either(&a->key, args->key, "key");
+}
+
 bool
 ctl_login_complete(struct ctl_address *a, const struct ctl_args *args)
 {
-	const char *login = a->login != NULL
+	const char *login = a->login != NULL || args->cert != NULL
 				? args->user
 				: option_or_variable(args->user, "RILL_USER");
 	char password[CTL_LOGIN_PASSWORD] = "";
@@ -215,7 +238,8 @@ ctl_login_complete(struct ctl_address *a, const struct ctl_args *args)
 	    getenv("RILL_PASSWORD") == NULL)
 		login = NULL;
 	if (!is_bare(a->url, login) || !take_either(&a->login, login, "user") ||
-	    !take_either(&a->authorities, args->cacert, "cacert"))
+	    !take_either(&a->authorities, args->cacert, "cacert") ||
+	    !take_certificate(a, args))
 		return false;
 	if (a->login == NULL || (a->password != NULL && args->passfile == NULL))
 		return true;
@@ -227,12 +251,43 @@ ctl_login_complete(struct ctl_address *a, const struct ctl_args *args)
 	return true;
 }
 
+/* A client needs no rill.json, so only one that it was given must be read. */
+static bool
+read_local_conf(const struct conf **out, const char *option)
+{
+	static struct conf *conf; /* connections refer to it */
+	char why[CONF_WHY_SIZE], *path = ctl_local_node_path(option);
+	const bool has_failed = conf == NULL && path != NULL &&
+				conf_read(&conf, path, why) != ERR_OK;
+
+	free(path);
+	*out = conf;
+	return !has_failed || option == NULL || ctl_text_fail(false, "%s", why);
+}
+
+static const char *
+choose_url(const struct ctl_args *args, const struct conf *local)
+{
+	const char *url = option_or_variable(args->url, "RILL_URL");
+
+	if (local != NULL && args->config != NULL && args->url == NULL)
+		return local->url;
+	if (url != NULL)
+		return url;
+	return local != NULL && local->tls != NULL && is_https_url(local->url)
+		   ? local->url
+		   : USUAL_URL;
+}
+
 int
 ctl_login_open(struct ctl_http **out, const struct ctl_args *args)
 {
-	const char *url = option_or_variable(args->url, "RILL_URL");
-	struct ctl_address a = {.url = xstrdup(url == NULL ? USUAL_URL : url)};
+	struct ctl_address a = {0};
 
+	*out = NULL;
+	if (!read_local_conf(&a.local, args->config))
+		return EX_CONFIG;
+	a.url = xstrdup(choose_url(args, a.local));
 	*out = ctl_login_complete(&a, args) ? ctl_http_open(&a) : NULL;
 	ctl_address_fini(&a);
 	return *out == NULL ? EX_DATAERR : EX_OK;

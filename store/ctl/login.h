@@ -19,7 +19,7 @@ struct ctl_http;
 int ctl_login_open(struct ctl_http **, const struct ctl_args *);
 
 /*
- * Give an address the login, password and authorities that the options or the
+ * Give an address the login, password and certificates that the options or the
  * environment name, unless it has them.  False: standard error says why not.
  */
 bool ctl_login_complete(struct ctl_address *, const struct ctl_args *);

@@ -2,7 +2,6 @@
 
 #include <errno.h>
 #include <jansson.h>
-#include <libgen.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -14,6 +13,7 @@
 #include "store/base/log.h"
 #include "store/ctl/args.h"
 #include "store/ctl/commands.h"
+#include "store/ctl/local_node.h"
 #include "store/ctl/remote.h"
 #include "store/ctl/syntax.h"
 #include "store/ctl/text.h"
@@ -53,36 +53,6 @@ read_variable(const char *name)
 	return value != NULL && value[0] != '\0' ? value : NULL;
 }
 
-/* Whether a configuration is named or installed, readable or not. */
-static bool
-has_configuration(const struct ctl_args *args)
-{
-	return args->config != NULL || read_variable("RILL_CONFIG") != NULL ||
-	       access(CONF_DEFAULT_PATH, F_OK) == 0 || errno != ENOENT;
-}
-
-/*
- * What `make run` wrote in the build folder that this program is in; the caller
- * frees it.  NULL: there is none.  The working folder is not searched: anybody
- * may have put a file there.
- */
-static char *
-find_make_run(void)
-{
-	char *self = realpath("/proc/self/exe", NULL), *folder, *path = NULL;
-
-	if (self == NULL)
-		return NULL;
-	folder = dirname(self);
-	if (strcmp(strrchr(folder, '/'), "/store") == 0)
-		path = xasprintf("%s/var/run/rill.json", dirname(folder));
-	free(self);
-	if (path != NULL && access(path, F_OK) == 0)
-		return path;
-	free(path);
-	return NULL;
-}
-
 /*
  * $RILL_URL alone does not override a configuration: scripts on a node set it
  * for the client commands, and expect the others to work on the local store.
@@ -94,7 +64,9 @@ is_remote(const struct ctl_command *c, const struct ctl_args *args)
 		return c->run == NULL;
 	return args->url != NULL || args->user != NULL ||
 	       args->passfile != NULL || args->cacert != NULL ||
-	       (read_variable("RILL_URL") != NULL && !has_configuration(args));
+	       args->cert != NULL || args->key != NULL ||
+	       (read_variable("RILL_URL") != NULL &&
+		   !ctl_local_node_is_configured(args->config));
 }
 
 static int
@@ -103,10 +75,10 @@ run_remotely(const struct ctl_command *c, const struct ctl_args *args)
 	struct ctl_remote remote = {.args = args};
 	int status;
 
-	if (args->config != NULL)
+	if (c->run != NULL && args->config != NULL)
 		return ctl_text_fail(EX_USAGE,
 		    "--config is for the local store and cannot be combined "
-		    "with --url, --user, --passfile or --cacert");
+		    "with --url, --user, --passfile, --cacert or --cert");
 	if (c->run != NULL && args->url != NULL && args->url[0] == '\0')
 		return ctl_text_fail(EX_USAGE, "--url is empty");
 	status = c->run_remote(&remote);
@@ -131,19 +103,16 @@ warn_of_other_url(const struct ctl_command *c, const struct conf *conf)
 static int
 run_locally(const struct ctl_command *c, struct ctl_args *args)
 {
-	bool is_configured = has_configuration(args);
-	char why[CONF_WHY_SIZE],
-	    *found = is_configured ? NULL : find_make_run();
+	char why[CONF_WHY_SIZE], *found = ctl_local_node_path(args->config);
 	struct conf *conf = NULL;
 	int status;
 
-	if (!is_configured && found == NULL)
+	if (found == NULL)
 		return ctl_text_fail(EX_CONFIG,
 		    "no node is configured here (" CONF_DEFAULT_PATH
 		    " does not exist); name its rill.json with --config%s",
 		    c->run_remote != NULL ? ", or its address with --url" : "");
-	if (conf_read(&conf, found != NULL ? found : conf_path(args->config),
-		why) == ERR_OK) {
+	if (conf_read(&conf, found, why) == ERR_OK) {
 		warn_of_other_url(c, conf);
 		args->conf = conf;
 		status = c->run(args);
