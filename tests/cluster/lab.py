@@ -21,6 +21,7 @@ from patient import PatientNode
 from wallclock import WallClock
 
 HTTP_PORT, TCP_PORT, AGENT_PORT = 2113, 1113, 7001
+HTTPS_PORT = 2443  # beside HTTP_PORT, if rill.json has a tls section
 LAST_BYTES, LAST_LINES = 100_000, 40
 ROLES = {"master": "master", "slave": "replica"}
 # For tests of something else than who is master, who then stays it, even if the
@@ -146,8 +147,15 @@ class ClusterNode(PatientNode):
             self.remove_worker_sockets()
             self.front = self.keep(LIGHTTPD, "-D", "-f", self.front_config)
         if not self.gateway:
-            self.gateway = self.keep(*gateway_before(
-                self.front_config, f"0.0.0.0:{self.port}", f"0.0.0.0:{TCP_PORT}"))
+            self.gateway = self.keep(*self.gateway_command())
+
+    def gateway_command(self):
+        plain, options = f"0.0.0.0:{self.port}", []
+        if "tls" in json.loads(self.config.read_text()):
+            plain += ",tls=off"
+            options = ["--config", self.config, "--listen", f"0.0.0.0:{HTTPS_PORT}"]
+        program, *usual = gateway_before(self.front_config, plain, f"0.0.0.0:{TCP_PORT}")
+        return [program, *options, *usual]
 
     def start(self):
         self.launch()
