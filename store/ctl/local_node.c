@@ -44,6 +44,7 @@ find_make_run(void)
 char *
 ctl_local_node_path(const char *option)
 {
-	return ctl_local_node_is_configured(option) ? xstrdup(conf_path(option))
-						    : find_make_run();
+	if (ctl_local_node_is_configured(option))
+		return xstrdup(conf_path(option));
+	return find_make_run();
 }

@@ -85,6 +85,7 @@ verify_server(X509_STORE_CTX *chain, void *easy)
 
 	if (has_local_key(server))
 		return 1;
+	SSL_CTX_set_default_verify_paths(SSL_get_SSL_CTX(ssl));
 	if (local->tls->ca_file != NULL)
 		certificates_load_roots(
 		    SSL_get_SSL_CTX(ssl), local->tls->ca_file, why);
@@ -103,7 +104,6 @@ install_verifier(CURL *easy, void *context, void *unused)
 {
 	(void)unused;
 	SSL_CTX_set_cert_verify_callback(context, verify_server, easy);
-	SSL_CTX_set_default_verify_dir(context);
 	return CURLE_OK;
 }
 

@@ -33,6 +33,7 @@ TOLD_OTHERWISE = {
     ("store/ctl/migrate/grpc.c", "ctl_grpc_ask", "text"): "ctl_http_call()",
     ("store/ctl/migrate/mark.c", "read_place", "data"): "own_event_read()",
     ("store/ctl/migrate/reading.c", "ctl_reading_get", "text"): "ctl_reading_try()",
+    ("store/ctl/trust.c", "is_in_certificate_file", "line"): "bundle_read_password()",
     ("store/node/submit.c", "ask_master", "request"): "exchange()",
     ("store/node/submit.c", "ask_master", "answer"): "exchange()",
     ("store/node/submit.c", "forward_batch", "request"): "exchange()",

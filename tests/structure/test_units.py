@@ -18,8 +18,11 @@ APART = {
         "group_timer": "a thread of its own",
         "lease": "only arithmetic, for the three files that share raft_node.h",
         "member_report": "a document of its own",
+        "node_certificate": "rules that need no connection, and are tested by themselves",
         "own_status": "what a node says of itself, not what it does",
         "requests": "the threads that serve connections",
+        "seed_query": "the only code of the agent that sees HTTP",
+        "seeds": "threads of their own",
     },
     "fcgi/auth": {
         "checks": "a lock that knows nothing of passwords",
