@@ -6,11 +6,10 @@
 #include "store/bdb/tbl_counters.h"
 #include "store/bdb/tbl_streams.h"
 #include "store/bdb/tbl_subscriptions.h"
+#include "store/streams/exact_names.h"
 
-/* The first start writes one event to each, and one to its metadata. */
-#define ACCOUNTS_STREAM "$users"
-#define ADMIN_STREAM    "$user-admin"
-#define FIRST_EVENTS    4
+/* users_begin() writes four events, or this many with KurrentDB's accounts. */
+#define FIRST_KURRENTDB_EVENTS 8
 
 void
 cluster_row_fini(struct cluster_row *row)
@@ -24,26 +23,29 @@ static enum err
 check_untouched(void *arg, struct slice name, const struct stream_record *r)
 {
 	const struct slice base = name_is_meta(name) ? name_base(name) : name;
+	const struct cluster_row *row = arg;
+	bool has_ops = row->position == FIRST_KURRENTDB_EVENTS;
+	bool is_first = slice_is(base, "$users") ||
+			slice_is(base, "$user-admin") ||
+			(has_ops && (slice_is(base, "$user-ops") ||
+					slice_is(name, EXACT_NAMES_STREAM)));
+	int64_t last = has_ops && slice_is(name, "$users") ? 1 : 0;
 
-	(void)arg;
-	return r->last <= 0 && (slice_is(base, ACCOUNTS_STREAM) ||
-				   slice_is(base, ADMIN_STREAM))
-		   ? ERR_OK
-		   : ERR_TAKEN;
+	return is_first && r->last <= last ? ERR_OK : ERR_TAKEN;
 }
 
 static enum err
 read_contents(struct txn *tx, struct cluster_row *row)
 {
 	const struct tbl_streams_walk walk = {
-	    .after = slice_str(""), .each = check_untouched};
+	    .after = slice_str(""), .each = check_untouched, .arg = row};
 	struct subscription_key key = {.n = 0};
 	struct subscription group;
 	struct counters counters;
 	enum err e;
 
 	if ((e = tbl_counters_get(tx, &counters)) != ERR_OK ||
-	    (row->position = counters.position) > FIRST_EVENTS)
+	    (row->position = counters.position) > FIRST_KURRENTDB_EVENTS)
 		return e;
 	if ((e = tbl_streams_each(tx, &walk)) == ERR_OK)
 		e = tbl_subscriptions_next(tx, slice_str(""), &key, &group);

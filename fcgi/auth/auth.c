@@ -7,6 +7,7 @@
 #include "fcgi/auth/auth.h"
 #include "fcgi/auth/checks.h"
 #include "fcgi/auth/credentials.h"
+#include "fcgi/auth/origin.h"
 #include "fcgi/auth/program.h"
 #include "fcgi/auth/throttle.h"
 #include "fcgi/server/client.h"
@@ -206,7 +207,8 @@ await_account(struct sign_in *l, struct account **a)
 	enum err e;
 
 	do {
-		may_come = slice_is(l->basic.login, ACCOUNT_ADMIN) &&
+		may_come = (slice_is(l->basic.login, ACCOUNT_ADMIN) ||
+			       slice_is(l->basic.login, ACCOUNT_OPS)) &&
 			   !atomic_load(&server->has_accounts);
 		e = account_read(a, server->store, l->basic.login);
 		if (e != ERR_NO_STREAM || !may_come)
@@ -613,7 +615,7 @@ read_trusted(struct identity **who, struct slice value)
 }
 
 /*
- * Let somebody do everything, since the gateway says so; whatever credentials
+ * Let somebody do everything, in insecure mode; whatever credentials
  * came are not looked at, as KurrentDB does it when it is insecure.
  */
 static bool
@@ -637,6 +639,9 @@ auth_check(struct request *r)
 	if (r->protocol->is_rpc &&
 	    slice_is(request_header(r, HEADER_INSECURE), "1"))
 		return let_anybody(r);
+	/* A foreign page stays anonymous, even if it knows "changeit". */
+	if (r->server->conf->sign_in == CONF_SIGN_IN_OFF && !program_is(r))
+		return origin_is_foreign(r) || let_anybody(r);
 	if (!request_has(r, HEADER_AUTHORIZATION))
 		return !is_trusted(r) ||
 		       read_trusted(&r->who,

@@ -365,7 +365,7 @@ look_for_default(struct request *r)
 	}
 	if (!auth_enter(r, slice("", 0)))
 		return;
-	e = users_look_for_default(r->server->store, &is_there);
+	e = users_look_for_default(r->server->store, ACCOUNT_ADMIN, &is_there);
 	auth_leave(r, slice("", 0), AUTH_UNKNOWN);
 	if (e != ERR_OK) {
 		fail_with(r, e);

@@ -45,15 +45,14 @@ host_of_url(const char *url)
 	return without_port(slice(host, strcspn(host, "/")));
 }
 
-bool
-host_is_known(const struct conf *conf, struct slice host)
+static bool
+is_own_name(const struct conf *conf, struct slice host)
 {
 	struct slice name = without_port(header_trim(host)),
 		     own = host_of_url(conf->url);
 	size_t i;
 
-	if (conf->nhosts == 0 || is_address(name) ||
-	    header_is(name, "localhost") ||
+	if (is_address(name) || header_is(name, "localhost") ||
 	    (name.n == own.n && strncasecmp(name.p, own.p, own.n) == 0))
 		return true;
 	for (i = 0; i < conf->nhosts; i++)
@@ -61,6 +60,25 @@ host_is_known(const struct conf *conf, struct slice host)
 		    header_is(name, conf->hosts[i]))
 			return true;
 	return false;
+}
+
+bool
+host_is_known(const struct conf *conf, struct slice host)
+{
+	return conf->nhosts == 0 || is_own_name(conf, host);
+}
+
+bool
+host_may_be_rebound(const struct conf *conf, struct slice host)
+{
+	struct slice name = without_port(header_trim(host)), top = name;
+	size_t dot;
+
+	while ((dot = slice_find(top, '.')) < top.n)
+		top = slice_from(top, dot + 1);
+	return top.n < name.n && !header_is(top, "localhost") &&
+	       !header_is(top, "local") && !header_is(top, "internal") &&
+	       !is_own_name(conf, host);
 }
 
 bool

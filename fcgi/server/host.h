@@ -20,6 +20,12 @@ struct request;
 /* Whether a Host header, with or without a port, names this node. */
 bool host_is_known(const struct conf *, struct slice host);
 
+/*
+ * Whether a stranger could have pointed that name at this node: it can be in
+ * the public DNS, and rill.json does not have it.
+ */
+bool host_may_be_rebound(const struct conf *, struct slice host);
+
 /* Fails with ERR_INVALID if the request's Host does not name this node. */
 bool host_check(struct request *);
 

@@ -10,7 +10,8 @@
 static struct users
 users_of(struct request *r)
 {
-	return (struct users){r->server->store, r->server->conf->password_cost};
+	return (struct users){
+	    .store = r->server->store, .cost = r->server->conf->password_cost};
 }
 
 /* Turn what the store said into the result. */

@@ -19,6 +19,13 @@ static const char *const closed_by_kurrentdb[] = {"/subscriptions",
     "/projection", "/users", GRPC "persistent_subscriptions.",
     GRPC "projections.", GRPC "users.", RELAY_CONSUME, NULL};
 
+/* Prefixes of what "anonymous_access" can open. */
+static const char *const stream_routes[] = {"/streams", GRPC "streams.",
+    "/kurrentdb.protocol.v2.streams.", RELAY_ASK, RELAY_WRITE, RELAY_FOLLOW,
+    NULL};
+static const char *const endpoint_routes[] = {
+    "/stats", "/metrics", "/info/options", GRPC "monitoring.", NULL};
+
 /* Their clients expect "access denied" as the answer to each message. */
 static const char *const refused_by_message[] = {GRPC
     "streams.Streams/BatchAppend",
@@ -41,10 +48,22 @@ has_listed_prefix(const char *const *list, const char *route)
 }
 
 static bool
+is_exempt(enum conf_anonymous access, const char *route)
+{
+	return ((access & CONF_ANONYMOUS_STREAMS) &&
+		   has_listed_prefix(stream_routes, route)) ||
+	       ((access & CONF_ANONYMOUS_ENDPOINTS) &&
+		   has_listed_prefix(endpoint_routes, route));
+}
+
+static bool
 needs_sign_in(const struct conf *c, const char *route)
 {
-	if (c->sign_in == CONF_SIGN_IN_REQUIRED)
+	if (c->sign_in == CONF_SIGN_IN_OFF)
 		return !is_listed(always_open, route);
+	if (c->sign_in == CONF_SIGN_IN_REQUIRED)
+		return !is_listed(always_open, route) &&
+		       !is_exempt(c->anonymous_access, route);
 	return c->permissions == CONF_PERMISSIONS_KURRENTDB &&
 	       has_listed_prefix(closed_by_kurrentdb, route);
 }
@@ -57,6 +76,10 @@ anonymous_check(struct request *r, const char *route)
 	    !needs_sign_in(r->server->conf, route) ||
 	    slice_is(request_header(r, HEADER_METHOD), "OPTIONS"))
 		return true;
+	if (r->server->conf->sign_in == CONF_SIGN_IN_OFF)
+		return fail_because(r, ERR_DENIED,
+		    "An insecure node does not serve pages of other sites. If "
+		    "this host name is the node's own, add it to \"hosts\".");
 	if (!is_listed(refused_by_message, route))
 		return fail_because(
 		    r, ERR_DENIED, "This node requires you to sign in.");

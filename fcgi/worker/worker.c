@@ -3,6 +3,7 @@
 #include <errno.h>
 #include <pthread.h>
 #include <signal.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/resource.h>
 #include <systemd/sd-daemon.h>
@@ -65,18 +66,46 @@ struct worker {
 	int64_t gave_back_ms;
 };
 
+/* NULL: the variable is not set, or empty. */
+static const char *
+first_password(const char *variable)
+{
+	const char *password = getenv(variable);
+
+	return password != NULL && *password != '\0' ? password : NULL;
+}
+
+/* Keep it out of core files. */
+static void
+wipe_variable(const char *variable)
+{
+	char *value = getenv(variable);
+
+	if (value != NULL)
+		explicit_bzero(value, strlen(value));
+}
+
 static void *
 bootstrap(void *arg)
 {
 	struct server *server = arg;
-	const struct users u = {server->store, server->conf->password_cost};
+	const struct users u = {.store = server->store,
+	    .cost = server->conf->password_cost,
+	    .as_kurrentdb = server->conf->kurrentdb_accounts,
+	    .admin_password = first_password(CONF_ADMIN_PASSWORD),
+	    .ops_password = first_password(CONF_OPS_PASSWORD)};
 	enum err e;
 
 	while (!atomic_load(&server->stopping)) {
 		e = users_begin(&u);
 		if (e == ERR_OK) {
 			atomic_store(&server->has_accounts, true);
-			users_warn_of_default(server->store);
+			if (server->conf->sign_in == CONF_SIGN_IN_OFF)
+				log_warn("users",
+				    "INSECURE: sign_in is off, so "
+				    "every client has all rights");
+			else
+				users_warn_of_default(server->store);
 			break;
 		}
 		if (e != ERR_UNAVAILABLE)
@@ -84,6 +113,8 @@ bootstrap(void *arg)
 			    err_text(e));
 		clock_sleep_ms(BOOTSTRAP_AGAIN_MS);
 	}
+	wipe_variable(CONF_ADMIN_PASSWORD);
+	wipe_variable(CONF_OPS_PASSWORD);
 	return NULL;
 }
 

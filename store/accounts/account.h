@@ -24,6 +24,7 @@
 #define ACCOUNT_MAX_PASSWORD 500 /* bytes */
 #define ACCOUNT_HASH_SIZE    384 /* with the NUL */
 #define ACCOUNT_ADMIN        "admin"
+#define ACCOUNT_OPS          "ops"
 
 /* The work one hash costs: crypt(5)'s count for yescrypt. */
 #define ACCOUNT_MIN_COST     1

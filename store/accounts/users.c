@@ -12,6 +12,7 @@
 #include "store/base/log.h"
 #include "store/node/run.h"
 #include "store/node/submit.h"
+#include "store/streams/exact_names.h"
 #include "store/streams/stream.h"
 
 #define LOGINS_STREAM        "$users"
@@ -19,7 +20,7 @@
 #define TRIES                100
 #define REPEAT_S             60
 
-/* A new store's only account has it. */
+/* Of a new store's accounts, unless they are given another. */
 #define DEFAULT_PASSWORD "changeit"
 
 /* Of the streams that are written here; the reference gives them the same. */
@@ -441,16 +442,26 @@ write_first(struct store *st, struct own_event *own)
 	return own_event_write(st, own);
 }
 
+struct first_account {
+	const char *login, *full_name, *group;
+};
+static const struct first_account first_admin = {
+    ACCOUNT_ADMIN, "Event Store Administrator", IDENTITY_ADMINS};
+static const struct first_account first_ops = {
+    ACCOUNT_OPS, "Event Store Operations", IDENTITY_OPS};
+
 static enum err
-print_admin(struct buf *b, unsigned int cost)
+print_first_account(struct buf *b, const struct first_account *first,
+    const char *password, unsigned int cost)
 {
-	const struct slice groups[] = {slice_str(IDENTITY_ADMINS)};
-	struct account a = {.login = slice_str(ACCOUNT_ADMIN),
-	    .full_name = slice_str("Event Store Administrator"),
+	const struct slice groups[] = {slice_str(first->group)};
+	struct account a = {.login = slice_str(first->login),
+	    .full_name = slice_str(first->full_name),
 	    .groups = groups,
 	    .ngroups = 1};
 	char hash[ACCOUNT_HASH_SIZE];
-	enum err e = account_hash(hash, slice_str(DEFAULT_PASSWORD), cost);
+	enum err e = account_hash(hash,
+	    slice_str(password != NULL ? password : DEFAULT_PASSWORD), cost);
 
 	if (e != ERR_OK)
 		return e;
@@ -460,78 +471,174 @@ print_admin(struct buf *b, unsigned int cost)
 }
 
 static enum err
-write_first_account(struct store *st, unsigned int cost)
+write_first_account(const struct users *u, const struct first_account *first,
+    const char *password)
 {
+	char name[NAME_MAX_ACCOUNT], meta[STREAM_MAX_META_NAME];
 	struct buf account = {0};
-	enum err e = print_admin(&account, cost);
-	/* The last one is what has_users() looks for. */
-	struct own_event events[] = {
-	    {.stream = slice_str("$$$user-" ACCOUNT_ADMIN),
-		.type = "$metadata",
-		.data = slice_str(ACCOUNT_METADATA),
-		.is_json = true},
-	    {.stream = slice_str("$user-" ACCOUNT_ADMIN),
-		.type = "$UserCreated",
-		.data = buf_slice(&account),
-		.is_json = true},
-	    {.stream = slice_str("$$" LOGINS_STREAM),
-		.type = "$metadata",
-		.data = slice_str(LOGINS_METADATA),
-		.is_json = true},
-	    {.stream = slice_str(LOGINS_STREAM),
-		.type = "$User",
-		.data = slice_str(ACCOUNT_ADMIN)},
-	};
-	size_t i;
+	enum err e = print_first_account(&account, first, password, u->cost);
+	struct own_event created = {
+	    .stream = account_stream(name, slice_str(first->login)),
+	    .type = "$UserCreated",
+	    .data = buf_slice(&account),
+	    .is_json = true};
+	struct own_event acl = {.stream = name_meta(meta, created.stream),
+	    .type = "$metadata",
+	    .data = slice_str(ACCOUNT_METADATA),
+	    .is_json = true};
 
-	for (i = 0; i < sizeof(events) / sizeof(events[0]); i++)
-		if (e == ERR_OK)
-			e = write_first(st, &events[i]);
+	if (e == ERR_OK && (e = write_first(u->store, &acl)) == ERR_OK)
+		e = write_first(u->store, &created);
 	buf_fini(&account);
 	return e;
 }
 
-/* What was deleted must not bring the default password back. */
+/* The list of logins comes last, since it marks the store as begun. */
 static enum err
-has_users(struct txn *tx, void *arg)
+begin_store(const struct users *u)
+{
+	struct own_event exact = {.stream = slice_str(EXACT_NAMES_STREAM),
+	    .type = "$Enabled",
+	    .data = slice_str("{}"),
+	    .is_json = true};
+	struct own_event acl = {.stream = slice_str("$$" LOGINS_STREAM),
+	    .type = "$metadata",
+	    .data = slice_str(LOGINS_METADATA),
+	    .is_json = true};
+	struct own_event login = {.stream = slice_str(LOGINS_STREAM),
+	    .type = "$User",
+	    .data = slice_str(ACCOUNT_ADMIN)};
+	enum err e = ERR_OK;
+
+	if (u->as_kurrentdb && (e = write_first(u->store, &exact)) == ERR_OK)
+		e = write_first_account(u, &first_ops, u->ops_password);
+	if (e != ERR_OK ||
+	    (e = write_first_account(u, &first_admin, u->admin_password)) !=
+		ERR_OK ||
+	    (e = write_first(u->store, &acl)) != ERR_OK)
+		return e;
+	return write_first(u->store, &login);
+}
+
+/* The last event numbers of two streams. */
+struct beginnings {
+	int64_t logins, ops;
+};
+
+/* What was deleted counts: it must not bring the default password back. */
+static enum err
+find_last_number(struct txn *tx, const char *name, int64_t *last)
 {
 	struct stream s;
-	enum err e = stream_lookup(tx, slice_str(LOGINS_STREAM), &s);
+	enum err e = stream_lookup(tx, slice_str(name), &s);
 
-	(void)arg;
-	return e == ERR_NO_STREAM && s.last != EVENT_NUMBER_NONE ? ERR_OK : e;
+	if (e != ERR_OK && e != ERR_NO_STREAM && e != ERR_DELETED)
+		return e;
+	*last = e == ERR_DELETED ? INT64_MAX : s.last;
+	return ERR_OK;
+}
+
+static enum err
+find_beginnings(struct txn *tx, void *arg)
+{
+	struct beginnings *b = arg;
+	enum err e = find_last_number(tx, LOGINS_STREAM, &b->logins);
+
+	return e != ERR_OK
+		   ? e
+		   : find_last_number(tx, "$user-" ACCOUNT_OPS, &b->ops);
+}
+
+/* Put ops in the list of logins, or create it in a store that is not new. */
+static enum err
+complete_ops(const struct users *u, const struct beginnings *b)
+{
+	const struct slice group = slice_str(first_ops.group);
+	struct user_wish w = {.login = slice_str(first_ops.login),
+	    .full_name = slice_str(first_ops.full_name),
+	    .groups = &group,
+	    .ngroups = 1};
+	struct own_event login = {.stream = slice_str(LOGINS_STREAM),
+	    .expected = EXPECT_ANY,
+	    .type = "$User",
+	    .data = w.login};
+	char why[USERS_WHY_SIZE];
+	enum err e;
+
+	if (b->ops != EVENT_NUMBER_NONE)
+		return u->as_kurrentdb && b->logins <= 0
+			   ? write_once(u->store, &login)
+			   : ERR_OK;
+	if (u->ops_password == NULL)
+		return ERR_OK;
+	w.password = slice_str(u->ops_password);
+	e = users_create(u, &w, why);
+	return e == ERR_TAKEN ? ERR_OK : e;
+}
+
+static enum err
+replace_default(const struct users *u, const char *login, const char *password)
+{
+	struct account *a = NULL;
+	enum err e;
+
+	if (password == NULL || strcmp(password, DEFAULT_PASSWORD) == 0)
+		return ERR_OK;
+	e = account_read(&a, u->store, slice_str(login));
+	if (e == ERR_OK &&
+	    account_has_password(a, slice_str(DEFAULT_PASSWORD), u->cost))
+		e = users_reset_password(
+		    u, slice_str(login), slice_str(password));
+	account_free(&a);
+	return e == ERR_NO_STREAM || e == ERR_DELETED ? ERR_OK : e;
 }
 
 enum err
 users_begin(const struct users *u)
 {
-	enum err e = run_read(u->store, has_users, NULL);
+	struct beginnings b;
+	enum err e = run_read(u->store, find_beginnings, &b);
 
-	if (e == ERR_NO_STREAM)
-		e = write_first_account(u->store, u->cost);
+	if (e != ERR_OK)
+		return e;
+	if (b.logins == EVENT_NUMBER_NONE) {
+		e = begin_store(u);
+		b.ops = u->as_kurrentdb ? 0 : b.ops;
+	} else if ((e = replace_default(u, ACCOUNT_ADMIN, u->admin_password)) ==
+		   ERR_OK) {
+		e = replace_default(u, ACCOUNT_OPS, u->ops_password);
+	}
+	if (e == ERR_OK)
+		e = complete_ops(u, &b);
 	return e == ERR_DELETED ? ERR_OK : e;
 }
 
 enum err
-users_look_for_default(struct store *st, bool *is_there)
+users_look_for_default(struct store *st, const char *login, bool *is_there)
 {
-	struct account *admin = NULL;
-	enum err e = account_read(&admin, st, slice_str(ACCOUNT_ADMIN));
+	struct account *a = NULL;
+	enum err e = account_read(&a, st, slice_str(login));
 
-	*is_there = e == ERR_OK && !admin->is_disabled &&
-		    account_has_password(admin, slice_str(DEFAULT_PASSWORD),
-			ACCOUNT_DEFAULT_COST);
-	account_free(&admin);
+	*is_there = e == ERR_OK && !a->is_disabled &&
+		    account_has_password(
+			a, slice_str(DEFAULT_PASSWORD), ACCOUNT_DEFAULT_COST);
+	account_free(&a);
 	return e == ERR_NO_STREAM ? ERR_OK : e;
 }
 
 void
 users_warn_of_default(struct store *st)
 {
+	static const char *const logins[] = {ACCOUNT_ADMIN, ACCOUNT_OPS};
 	bool is_there;
+	size_t i;
 
-	if (users_look_for_default(st, &is_there) == ERR_OK && is_there)
-		log_warn("users",
-		    "the account " ACCOUNT_ADMIN " still has the default "
-		    "password: change it");
+	for (i = 0; i < sizeof(logins) / sizeof(logins[0]); i++)
+		if (users_look_for_default(st, logins[i], &is_there) ==
+			ERR_OK &&
+		    is_there)
+			log_warn("users",
+			    "the account %s still has the default "
+			    "password: change it",
+			    logins[i]);
 }

@@ -28,6 +28,9 @@ struct store;
 struct users {
 	struct store *store;
 	unsigned int cost; /* of a password's hash, see account.h */
+	/* For users_begin(); a password that is NULL is "changeit". */
+	bool as_kurrentdb;
+	const char *admin_password, *ops_password;
 };
 
 /* What an account is to be; all UTF-8. */
@@ -52,17 +55,22 @@ bool users_details_fit(const struct user_wish *, char why[USERS_WHY_SIZE]);
  * the list of all accounts, and the metadata by which only $admins may change
  * these.  Harmless to repeat, and when several processes do it at once. Returns
  * what submit_change() or run_read() returns.
+ *
+ * With as_kurrentdb, a new store also gets the account ops, and case-sensitive
+ * names.  In an older store, a password that is given replaces "changeit", and
+ * that of ops creates the account if it has never existed.
  */
 enum err users_begin(const struct users *);
 
 /*
- * Whether admin's password is still the one that a new store has, and lets
+ * Whether an account's password is still "changeit", and lets
  * somebody in.  Takes milliseconds.  Returns what run_read() returns, or
  * ERR_CORRUPT: the account cannot be read.
  */
-enum err users_look_for_default(struct store *, bool *is_there);
+enum err users_look_for_default(
+    struct store *, const char *login, bool *is_there);
 
-/* Warn while it is. */
+/* Warn if that is true of admin or ops. */
 void users_warn_of_default(struct store *);
 
 /*

@@ -25,7 +25,7 @@
 #define FOLDER \
 	"the path of a folder, of 1 to 1023 bytes without control characters"
 #define ADDRESSES "an array of at most 100 IP addresses, as in [\"127.0.0.1\"]"
-#define MEMBERS   34 /* rows of members[] */
+#define MEMBERS   35 /* rows of members[] */
 
 /* A file while it is read. */
 struct file {
@@ -173,6 +173,8 @@ static const struct conf_member members[MEMBERS] = {
 	.words = {"all", "ops"}},
     {FIELD(strict_leader), .read = conf_read_bool, .must = "true or false"},
     {FIELD(strict_schemas), .read = conf_read_bool, .must = "true or false"},
+    {FIELD(kurrentdb_accounts), .read = conf_read_bool,
+	.must = "true or false"},
     {FIELD(strict_url), .read = conf_read_bool, .must = "true or false"},
     {FIELD(state_names), .read = conf_read_word,
 	.must = "\"master\" or \"leader\"", .words = {"master", "leader"}},

@@ -17,6 +17,10 @@
 #define CONF_FILE_MAX     65536 /* bytes of the file */
 #define CONF_WHY_SIZE     1024
 
+/* Variables with the passwords that replace "changeit". */
+#define CONF_ADMIN_PASSWORD "RILL_ADMIN_PASSWORD"
+#define CONF_OPS_PASSWORD   "RILL_OPS_PASSWORD"
+
 /* When an append is answered. */
 enum conf_durability {
 	CONF_DISK, /* after fdatasync */
@@ -92,6 +96,7 @@ struct conf {
 	bool stats_public;   /* "stats" is "all", the default, not "ops" */
 	bool strict_leader;  /* replicas refuse what KurrentDB's do; false */
 	bool strict_schemas; /* KurrentDB's rules for records; false */
+	bool kurrentdb_accounts; /* see users_begin(); false */
 	bool strict_url; /* gossip names url, however a client came; false */
 	enum conf_state_names state_names;             /* "master" */
 	enum conf_dashboard_metrics dashboard_metrics; /* "kurrentdb" */

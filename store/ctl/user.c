@@ -157,6 +157,7 @@ run_on_store(struct work *w, const struct action *a)
 	if ((e = ctl_store_open(&w->users.store, conf)) != ERR_OK)
 		return report_change(w, e);
 	w->users.cost = conf->password_cost;
+	w->users.as_kurrentdb = conf->kurrentdb_accounts;
 	if ((e = users_begin(&w->users)) == ERR_OK)
 		e = a->run != NULL ? a->run(w)
 				   : a->change(&w->users, w->wish.login);

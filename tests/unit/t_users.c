@@ -23,7 +23,7 @@ users_of(void **state)
 {
 	struct node *n = *state;
 
-	return (struct users){n->f.store, COST};
+	return (struct users){.store = n->f.store, .cost = COST};
 }
 
 static _Thread_local char conflict[USERS_WHY_SIZE];
