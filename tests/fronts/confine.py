@@ -35,8 +35,9 @@ PROGRAMS_AT = "/srv/rill"
 
 # What the service manager does; a test does as it does, or need not.
 ELSEWHERE = {"AmbientCapabilities", "EnvironmentFile", "ExecReload",
-             "ExecStartPost", "FileDescriptorStoreMax", "Group", "KillSignal",
-             "NotifyAccess", "Restart", "RestartPreventExitStatus", "RestartSec",
+             "ExecStartPost", "ExecStartPre", "FileDescriptorStoreMax", "Group",
+             "KillSignal", "NotifyAccess",
+             "Restart", "RestartPreventExitStatus", "RestartSec",
              "RuntimeDirectory", "StandardError", "StandardInput",
              "StandardOutput", "StateDirectoryMode", "SuccessExitStatus",
              "TimeoutStopSec", "Type"}
@@ -53,7 +54,7 @@ def check(result, what):
 def service(text):
     """The directives of [Service]: {name: [value, ...]} in order."""
     found, section = {}, None
-    for line in text.splitlines():
+    for line in text.replace("\\\n", " ").splitlines():
         if line.startswith("["):
             section = line
         elif section == "[Service]" and line and not line.startswith("#"):

@@ -88,7 +88,7 @@ class Own(front.Lighttpd):
         self.process = self.start_unit(LIGHTTPD_UNIT, {})
         self.gateway = self.start_unit(GATEWAY_UNIT, {
             "${LISTEN}": f"127.0.0.1:{self.port}", " $OPTIONS": "",
-            "${HTTP}": "/var/lib/rill/http.socket",
+            " $CONFIG": "", "${HTTP}": "/var/lib/rill/http.socket",
             "/run/rill/fcgi.socket": f"{confine.PROGRAMS_AT}/worker.socket"})
 
     def stop(self, *how):

@@ -1,7 +1,7 @@
 #!/bin/bash
 # Installs Rill's Debian packages on clean machines of a release, each booted by its
 # own systemd (machine.sh): a first event, from outside by a name, a projection, a
-# reboot, a cluster, other web servers, a taken port, upgrades from a released package
+# reboot, restarts, a cluster, other web servers, a taken port, upgrades from a released package
 # with its own web server and with one of its administrator's, removal.  As root; nothing
 # outside FOLDER changes, where what takes long to make is kept for the next time.
 # PACKAGE is in dist/, as make deb left it.  --first ends after the cluster.
@@ -178,11 +178,92 @@ try_installation() {
     reboot_machine
     claim "after a reboot it answers" reads
     claim "and port 80 is still closed" port_80_is_closed
-    inside sed -i 's/^LISTEN=.*/LISTEN=0.0.0.0:2113/' /etc/default/rill-gateway
-    inside systemctl restart rill-gateway
+    listen_on 0.0.0.0:2113
     claim "it answers" answers
     claim "it is reached from outside, and links have that name" \
         append_from_outside
+}
+
+pings() { # [PORT]
+    inside curl -s --fail --max-time 30 -o /dev/null "http://127.0.0.1:${1-2113}/ping"
+}
+
+# The inodes of the gateway's sockets.
+list_ports() {
+    inside ss -Hltne '( sport = 2113 or sport = 1113 )' 2>/dev/null |
+        grep -o 'ino:[0-9]*' | sort
+}
+
+keeps_ports() { # ARGUMENT of systemctl...
+    local before
+    before=$(list_ports) && inside systemctl "$@" rill-gateway && within 30 pings &&
+        [[ $(list_ports) == "$before" ]]
+}
+
+listen_on() { # ADDRESS:PORT
+    inside sed -i "s/^LISTEN=.*/LISTEN=$1/" /etc/default/rill-gateway
+    inside systemctl restart rill-gateway
+}
+
+agent_says() { # PATTERN
+    inside systemctl show -P StatusText rill-agent | grep -q "$1"
+}
+
+try_readiness() {
+    local units=(rill-projector rill-gateway rill-lighttpd rill-fcgi.socket rill-fcgi rill-agent)
+    echo "== readiness, and the gateway's ports"
+    inside systemctl stop "${units[@]}"
+    claim "a stop closes the ports" not list_ports
+    inside systemctl start "${units[@]}"
+    claim "the first request after a start is answered" pings
+    claim "the agent reports its store" within 30 agent_says 'is open'
+    claim "the ports stay open through a restart" keeps_ports restart
+    claim "and through a crash" keeps_ports kill --signal KILL
+    claim "and through a reload" keeps_ports reload
+    listen_on 127.0.0.1:2200
+    claim "LISTEN moves the port" pings 2200
+    claim "and the old one is closed" test -z "$(inside ss -Hltn 'sport = 2113')"
+    claim "an invalid LISTEN fails the start" not listen_on nowhere 2>/dev/null
+    claim "and leaves no port open" within 30 not list_ports
+    listen_on 127.0.0.1:2113
+    claim "nothing has failed" nothing_failed
+}
+
+try_socket_unit() {
+    echo "== the gateway behind a socket unit"
+    inside systemctl stop rill-gateway
+    printf '[Socket]\nListenStream=127.0.0.1:2113\n' |
+        inside tee /run/systemd/system/rill-gateway.socket >/dev/null
+    inside systemctl daemon-reload
+    inside systemctl start rill-gateway.socket
+    claim "a request starts it" pings
+    inside systemctl stop rill-gateway.socket rill-gateway
+    inside rm /run/systemd/system/rill-gateway.socket
+    inside systemctl daemon-reload
+    inside systemctl start rill-gateway
+}
+
+try_gateway_config() {
+    local certs=/etc/rill/certs
+    echo "== the gateway and rill.json"
+    inside cp -p /etc/rill/rill.json /root/plain.json
+    inside sh -c 'chgrp rill /etc/rill/rill.json && chmod 640 /etc/rill/rill.json'
+    claim "it starts although it cannot read the file" keeps_ports restart
+    claim "and survives a reload" keeps_ports reload
+    KEY_OWNER=$(inside id -u www-data) "$pages/../deploy/make-certificates.sh" \
+        "$machine/root$certs" node
+    cat >"$machine/root/etc/rill/rill.json" <<JSON
+{"data": "/var/lib/rill",
+ "tls": {"certificate_file": "certs/node/node.crt", "key_file": "certs/node/node.key"}}
+JSON
+    claim "but not if that asks for TLS" not inside systemctl restart rill-gateway 2>/dev/null
+    inside chmod 644 /etc/rill/rill.json
+    inside systemctl restart rill-gateway
+    claim "it serves TLS once it can" inside curl -s --fail -o /dev/null \
+        --cacert "$certs/ca/ca.crt" https://localhost:2113/ping
+    inside mv /root/plain.json /etc/rill/rill.json
+    inside rm -r "$certs"
+    inside systemctl restart rill-gateway
 }
 
 # Two nodes on the loopback address that share a secret.
@@ -210,7 +291,9 @@ try_cluster() {
     inside sh -c 'sed "s/rill.json/other.json/; s/^StateDirectory=.*/StateDirectory=other/" \
         /lib/systemd/system/rill-agent.service >/run/systemd/system/other.service'
     inside systemctl daemon-reload
-    inside systemctl restart rill-agent other
+    claim "a node starts without a quorum" inside timeout 60 systemctl restart rill-agent
+    claim "and its package installs" install_inside --reinstall /root/next.deb
+    inside systemctl start other
     claim "the other node joins" within 60 has_replica
     claim "the event is there" reads
     claim "another is written" within 30 writes
@@ -419,6 +502,9 @@ trap remove_machine EXIT
 make_base "$release" "$folder/$release" systemd systemd-sysv dbus curl iproute2 \
     procps
 try_installation
+try_readiness
+try_socket_unit
+try_gateway_config
 try_cluster
 [[ -z $only_first ]] || exit 0
 try_backup
