@@ -1,24 +1,36 @@
-# A node in a container, from a clone and nothing else:
+# Rill's container image; see docs/containers.md.
 #
 #   podman build -t rill .
 #   podman run -p 2113:2113 -v rill:/var/lib/rill rill
 #
-# Docker takes the same with -f Containerfile.
+# With Docker, add -f Containerfile to the first command.
 
-# The build's dependencies, libraft among them, are those of debian/control.
 FROM docker.io/library/debian:13-slim AS build
 WORKDIR /src/rill
+COPY debian/control debian/
+RUN apt-get update \
+    && apt-get install -y --no-install-recommends build-essential \
+    && apt-get build-dep -y --no-install-recommends .
 COPY . .
-RUN apt-get update && apt-get install -y --no-install-recommends build-essential && apt-get build-dep -y --no-install-recommends . && dpkg-buildpackage -us -uc -b
+RUN DEB_BUILD_OPTIONS=noautodbgsym dpkg-buildpackage -us -uc -b
 
 FROM docker.io/library/debian:13-slim
-COPY --from=build /src/rill_*.deb /root/
-RUN apt-get update && apt-get install -y --no-install-recommends /root/rill_*.deb lighttpd curl && rm -rf /root/rill_*.deb /var/lib/apt/lists/*
+COPY --from=build /src/rill_*.deb /src/rill-projections_*.deb /tmp/image/
+COPY deploy/image /tmp/image/
+RUN apt-get update \
+    && apt-get install -y --no-install-recommends /tmp/image/*.deb \
+        ca-certificates curl lighttpd openssl \
+    && /tmp/image/layout.sh \
+    && apt-get clean \
+    && rm -rf /tmp/image /var/lib/apt/lists/*
 
-# Data in a folder of the host belong to this user: chown it.
-USER rill
+ENV PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin:/opt/kurrentdb
+# For rillctl: rill links this path to the running node's settings.
+ENV RILL_CONFIG=/run/rill/rill.json
+
+# There is no USER, because volumes of Rill, Event Store and KurrentDB have different
+# owners. rill switches from root to the owner of its data folder.
 VOLUME /var/lib/rill
-EXPOSE 2113 1113
-HEALTHCHECK CMD curl -fsS -o /dev/null http://127.0.0.1:2113/ping
-ENTRYPOINT ["rill", "--listen", "0.0.0.0", "--tcp", "1113"]
-CMD ["/var/lib/rill"]
+EXPOSE 1112 1113 2113
+HEALTHCHECK --interval=2s --timeout=5s --retries=60 CMD ["rill", "--health-check"]
+ENTRYPOINT ["rill", "--listen", "0.0.0.0", "--tcp", "1113", "--default-data", "/var/lib/rill"]
