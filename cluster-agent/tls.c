@@ -219,11 +219,6 @@ tls_load(struct tls **out, const struct conf *conf)
 		return use_secret(t, c->secret_file);
 	if (!c->use_tls)
 		return use_certificates(t->context, c);
-	if (conf->tls == NULL || conf->tls->ca_file == NULL) {
-		log_error("cluster",
-		    "\"use_tls\" needs a \"tls\" section with a \"ca_file\"");
-		return ERR_INVALID;
-	}
 	t->stamp = certificates_stamp(conf->tls);
 	return use_tls_section(t->context, conf) ? ERR_OK : ERR_INVALID;
 }

@@ -247,6 +247,10 @@ check_whole(struct file *f, const char *end)
 		    "with \"seeds\", the file needs a \"url\", at which "
 		    "clients "
 		    "reach this node");
+	if (c->cluster != NULL && c->cluster->use_tls &&
+	    (c->tls == NULL || c->tls->ca_file == NULL))
+		return conf_refuse(&f->fault, find_seen(f, "cluster"),
+		    "\"use_tls\" needs a \"tls\" section with a \"ca_file\"");
 	complete_sizes(&f->conf);
 	e = check_holds_event(f, "max_body_bytes", c->max_body_bytes);
 	return e != ERR_OK ? e

@@ -79,11 +79,17 @@ def test_a_name_that_led_to_the_wrong_node_is_looked_up_again(make_lab, tmp_path
     hosts = share_hosts_file(nodes, tmp_path)
     for name, node in zip("abc", nodes):
         node.listen = f"{name}.rill.test:{AGENT_PORT}"
-    hosts.write_text(f"{a.host} a.rill.test\n{c.host} b.rill.test\n{b.host} c.rill.test\n")
+    right = f"{a.host} a.rill.test\n{b.host} b.rill.test\n{c.host} c.rill.test\n"
+    hosts.write_text(right)
     launch(nodes)
-    await_heard(b, a)
-    await_heard(c, a)
-    hosts.write_text(f"{a.host} a.rill.test\n{b.host} b.rill.test\n{c.host} c.rill.test\n")
+    await_cluster(nodes)
+    for node in nodes:
+        node.crash()
+    hosts.write_text(f"{b.host} a.rill.test\n{c.host} b.rill.test\n{a.host} c.rill.test\n")
+    launch(nodes)
+    for node, other in (a, b), (b, c), (c, a):
+        await_heard(node, other)
+    hosts.write_text(right)
     await_cluster(nodes)
 
 

@@ -614,6 +614,21 @@ a_node_with_seeds_needs_its_own_url(void **state)
 	    "reach this node");
 }
 
+#define USES_TLS                                                               \
+	"\"data\": \"/x\", \"url\": \"https://h\", \"cluster\": {\"listen\": " \
+	"\"h:1\", \"seeds\": [\"s:1\"], \"size\": 3, \"use_tls\": true}"
+
+static void
+use_tls_needs_a_tls_section_with_roots(void **state)
+{
+	const char *why =
+	    "1: \"use_tls\" needs a \"tls\" section with a \"ca_file\"";
+
+	assert_refused(*state, "{" USES_TLS "}", why);
+	assert_refused(*state,
+	    "{" USES_TLS ", \"tls\": {\"certificate_file\": \"c\"}}", why);
+}
+
 int
 main(void)
 {
@@ -644,6 +659,7 @@ main(void)
 	    TEST(a_long_path_or_value_cannot_overrun_the_message),
 	    TEST(the_option_comes_before_the_environment_before_the_default),
 	    TEST(a_node_with_seeds_needs_its_own_url),
+	    TEST(use_tls_needs_a_tls_section_with_roots),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
