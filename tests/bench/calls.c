@@ -1,7 +1,7 @@
 /*
  * calls - gRPC calls, as many as a server answers.
  *
- *   calls PORT MODE CONNECTIONS CALLS SECONDS STREAMS COUNT
+ *   calls PORT[,tls] MODE CONNECTIONS CALLS SECONDS STREAMS COUNT
  *
  * Each of CONNECTIONS connections has CALLS calls under way, and begins another
  * when one has ended, for SECONDS; 0: each is made once.  MODE is what they do:
@@ -34,6 +34,7 @@
 
 #include "tests/bench/asked.h"
 #include "tests/bench/times.h"
+#include "tests/bench/wire.h"
 
 #define OUT_BYTES    ((size_t)256 << 10)
 #define FRAME_BYTES  ((size_t)17 << 10) /* nghttp2 gives no more at once */
@@ -58,7 +59,7 @@ enum { APPENDED = 0x0a, EVENT = 0x0a, CAUGHT_UP = 0x42 };
 #define BATCHED 0x1a
 
 struct connection {
-	int fd;
+	struct wire wire;
 	nghttp2_session *h2;
 	uint8_t out[OUT_BYTES];
 	size_t n, sent;
@@ -90,6 +91,7 @@ struct mode {
 
 static struct {
 	int epoll, port;
+	bool has_tls;
 	long streams;
 	uint64_t count;
 	int64_t end_us, heard_us;
@@ -467,8 +469,7 @@ send_news(struct connection *to)
 	ssize_t n;
 
 	while (!is_full && (to->sent < to->n || fill_out(to))) {
-		n = send(to->fd, to->out + to->sent, to->n - to->sent,
-		    MSG_NOSIGNAL | MSG_DONTWAIT);
+		n = wire_send(&to->wire, to->out + to->sent, to->n - to->sent);
 		if (n < 0 && errno != EAGAIN)
 			fail("sending", strerror(errno));
 		is_full = n < 0;
@@ -478,22 +479,26 @@ send_news(struct connection *to)
 		return;
 	to->is_full = is_full;
 	e.events |= is_full ? EPOLLOUT : 0;
-	epoll_ctl(self.epoll, EPOLL_CTL_MOD, to->fd, &e);
+	epoll_ctl(self.epoll, EPOLL_CTL_MOD, to->wire.fd, &e);
 }
 
 static void
 receive(struct connection *from)
 {
 	static uint8_t bytes[OUT_BYTES];
-	ssize_t n = recv(from->fd, bytes, sizeof(bytes), MSG_DONTWAIT);
+	ssize_t n;
 
-	if (n < 0 && errno == EAGAIN)
-		return;
-	if (n <= 0)
-		fail("receiving", n < 0 ? strerror(errno) : "it hung up");
-	n = nghttp2_session_mem_recv(from->h2, bytes, (size_t)n);
-	if (n < 0)
-		fail("receiving", nghttp2_strerror((int)n));
+	do {
+		n = wire_receive(&from->wire, bytes, sizeof(bytes));
+		if (n < 0 && errno == EAGAIN)
+			return;
+		if (n <= 0)
+			fail("receiving",
+			    n < 0 ? strerror(errno) : "it hung up");
+		n = nghttp2_session_mem_recv(from->h2, bytes, (size_t)n);
+		if (n < 0)
+			fail("receiving", nghttp2_strerror((int)n));
+	} while (wire_has_more(&from->wire));
 }
 
 static nghttp2_session *
@@ -531,12 +536,15 @@ dial(void)
 
 	if (c == NULL)
 		abort();
-	c->fd = socket(AF_INET, SOCK_STREAM, 0);
-	if (connect(c->fd, (struct sockaddr *)&to, sizeof(to)) != 0 ||
-	    setsockopt(c->fd, IPPROTO_TCP, TCP_NODELAY, &yes, sizeof(yes)) != 0)
+	c->wire.fd = socket(AF_INET, SOCK_STREAM, 0);
+	if (connect(c->wire.fd, (struct sockaddr *)&to, sizeof(to)) != 0 ||
+	    setsockopt(
+		c->wire.fd, IPPROTO_TCP, TCP_NODELAY, &yes, sizeof(yes)) != 0)
 		fail("connecting", strerror(errno));
+	if (self.has_tls && !wire_begin_tls(&c->wire))
+		fail("connecting", "the TLS handshake failed");
 	c->h2 = new_session();
-	epoll_ctl(self.epoll, EPOLL_CTL_ADD, c->fd, &e);
+	epoll_ctl(self.epoll, EPOLL_CTL_ADD, c->wire.fd, &e);
 	return c;
 }
 
@@ -611,13 +619,15 @@ main(int argc, char **argv)
 	int64_t began_us = times_now_us();
 
 	if (mode == NULL) {
-		fputs("usage: calls PORT append|batch|read|all|consume|follow "
+		fputs("usage: calls PORT[,tls] "
+		      "append|batch|read|all|consume|follow "
 		      "CONNECTIONS "
 		      "CALLS SECONDS STREAMS COUNT\n",
 		    stderr);
 		return 2;
 	}
 	self.port = (int)strtol(argv[1], NULL, 10);
+	self.has_tls = strstr(argv[1], ",tls") != NULL;
 	self.end_us = began_us + (int64_t)(1e6 * strtod(argv[5], NULL));
 	self.heard_us = began_us;
 	self.streams = strtol(argv[6], NULL, 10);

@@ -1,0 +1,26 @@
+/*
+ * wire - a benchmark client's socket, with or without TLS.
+ */
+#ifndef TESTS_BENCH_WIRE_H
+#define TESTS_BENCH_WIRE_H
+
+#include <openssl/types.h>
+#include <stdbool.h>
+#include <sys/types.h>
+
+struct wire {
+	int fd;
+	SSL *ssl; /* NULL: plain */
+};
+
+/* Shake hands on a connected socket, accepting any certificate. */
+bool wire_begin_tls(struct wire *);
+
+/* Like send(2) and recv(2), without waiting. */
+ssize_t wire_send(const struct wire *, const void *, size_t);
+ssize_t wire_receive(const struct wire *, void *, size_t);
+
+/* Whether input is buffered, of which epoll knows nothing. */
+bool wire_has_more(const struct wire *);
+
+#endif
