@@ -305,6 +305,7 @@ free_gateway(struct gateway *g)
 	uv_loop_close(&g->loop);
 	worker_pool_fini(&g->workers);
 	worker_pool_fini(&g->web_server);
+	output_queue_fini(&g->outputs);
 	tls_context_free(g->tls);
 	buf_fini(&g->message);
 	free(g->listeners);

@@ -8,6 +8,8 @@
 
 #define KEPT_SIZE 4096 /* memory that a buffer keeps while it has nothing */
 
+#define RECORDS_KEPT_SIZE (2 * OUTPUT_BUFFER_FULL)
+
 void
 output_buffer_flush(struct output_buffer *o)
 {
@@ -57,46 +59,68 @@ on_written(uv_write_t *request, int status)
 		call_back(o, o->events->written);
 }
 
-/* The system has taken n bytes of out, and takes the others when it can. */
+/* The system has taken n of the bytes, and takes the others when it can. */
 static int
-leave_rest(struct output_buffer *o, size_t n)
+leave_rest(struct output_buffer *o, struct buf *bytes, size_t n)
 {
-	struct buf out = o->out;
+	struct buf out = *bytes;
 	uv_buf_t rest;
 
-	o->out = o->going;
+	*bytes = o->going;
 	o->going = out;
 	rest = uv_buf_init(out.p + n, (unsigned int)(out.n - n));
 	o->request.data = o;
 	return uv_write(&o->request, o->to, &rest, 1, on_written);
 }
 
+/* Returns 0, or an error of libuv. */
+static int
+write_bytes(struct output_buffer *o, struct buf *bytes)
+{
+	uv_buf_t all = uv_buf_init(bytes->p, (unsigned int)bytes->n);
+	int n = buf_failed(bytes) ? UV_ENOMEM : uv_try_write(o->to, &all, 1);
+
+	o->total += bytes->n;
+	if (n == UV_EAGAIN)
+		n = 0;
+	if (n < 0)
+		return n;
+	return (size_t)n < bytes->n ? leave_rest(o, bytes, (size_t)n) : 0;
+}
+
+static int
+write_records(struct output_buffer *o)
+{
+	struct buf *records = &o->all->records;
+	int error = write_bytes(o, records);
+
+	forget_bytes(&o->out);
+	if (records->size > RECORDS_KEPT_SIZE)
+		buf_fini(records);
+	buf_reset(records);
+	return error;
+}
+
 static void
 write_out(struct output_buffer *o)
 {
-	uv_buf_t all;
-	int n;
+	int error;
 
 	if (o->going.n > 0 || uv_is_closing((uv_handle_t *)o->to))
 		return;
 	call_back(o, o->events->fill);
 	if (o->out.n == 0 || uv_is_closing((uv_handle_t *)o->to))
 		return;
-	transport_encrypt(o->to, &o->out);
-	all = uv_buf_init(o->out.p, (unsigned int)o->out.n);
-	o->total += o->out.n;
-	n = buf_failed(&o->out) ? UV_ENOMEM : uv_try_write(o->to, &all, 1);
-	if (n == UV_EAGAIN)
-		n = 0;
-	if (n >= 0 && (size_t)n < o->out.n)
-		n = leave_rest(o, (size_t)n);
-	else if (n >= 0) {
+	error = transport_encrypt(o->to, &o->out, &o->all->records)
+		    ? write_records(o)
+		    : write_bytes(o, &o->out);
+	if (error != 0) {
+		call_back(o, o->events->broken);
+	} else if (o->going.n == 0) {
 		forget_bytes(&o->out);
 		output_buffer_flush(o); /* there may be more to fill in */
 		call_back(o, o->events->written);
 	}
-	if (n < 0)
-		call_back(o, o->events->broken);
 }
 
 bool
@@ -126,6 +150,12 @@ output_queue_init(struct output_queue *all, uv_loop_t *loop)
 	all->before_waiting.data = all;
 	uv_prepare_start(&all->before_waiting, write_all);
 	uv_unref((uv_handle_t *)&all->before_waiting);
+}
+
+void
+output_queue_fini(struct output_queue *all)
+{
+	buf_fini(&all->records);
 }
 
 void

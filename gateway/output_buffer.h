@@ -23,6 +23,7 @@ struct output_buffer;
 struct output_queue {
 	uv_prepare_t before_waiting;
 	TAILQ_HEAD(output_list, output_buffer) due;
+	struct buf records; /* room for TLS to encrypt one write */
 };
 
 /* Callbacks, which may be NULL.  The owner is the data of the stream. */
@@ -52,6 +53,7 @@ struct output_buffer {
 };
 
 void output_queue_init(struct output_queue *, uv_loop_t *);
+void output_queue_fini(struct output_queue *);
 
 /* Write now: flushed buffers do not keep the loop alive.  False: none was. */
 bool output_queue_write(struct output_queue *);

@@ -247,23 +247,25 @@ transport_read_start(uv_stream_t *stream, uv_read_cb on_read)
 		uv_read_start(stream, connection_read_buffer, on_read);
 }
 
-void
-transport_encrypt(uv_stream_t *stream, struct buf *b)
+bool
+transport_encrypt(
+    uv_stream_t *stream, const struct buf *plain, struct buf *records)
 {
 	struct transport *t = (struct transport *)stream;
-	size_t n;
+	size_t n = plain->n;
 
-	if (!has_tls(stream) || b->n == 0 || buf_failed(b))
-		return;
-	buf_reserve(
-	    &t->output, b->n + (b->n / RECORD_SIZE + 1) * RECORD_OVERHEAD);
-	if (t->failure == NULL && !SSL_write_ex(t->ssl, b->p, b->n, &n))
+	if (!has_tls(stream))
+		return false;
+	buf_reserve(records, n + (n / RECORD_SIZE + 1) * RECORD_OVERHEAD);
+	buf_fail_with(records, plain);
+	t->output = *records;
+	if (t->failure == NULL && !SSL_write_ex(t->ssl, plain->p, plain->n, &n))
 		note_failure(t);
-	buf_fini(b);
-	*b = t->output;
+	*records = t->output;
 	t->output = (struct buf){0};
 	if (t->failure != NULL)
-		buf_fail(b);
+		buf_fail(records);
+	return true;
 }
 
 void

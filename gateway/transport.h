@@ -27,8 +27,12 @@ void transport_free(void *tcp);
  */
 void transport_read_start(uv_stream_t *, uv_read_cb);
 
-/* Replace bytes that are about to be written by their records.  May fail it. */
-void transport_encrypt(uv_stream_t *, struct buf *);
+/*
+ * Add the records that are to be written in place of some bytes, or make their
+ * buffer fail.  False: there is no TLS, and nothing was done.
+ */
+bool transport_encrypt(
+    uv_stream_t *, const struct buf *plain, struct buf *records);
 
 /* Send close_notify, if there is TLS.  Nothing may be written afterwards. */
 void transport_notify_close(uv_stream_t *);
