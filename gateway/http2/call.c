@@ -446,6 +446,8 @@ call_take_head(struct call *c)
 	} else if (has_room_for(c, 0)) {
 		if (c->request.timeout_ms >= 0)
 			set_deadline(c);
+		if (c->request.expects_continue && !c->is_whole)
+			response_send_continue(c);
 		pass_on_request(c);
 	}
 }

@@ -1,5 +1,7 @@
 #include "config.h"
 
+#include <strings.h>
+
 #include "gateway/fastcgi.h"
 #include "gateway/http2/request_headers.h"
 
@@ -85,6 +87,15 @@ take_length(struct request *r, struct slice length)
 }
 
 static void
+take_expectation(struct request *r, struct slice value)
+{
+	static const char wanted[] = "100-continue";
+
+	r->expects_continue = value.n == strlen(wanted) &&
+			      strncasecmp(value.p, wanted, value.n) == 0;
+}
+
+static void
 take_others(struct request *r, struct slice value)
 {
 	(void)value;
@@ -146,6 +157,7 @@ static const struct known_field {
     {"host", NULL, take_host},
     {"content-type", "CONTENT_TYPE", take_type},
     {"content-length", NULL, take_length},
+    {"expect", NULL, take_expectation},
     {"grpc-timeout", "HTTP_GRPC_TIMEOUT", take_timeout},
     {"origin", "HTTP_ORIGIN", take_others},
     {"sec-fetch-site", "HTTP_SEC_FETCH_SITE", take_others},

@@ -26,6 +26,7 @@ struct request {
 	bool may_be_others; /* a web page or another machine may ask */
 	bool may_be_apache; /* it has mod_proxy's X-Forwarded-Server */
 	bool wants_details; /* errors need grpc-status-details-bin */
+	bool expects_continue;
 	bool is_for_gateway;
 	bool has_path, has_host;
 	int64_t length; /* of the body, as the client says; -1: it does not */

@@ -1,5 +1,7 @@
 #include "config.h"
 
+#include <time.h>
+
 #include "gateway/http2/call.h"
 #include "gateway/http2/errors.h"
 #include "gateway/http2/response.h"
@@ -105,6 +107,14 @@ response_may_read_on(const struct call *c)
 		   (c->response.has_length && all <= g->max_unread / 2));
 }
 
+static nghttp2_nv
+make_field(struct slice name, struct slice value)
+{
+	return (nghttp2_nv){(uint8_t *)(uintptr_t)name.p,
+	    (uint8_t *)(uintptr_t)value.p, name.n, value.n,
+	    NGHTTP2_NV_FLAG_NONE};
+}
+
 /* Make what nghttp2 takes of lines; returns how many fields there are. */
 static size_t
 list_fields(nghttp2_nv list[CGI_FIELDS_MAX], struct slice lines)
@@ -113,9 +123,7 @@ list_fields(nghttp2_nv list[CGI_FIELDS_MAX], struct slice lines)
 	size_t n = 0;
 
 	while (cgi_take_field(&lines, &f))
-		list[n++] = (nghttp2_nv){(uint8_t *)(uintptr_t)f.name.p,
-		    (uint8_t *)(uintptr_t)f.value.p, f.name.n, f.value.n,
-		    NGHTTP2_NV_FLAG_NONE};
+		list[n++] = make_field(f.name, f.value);
 	return n;
 }
 
@@ -162,23 +170,51 @@ read_out(nghttp2_session *h2, int32_t id, uint8_t *p, size_t n, uint32_t *flags,
 	return (ssize_t)n;
 }
 
+void
+response_send_continue(struct call *c)
+{
+	nghttp2_nv status = make_field(slice_str(":status"), slice_str("100"));
+
+	http2_call_succeeded(c,
+	    nghttp2_submit_headers(c->session->h2, NGHTTP2_FLAG_NONE, c->id,
+		NULL, &status, 1, NULL),
+	    "sending headers");
+}
+
+/* Workers leave it to the web server, and caches need it. */
+static nghttp2_nv
+date_field(void)
+{
+	static char text[sizeof("Sun, 06 Nov 1994 08:49:37 GMT")];
+	static time_t printed;
+	time_t now = time(NULL);
+	struct tm tm;
+
+	if (now != printed)
+		strftime(text, sizeof(text), "%a, %d %b %Y %H:%M:%S GMT",
+		    gmtime_r(&now, &tm));
+	printed = now;
+	return make_field(slice_str("date"), slice_str(text));
+}
+
 static void
 begin_answer(struct call *c)
 {
 	nghttp2_data_provider body = {{.ptr = c}, read_out};
 	bool has_body =
 	    !c->is_answered || c->out.come + c->response.trailers.n > 0;
-	nghttp2_nv list[CGI_FIELDS_MAX + 1];
+	nghttp2_nv list[CGI_FIELDS_MAX + 2];
 	char status[BUF_INT_SIZE];
 	size_t n;
 
 	n = buf_print_int(status, c->response.status);
-	list[0] = (nghttp2_nv){(uint8_t *)(uintptr_t) ":status",
-	    (uint8_t *)status, 7, n, NGHTTP2_NV_FLAG_NONE};
-	n = list_fields(list + 1, buf_slice(&c->response.head));
+	list[0] = make_field(slice_str(":status"), slice(status, n));
+	n = 1 + list_fields(list + 1, buf_slice(&c->response.head));
+	if (!c->request.is_grpc && !c->is_for_web)
+		list[n++] = date_field();
 	http2_call_succeeded(c,
 	    nghttp2_submit_response(
-		c->session->h2, c->id, list, n + 1, has_body ? &body : NULL),
+		c->session->h2, c->id, list, n, has_body ? &body : NULL),
 	    "sending headers");
 	c->has_begun = true;
 }

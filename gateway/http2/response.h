@@ -42,4 +42,7 @@ bool response_may_read_on(const struct call *);
 /* Tell the client what has come since the last time. */
 void response_send(struct call *);
 
+/* Send status 100 to a client that waits for it before it sends the body. */
+void response_send_continue(struct call *);
+
 #endif
