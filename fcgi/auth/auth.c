@@ -10,6 +10,7 @@
 #include "fcgi/auth/origin.h"
 #include "fcgi/auth/program.h"
 #include "fcgi/auth/throttle.h"
+#include "fcgi/auth/trusted.h"
 #include "fcgi/server/client.h"
 #include "fcgi/server/header.h"
 #include "fcgi/server/request.h"
@@ -22,8 +23,6 @@
 #include "store/base/log.h"
 #include "store/node/store.h"
 #include "store/node/tally.h"
-
-#define MAX_GROUPS 256 /* in ES-TrustedAuth */
 
 struct auth {
 	struct credentials *credentials;
@@ -445,6 +444,46 @@ check_basic(struct request *r)
 	return false;
 }
 
+/* It is remembered like a password, as one that no client can send. */
+static enum err
+find_certified(struct sign_in *l)
+{
+	struct credentials *c = l->request->server->auth->credentials;
+	struct credential_memory m = {0};
+	struct account *a = NULL;
+	enum err e;
+
+	credentials_digest(c, l->basic.login, slice("\0", 1), &l->credential);
+	if ((e = recall_login(l)) != ERR_NO_EVENT)
+		return e;
+	if ((e = await_account(l, &a)) == ERR_OK)
+		e = a->is_disabled ? ERR_DENIED : account_identity(a, &m.who);
+	if (e == ERR_OK) {
+		m.mark = a->mark;
+		credentials_remember(c, &l->credential, clock_mono_ms(), &m);
+		let_in(l, &m);
+	}
+	account_free(&a);
+	return e;
+}
+
+/* Without a certificate, the request stays anonymous. */
+static bool
+check_certificate(struct request *r)
+{
+	struct slice login = trusted_certificate_login(r);
+	enum err e;
+
+	if (login.n == 0)
+		return true;
+	e = find_certified(&(struct sign_in){r, .basic.login = login});
+	if (!is_failure(e) && e != ERR_NO_STREAM)
+		return e == ERR_OK || fail_with(r, e);
+	tally_add(store_tally(r->server->store), TALLY_FAILED_LOGINS, 1);
+	return fail_because(r, ERR_UNAUTHENTICATED,
+	    "The client certificate names no account, or a disabled one.");
+}
+
 /* Conclude with what a function of program.h has returned. */
 static bool
 admit_program(struct request *r, enum err e)
@@ -456,7 +495,7 @@ admit_program(struct request *r, enum err e)
 
 /*
  * For a request that has waited: if its account has changed since, or nobody
- * knows after a recovery, its login and password are checked again.
+ * knows after a recovery, its credentials are checked again.
  */
 static bool
 check_again(struct request *r)
@@ -467,6 +506,9 @@ check_again(struct request *r)
 		return true;
 	e = account_is_current(
 	    r->server->store, identity_login(r->who), &r->account);
+	if (e == ERR_WRONG_VERSION && !request_has(r, HEADER_AUTHORIZATION) &&
+	    trusted_certificate_login(r).n > 0)
+		return check_certificate(r);
 	if (e == ERR_WRONG_VERSION)
 		return program_is(r) ? admit_program(r, program_find_owner(r))
 				     : check_basic(r);
@@ -576,45 +618,6 @@ is_sent_by_another_site(const struct request *r)
 }
 
 /*
- * Whether ES-TrustedAuth is there, says something, and comes from an address in
- * rill.json's trusted_auth: a front server has checked who asks.
- */
-static bool
-is_trusted(const struct request *r)
-{
-	struct address peer;
-
-	if (header_trim(request_header(r, HEADER_ES_TRUSTED_AUTH)).n == 0)
-		return false;
-	return client_peer(r, &peer) &&
-	       address_is_in(&r->server->conf->trusted_auth, &peer);
-}
-
-/*
- * Read "login; group, group".  The login must not be empty, nor begin with $,
- * as the names of the system's groups do.
- */
-static enum err
-read_trusted(struct identity **who, struct slice value)
-{
-	struct slice groups[MAX_GROUPS];
-	struct identity_parts parts = {.groups = groups};
-
-	parts.login = header_trim(slice_take(&value, ';'));
-	/* Otherwise a user who may choose a login could choose "$admins". */
-	if (slice_starts(parts.login, "$"))
-		return ERR_INVALID;
-	if (slice_find(value, ';') < value.n)
-		return ERR_INVALID;
-	while (value.n > 0) {
-		if (parts.ngroups == MAX_GROUPS)
-			return ERR_TOO_LARGE;
-		groups[parts.ngroups++] = header_trim(slice_take(&value, ','));
-	}
-	return identity_new(who, &parts);
-}
-
-/*
  * Let somebody do everything, in insecure mode; whatever credentials
  * came are not looked at, as KurrentDB does it when it is insecure.
  */
@@ -643,14 +646,8 @@ auth_check(struct request *r)
 	if (r->server->conf->sign_in == CONF_SIGN_IN_OFF && !program_is(r))
 		return origin_is_foreign(r) || let_anybody(r);
 	if (!request_has(r, HEADER_AUTHORIZATION))
-		return !is_trusted(r) ||
-		       read_trusted(&r->who,
-			   request_header(r, HEADER_ES_TRUSTED_AUTH)) ==
-			   ERR_OK ||
-		       fail_because(r, ERR_UNAUTHENTICATED,
-			   "ES-TrustedAuth must be a login that does not begin "
-			   "with $, optionally followed by a semicolon and a "
-			   "comma-separated list of groups.");
+		return trusted_has_header(r) ? trusted_sign_in(r)
+					     : check_certificate(r);
 	if (is_sent_by_another_site(r))
 		return fail_because(r, ERR_INVALID,
 		    "A page on another site sent this request with "

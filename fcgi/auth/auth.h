@@ -1,5 +1,5 @@
 /*
- * auth - who asks: HTTP Basic authentication against the accounts.
+ * auth - who asks: an account, by its password or else a client certificate.
  *
  * A bad login is refused even where anybody may read, and before it is looked
  * whether the path exists.

@@ -54,6 +54,8 @@ enum request_header {
 	HEADER_REMOTE_ADDRESS,
 	HEADER_REMOTE_PORT,
 	HEADER_SERVER_SOFTWARE,
+	HEADER_SSL_CIPHER, /* this and the next: see protocol/relay.h */
+	HEADER_SSL_COMMON_NAME,
 	HEADER_INSECURE,      /* 1: whoever makes a gRPC call may do all */
 	HEADER_TWO_WAY,       /* 1: see gateway/http2/call.h */
 	HEADER_LOCATION_NAME, /* what to call Location beside a 200 */
