@@ -137,10 +137,29 @@ include projector/files.am
 EXTRA_DIST += $(projector_modules)
 dist_man_MANS += projector/rill-projector.8
 
+# launcher: rill, which starts and watches the other programs.
+
+bin_PROGRAMS += launcher/rill
+include launcher/files.am
+launcher_rill_SOURCES = $(launcher_files)
+launcher_rill_LDADD = store/librill.a $(JANSSON_LIBS) $(NETTLE_LIBS) $(OPENSSL_LIBS) \
+	$(SYSTEMD_LIBS) $(UUID_LIBS) $(YAML_LIBS)
+EXTRA_launcher_rill_DEPENDENCIES = launcher/srcdir
+launcher/srcdir: Makefile
+	$(AM_V_GEN)$(MKDIR_P) $(@D) && printf %s '$(abs_top_srcdir)' >$@
+launcher/paths.inc: Makefile
+	$(AM_V_GEN)$(MKDIR_P) $(@D) && printf '#define RILL_%s "%s"\n' \
+	    SBINDIR '$(sbindir)' LIBEXECDIR '$(rillexecdir)' DATADIR '$(pkgdatadir)' \
+	    LIGHTTPD '$(LIGHTTPD)' >$@
+launcher/programs.$(OBJEXT): launcher/paths.inc
+BUILT_SOURCES += launcher/paths.inc
+CLEANFILES += launcher/srcdir launcher/paths.inc
+
+dist_man_MANS += launcher/rill.1
+
 # www: what web servers and systemd are told, the web UI; and all that is installed by hand.
 
 include www/files.am
-dist_man_MANS += www/rill.1
 
 # deploy, monitoring: examples for container engines, Prometheus and Grafana.
 

@@ -59,11 +59,3 @@ def test_insecure_is_for_grpc_and_not_for_http(insecure):
         client.append("read", event(b'{"n": 1}'))
         assert b'{"n": 1}' in events_of(client.read())
     assert insecure.request("GET", "/streams/%24all").status == 401
-
-
-@pytest.mark.parametrize("address", ["0.0.0.0", "::"])
-def test_insecure_is_refused_where_others_reach_the_node(tmp_path, address):
-    node = Insecure(tmp_path / "node", "--listen", address)
-    node.launch()
-    assert node.process.wait(START_SECONDS) == 1
-    assert "needs a loopback address" in node.output

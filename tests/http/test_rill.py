@@ -34,20 +34,15 @@ def place():
 @pytest.fixture
 def rill(place):
     """The program, with all that it starts beside it."""
-    text = (BUILD / "www/run.sh").read_text()
-    assert "\ncalled='make run'\n" in text
-    text = text.replace("\ncalled='make run'\n", "\ncalled=rill\n")
-    for path in re.findall(r"^\w+='(/.*)'$", text, re.M):
-        there = place / pathlib.Path(path).name
-        if pathlib.Path(path).is_dir():
-            shutil.copytree(path, there)
-        else:
-            shutil.copy(path, there)
-        text = text.replace(path, str(there))
-    (place / "rill").write_text(text)
+    for program in ("launcher/rill", "cluster-agent/rill-agent", "gateway/rill-gateway",
+                    "fcgi/rill.fcgi"):
+        (place / program).parent.mkdir()
+        shutil.copy(BUILD / program, place / program)
+    shutil.copytree(SOURCE / "www", place / "www", ignore=shutil.ignore_patterns("codemirror"))
+    (place / "launcher/srcdir").write_text(str(place))
     for path in place.rglob("*"):
         path.chmod(0o755)
-    return place / "rill"
+    return place / "launcher/rill"
 
 
 class Rill(Node):
@@ -232,7 +227,7 @@ def test_the_agent_does_so_too(rill, place, user):
         (place / "rill.json").write_text(f'{{"data": "{place}/{folder}"}}')
         done = subprocess.run(
             ["setpriv", f"--reuid={user.pw_uid}", "--clear-groups",
-             rill.with_name("rill-agent"), "--config", place / "rill.json"],
+             place / "cluster-agent/rill-agent", "--config", place / "rill.json"],
             capture_output=True, text=True, check=False, timeout=START_SECONDS)
         assert done.returncode != 0
         assert f"{cure} {place}/{folder}`" in done.stderr
@@ -241,7 +236,7 @@ def test_the_agent_does_so_too(rill, place, user):
 def test_its_page_has_the_options_that_it_has(rill):
     said = subprocess.run([rill, "--help"], capture_output=True, text=True,
                           check=True).stdout
-    page = SOURCE / "www/rill.1"
+    page = SOURCE / "launcher/rill.1"
     assert (set(re.findall(r"^  --([a-z]+)", said, re.M))
             == set(re.findall(r"^\.It Fl -([a-z]+)", page.read_text(), re.M)))
     lint = subprocess.run(["mandoc", "-Tlint", "-Wwarning", page],

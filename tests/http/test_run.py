@@ -83,8 +83,7 @@ def test_it_stops_in_a_container_that_reaps_nobody(node_factory):
         node = node_factory()
         orphans = keepers_of(node)
         status = node.stop()
-        for pid in orphans:
-            os.waitpid(pid, 0)
+        assert not any(os.path.exists(f"/proc/{pid}") for pid in orphans)
     assert status == 0, node.output
 
 

@@ -1,0 +1,229 @@
+#include "config.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "launcher/arena.h"
+#include "launcher/command_line.h"
+#include "launcher/console.h"
+#include "launcher/health.h"
+#include "launcher/network.h"
+#include "launcher/overrides.h"
+#include "launcher/plan.h"
+#include "store/base/encoding.h"
+
+#define DIGITS "0123456789"
+
+static const char help[] =
+    "usage: rill [OPTION]... DATA\n"
+    "       rill [OPTION]... --config FILE\n"
+    "\n"
+    "Runs a node in the foreground until Ctrl-C or SIGTERM, with its data in\n"
+    "the folder DATA. HTTP and gRPC share one port; TCP clients use another.\n"
+    "\n"
+    "  --listen ADDRESS  default 127.0.0.1, this machine only. 0.0.0.0 is\n"
+    "                    every IPv4 address, :: includes IPv6\n"
+    "  --port N          the port for HTTP and gRPC; default 2113\n"
+    "  --tcp [ADDRESS:]PORT\n"
+    "                    where to serve the TCP protocol, or off; default\n"
+    "                    127.0.0.1:1113 if it is free\n"
+    "  --proxy ADDRESS[/BITS]\n"
+    "                    a load balancer that sends a PROXY protocol header\n"
+    "                    to --port; can be repeated\n"
+    "  --tcp-proxy ADDRESS[/BITS]\n"
+    "                    the same for --tcp; none refuses all such headers\n"
+    "  --workers N       the number of worker processes; default 1\n"
+    "  --config FILE     a rill.json(5), or KurrentDB's YAML file\n"
+    "  --set KEY=VALUE   a setting from rill.json(5), as JSON or plain text:\n"
+    "                    --set threads=64, --set url=https://rill.example\n"
+    "  --dev             make a certificate, serve TLS and require sign-in\n"
+    "  --insecure        on loopback, give gRPC and TCP clients full access;\n"
+    "                    on other addresses, give it to ALL clients\n"
+    "  --no-projector    do not run JavaScript projections\n"
+    "  --default-data FOLDER\n"
+    "                    for images: used if no other volume is mounted\n"
+    "  --health-check    exit with 0 if the node in this container is live\n"
+    "  --help            show this and exit\n"
+    "  --version         show the version and exit\n"
+    "\n"
+    "KurrentDB's flags and its KURRENTDB_* and EVENTSTORE_* variables work\n"
+    "too; --what-if shows their effect without starting a node.\n"
+    "`make run` accepts LISTEN=, PORT=, TCP=, WORKERS=, INSECURE=1 and "
+    "DATA=.\n";
+
+static const char *const with_value[] = {"--listen", "--port", "--tcp",
+    "--proxy", "--tcp-proxy", "--workers", "--config", "--set",
+    "--default-data", NULL};
+
+struct parser {
+	struct plan *plan;
+	struct overrides *overrides;
+	json_t *given; /* the last value of each option */
+};
+
+/* The last value counts, so that a user can override what an image passes. */
+static void
+note_option(struct parser *p, const char *option, const char *value)
+{
+	const char *before =
+	    json_string_value(json_object_get(p->given, option));
+
+	if (before != NULL && strcmp(before, value) != 0)
+		console_warn(
+		    "%s is repeated; using %s, not %s", option, value, before);
+	json_object_set_new(p->given, option, json_string_nocheck(value));
+}
+
+static const char *
+last_value(const struct parser *p, const char *option, const char *otherwise)
+{
+	const char *value =
+	    json_string_value(json_object_get(p->given, option));
+
+	return value != NULL ? arena_printf("%s", value) : otherwise;
+}
+
+/* Text needs no quotes, since the shell would take them away. */
+static void
+take_setting(struct parser *p, const char *text)
+{
+	size_t n = strcspn(text, "=");
+	const char *key = arena_printf("%.*s", (int)n, text), *value;
+	json_error_t error;
+	json_t *json;
+
+	if (n == 0 || text[n] != '=')
+		console_die("--set takes KEY=VALUE, not '%s'", text);
+	value = text + n + 1;
+	if (strcmp(key, "data") == 0)
+		console_die("name the data folder without --set: %s",
+		    plan_hint(p->plan, "data", value));
+	json =
+	    json_loads(value, JSON_DECODE_ANY | JSON_REJECT_DUPLICATES, &error);
+	if (json == NULL && strspn(value + strspn(value, " \t\n"), "[{\"") > 0)
+		console_die("--set %s: invalid JSON: %s", key, error.text);
+	if (json_object_set_new(p->plan->settings, key,
+		json != NULL ? json : json_string(value)) != 0)
+		console_die("--set %s: the text is not UTF-8", key);
+	note_option(p, arena_printf("--set %s", key), value);
+}
+
+static void
+take_proxy(const char **list, const char *option, const char *value)
+{
+	if (strcmp(value, "none") != 0 &&
+	    (*value == '\0' ||
+		value[strspn(value, DIGITS "abcdefABCDEF:./")] != '\0'))
+		console_die("%s takes an IP address, a network such as "
+			    "10.0.0.0/24, or none",
+		    option);
+	*list = arena_printf("%s,proxy=%s", *list, value);
+}
+
+static void
+take_valued(struct parser *p, const char *option, const char *value)
+{
+	if (value == NULL)
+		console_die("%s needs a value", option);
+	if (strcmp(option, "--set") == 0)
+		take_setting(p, value);
+	else if (strcmp(option, "--proxy") == 0)
+		take_proxy(&p->plan->proxies, option, value);
+	else if (strcmp(option, "--tcp-proxy") == 0)
+		take_proxy(&p->plan->tcp.proxies, option, value);
+	else
+		note_option(p, option, value);
+}
+
+static void
+exit_if_asked(const char *word)
+{
+	if (strcmp(word, "--help") == 0 || strcmp(word, "-h") == 0)
+		exit(fputs(help, stdout) < 0);
+	if (strcmp(word, "--version") == 0)
+		exit(puts("rill " PACKAGE_VERSION) < 0);
+	if (strcmp(word, "--health-check") == 0)
+		exit(health_check() ? EXIT_SUCCESS : EXIT_FAILURE);
+}
+
+/* Returns how many words it has used. */
+static int
+take_argument(struct parser *p, const char *word, const char *next)
+{
+	size_t i, n = strcspn(word, "=");
+
+	exit_if_asked(word);
+	for (i = 0; with_value[i] != NULL; i++)
+		if (slice_is(slice(word, n), with_value[i])) {
+			take_valued(p, with_value[i],
+			    word[n] == '=' ? word + n + 1 : next);
+			return word[n] == '=' ? 1 : 2;
+		}
+	if (strcmp(word, "--no-projector") == 0)
+		p->plan->wants_projector = false;
+	else if (*word == '-')
+		return overrides_add_flag(p->overrides, word, next);
+	else if (p->plan->named_data != NULL)
+		console_die("expected one data folder, but got %s and %s",
+		    p->plan->named_data, word);
+	else if (*word != '\0')
+		p->plan->named_data = word;
+	return 1;
+}
+
+static int
+require_number(const char *name, const char *text, int most)
+{
+	long n = strtol(text, NULL, 10);
+
+	if (text[strspn(text, DIGITS)] != '\0' || n < 1 || n > most)
+		console_die("%s must be a number from 1 to %d, not '%s'", name,
+		    most, text);
+	return (int)n;
+}
+
+/* KurrentDB has the same option, for its YAML file. */
+static void
+take_config(struct parser *p, const char *path)
+{
+	const char *text = encoding_without_mark(arena_read_file(path)).p;
+	const char *dot = strrchr(path, '.');
+
+	if ((dot != NULL && strcmp(dot, ".json") == 0) ||
+	    (text[strspn(text, " \t\r\n")] == '{' &&
+		strstr(text, "\"data\"") != NULL))
+		p->plan->given_config = path;
+	else
+		overrides_add_flag(
+		    p->overrides, arena_printf("--config=%s", path), NULL);
+}
+
+void
+command_line_read(struct plan *plan, struct overrides *o, char **arguments)
+{
+	struct parser p = {plan, o, json_object()};
+	const char *listen, *config;
+
+	*plan = (struct plan){.is_make_run = getenv("RILL_MAKE_RUN") != NULL,
+	    .proxies = "",
+	    .tcp.proxies = "",
+	    .wants_projector = true,
+	    .settings = json_object()};
+	while (*arguments != NULL)
+		arguments += take_argument(&p, arguments[0], arguments[1]);
+	listen = last_value(&p, "--listen", "127.0.0.1");
+	if ((plan->listen = network_resolve(listen)) == NULL)
+		console_die(
+		    "LISTEN must be an address of this machine, not '%s'",
+		    listen);
+	plan->local = network_is_wildcard(plan->listen) ? "127.0.0.1" : listen;
+	plan->port =
+	    require_number("PORT", last_value(&p, "--port", "2113"), 65535);
+	plan->workers = require_number(
+	    "WORKERS", last_value(&p, "--workers", "1"), PLAN_MAX_WORKERS);
+	plan->tcp.option = last_value(&p, "--tcp", "");
+	plan->default_data = last_value(&p, "--default-data", NULL);
+	if ((config = last_value(&p, "--config", NULL)) != NULL)
+		take_config(&p, config);
+	json_decref(p.given);
+}

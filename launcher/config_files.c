@@ -1,0 +1,206 @@
+#include "config.h"
+
+#include <libgen.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <unistd.h>
+
+#include "launcher/arena.h"
+#include "launcher/config_files.h"
+#include "launcher/console.h"
+#include "launcher/plan.h"
+#include "store/base/conf.h"
+#include "store/base/encoding.h"
+
+/* An image's RILL_CONFIG names this link, so that rillctl finds the node. */
+#define CONFIG_LINK "/run/rill/rill.json"
+
+/* The gateway names the client in a PROXY header; only it can open the socket.
+ */
+#define BEHIND_GATEWAY                                      \
+	"server.modules += ( \"mod_extforward\" )\n"        \
+	"extforward.forwarder = ( \"all\" => \"trust\" )\n" \
+	"extforward.headers = ()\n"                         \
+	"extforward.hap-PROXY = \"enable\"\n"               \
+	"extforward.hap-PROXY-ssl-client-verify = \"enable\""
+
+/* bin-path cannot have blanks, so it is a link in lighttpd's current folder. */
+#define SPAWN                                      \
+	"\"bin-path\" => \"./worker\",\n"          \
+	"        \"bin-environment\" => (\n"       \
+	"            \"RILL_WORKER\" => \"%s\",\n" \
+	"            \"RILL_CONFIG\" => \"%s\"\n"  \
+	"        ),\n"                             \
+	"        \"min-procs\" => %d,\n"           \
+	"        \"max-procs\" => %d,\n"           \
+	"        \"kill-signal\" => 15,"
+
+static void
+require_valid(const char *path)
+{
+	char why[CONF_WHY_SIZE];
+	struct conf *conf = NULL;
+
+	if (conf_read(&conf, path, why) != ERR_OK)
+		console_die("%s", why);
+	conf_free(&conf);
+}
+
+/* A relative path would mean something else in the generated file. */
+static void
+anchor_path(json_t *value, const char *folder)
+{
+	const char *path = json_string_value(value);
+
+	if (path != NULL && *path != '/')
+		json_string_set(
+		    value, arena_absolute(arena_printf("%s/%s", folder, path)));
+}
+
+static void
+anchor_certificates(json_t *settings, const char *folder)
+{
+	json_t *tls = json_object_get(settings, "tls");
+	void *i;
+
+	for (i = json_object_iter(tls); i != NULL;
+	     i = json_object_iter_next(tls, i))
+		anchor_path(json_object_iter_value(i), folder);
+}
+
+void
+config_files_read(struct plan *p)
+{
+	const char *folder = dirname(arena_printf("%s", p->given_config));
+	json_error_t error;
+	json_t *given;
+
+	if (p->named_data != NULL)
+		console_die("%s names the data folder, so leave out %s",
+		    p->given_config, p->named_data);
+	require_valid(p->given_config);
+	given = json_loads(
+	    encoding_without_mark(arena_read_file(p->given_config)).p, 0,
+	    &error);
+	if (given == NULL)
+		console_die(
+		    "%s:%d: %s", p->given_config, error.line, error.text);
+	anchor_path(json_object_get(given, "data"), folder);
+	anchor_path(json_object_get(given, "backup_folder"), folder);
+	anchor_certificates(given, folder);
+	p->named_data = arena_printf(
+	    "%s", json_string_value(json_object_get(given, "data")));
+	json_object_update_missing(p->settings, given);
+	json_decref(given);
+}
+
+void
+config_files_read_default(struct plan *p)
+{
+	const char *path = conf_path(NULL);
+
+	if (p->named_data != NULL || p->as_kurrentdb || p->is_make_run ||
+	    strcmp(path, CONFIG_LINK) == 0)
+		return;
+	if (strcmp(path, CONF_DEFAULT_PATH) == 0 &&
+	    (p->default_data != NULL || access(path, F_OK) != 0))
+		return;
+	p->given_config = path;
+	config_files_read(p);
+}
+
+/* In place, so that it fits on a full disk.  Returns the path. */
+static const char *
+generate(const struct plan *p, const char *name, const char *text)
+{
+	const char *path = arena_printf("%s/%s", p->run, name);
+	FILE *file = fopen(path, "we");
+
+	if (file == NULL || fprintf(file, "%s\n", text) < 0 ||
+	    fclose(file) != 0)
+		console_die("cannot write %s: %m", path);
+	return path;
+}
+
+static bool
+replace_link(const char *target, const char *link)
+{
+	unlink(link);
+	return symlink(target, link) == 0;
+}
+
+static void
+complete_settings(struct plan *p)
+{
+	json_t *cluster = json_object_get(p->settings, "cluster");
+	bool is_secure = plan_has_tls(p) && !p->tcp.is_plain;
+	const char *path;
+
+	if (json_object_set_new(p->settings, "data", json_string(p->store)) !=
+	    0)
+		console_die("the path of the data folder is not UTF-8");
+	anchor_certificates(p->settings, ".");
+	/* A file's list of nodes has this one's URL. */
+	if (p->given_config == NULL || cluster == NULL)
+		plan_default(
+		    p, "url", json_string(plan_url(p, p->local, p->port)));
+	plan_default(p, "tcp_port", json_integer(is_secure ? 0 : p->tcp.port));
+	if (is_secure)
+		plan_default(p, "secure_tcp_port", json_integer(p->tcp.port));
+	if (p->cluster_secret == NULL)
+		return;
+	/* KurrentDB's secret may be shorter than the agent allows. */
+	path = generate(p, "cluster.secret",
+	    arena_printf("KurrentDB ClusterSecret %s", p->cluster_secret));
+	json_object_set_new(cluster, "secret_file", json_string(path));
+}
+
+static void
+write_lighttpd_config(struct plan *p)
+{
+	const char *text = arena_read_file(p->programs.lighttpd_template).p;
+
+	if (!replace_link(
+		p->programs.worker_script, arena_printf("%s/worker", p->run)))
+		console_die("cannot create a link in %s: %m", p->run);
+	if (p->is_make_run) {
+		p->error_log = arena_printf("%s/lighttpd.log", p->run);
+		text = arena_replace(text, "@errorlog@", p->error_log);
+	} else {
+		text =
+		    arena_replace(text, "server.errorlog = \"@errorlog@\"", "");
+	}
+	text = arena_replace(text, "\"127.0.0.1\"",
+	    arena_printf("\"%s\"\n" BEHIND_GATEWAY, p->web_socket));
+	text = arena_replace(text, "@port@", arena_printf("%d", p->port));
+	text = arena_replace(text, "@folder@", p->run);
+	text = arena_replace(text, "@web@", p->programs.web);
+	text = arena_replace(text, "@socket@", p->worker_socket);
+	text = arena_replace(text, "@spawn@",
+	    arena_printf(
+		SPAWN, p->programs.worker, p->config, p->workers, p->workers));
+	/* Large bodies are spooled, and a container's root may be read-only. */
+	if (access("/var/tmp", W_OK) != 0)
+		text = arena_printf(
+		    "%sserver.upload-dirs = ( \"%s\" )", text, p->run);
+	p->lighttpd_config = generate(p, "lighttpd.conf", text);
+}
+
+void
+config_files_write(struct plan *p)
+{
+	char *text;
+
+	complete_settings(p);
+	if ((text = json_dumps(p->settings, JSON_INDENT(2))) == NULL)
+		console_die("cannot write rill.json: out of memory");
+	p->config = generate(p, "rill.json", text);
+	free(text);
+	require_valid(p->config);
+	if (strcmp(conf_path(NULL), CONFIG_LINK) == 0 &&
+	    !replace_link(p->config, CONFIG_LINK))
+		console_say("rillctl needs --config %s here", p->config);
+	p->web_socket = arena_printf("%s/http.socket", p->sockets);
+	p->worker_socket = arena_printf("%s/worker.socket", p->sockets);
+	write_lighttpd_config(p);
+}

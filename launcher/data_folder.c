@@ -1,0 +1,298 @@
+#include "config.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <grp.h>
+#include <libgen.h>
+#include <limits.h>
+#include <pwd.h>
+#include <stdlib.h>
+#include <sys/prctl.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "launcher/arena.h"
+#include "launcher/console.h"
+#include "launcher/data_folder.h"
+#include "launcher/plan.h"
+#include "launcher/temporary_folder.h"
+#include "store/base/files.h"
+
+#define KURRENTDB_FOLDER  "/var/lib/kurrentdb"
+#define EVENTSTORE_FOLDER "/var/lib/eventstore"
+
+/* A socket's path has at most 107 bytes, and ends in /worker.socket-N. */
+#define MAX_SOCKET_FOLDER 86
+
+static const char *
+below(const char *folder, const char *name)
+{
+	return arena_printf("%s/%s", folder, name);
+}
+
+static bool
+holds_store(const char *folder)
+{
+	return files_have(folder, "counters.db") &&
+	       files_have(folder, "events.db");
+}
+
+/* A node that is copying its cluster's store may have no tables yet. */
+static bool
+holds_node(const char *folder)
+{
+	return holds_store(folder) || holds_store(below(folder, "store")) ||
+	       files_have(folder, "run/rill.json");
+}
+
+/* A files_each_f. */
+static bool
+note_chunk(void *found, const char *name)
+{
+	if (strncmp(name, "chunk-0", 7) == 0 || strcmp(name, "writer.chk") == 0)
+		*(bool *)found = true;
+	return true;
+}
+
+static void
+refuse_chunks(const char *folder)
+{
+	bool found = false;
+
+	files_each(folder, note_chunk, &found);
+	if (found)
+		console_die(
+		    "%s holds KurrentDB's data, which Rill cannot open and has "
+		    "not touched. Give Rill an empty folder, and copy the "
+		    "events from the running server with `rillctl migrate`",
+		    folder);
+}
+
+static bool
+is_mount_point(const char *folder)
+{
+	struct statx here, above;
+
+	if (statx(AT_FDCWD, folder, 0, 0, &here) != 0 ||
+	    statx(AT_FDCWD, dirname(arena_printf("%s", folder)), 0, 0,
+		&above) != 0)
+		return false;
+	return (here.stx_attributes & STATX_ATTR_MOUNT_ROOT) != 0 ||
+	       here.stx_dev_major != above.stx_dev_major ||
+	       here.stx_dev_minor != above.stx_dev_minor;
+}
+
+/* An image has all three folders, so what counts is which one is in use. */
+static const char *
+find_volume(const struct plan *p)
+{
+	const char *first =
+	    p->has_old_names ? EVENTSTORE_FOLDER : KURRENTDB_FOLDER;
+	const char *second =
+	    p->has_old_names ? KURRENTDB_FOLDER : EVENTSTORE_FOLDER;
+	const char *const folders[] = {first, second, p->default_data, NULL};
+	const char *used = NULL;
+	size_t i;
+
+	for (i = 0; folders[i] != NULL; i++) {
+		if (!holds_node(folders[i]) &&
+		    !holds_node(below(folders[i], "rill")))
+			continue;
+		if (used != NULL)
+			console_die("there are two stores, in %s and in %s; "
+				    "choose one with KURRENTDB_DB",
+			    used, folders[i]);
+		used = folders[i];
+	}
+	for (i = 0; used == NULL && folders[i] != NULL; i++)
+		refuse_chunks(folders[i]);
+	for (i = 0; used == NULL && folders[i] != NULL; i++)
+		if (is_mount_point(folders[i]))
+			used = folders[i];
+	if (used != NULL || !p->as_kurrentdb)
+		return used != NULL ? used : p->default_data;
+	return access(first, F_OK) != 0 && access(second, F_OK) == 0 ? second
+								     : first;
+}
+
+/* `make run` begins a store in DATA/store; rill, like the units, in DATA. */
+static const char *
+choose_store(const struct plan *p)
+{
+	const char *inner = below(p->data, "store");
+
+	if (!holds_store(inner))
+		return p->is_make_run && !holds_store(p->data) ? inner
+							       : p->data;
+	if (!p->is_make_run && holds_store(p->data))
+		console_die("there are two stores, in %s and in %s; move one "
+			    "of them to another folder",
+		    p->data, inner);
+	return inner;
+}
+
+static const char *
+choose_folder(const struct plan *p)
+{
+	const char *own =
+	    p->named_data != NULL ? p->named_data : p->default_data;
+
+	if (p->db == NULL && own == NULL && !p->as_kurrentdb)
+		console_die("name a data folder, for example: %s",
+		    plan_hint(p, "data", "./var"));
+	if (p->db == NULL)
+		return p->named_data != NULL ? p->named_data : find_volume(p);
+	/* Rill 0.3 did not read Db, and may have a store in the other place. */
+	if (own != NULL && holds_node(own) && !holds_node(p->db) &&
+	    !holds_node(below(p->db, "rill")))
+		console_die("the setting Db names %s, but there is a store in "
+			    "%s; move the store, or remove the setting",
+		    p->db, own);
+	return p->db;
+}
+
+void
+data_folder_choose(struct plan *p)
+{
+	const char *folder;
+	bool is_kurrentdbs;
+
+	if (p->is_temporary)
+		return;
+	p->data = folder = choose_folder(p);
+	is_kurrentdbs = folder != p->named_data && folder != p->default_data;
+	if (!holds_node(folder)) {
+		refuse_chunks(folder);
+		if (is_kurrentdbs || (p->given_config == NULL &&
+					 holds_node(below(folder, "rill"))))
+			p->data = below(folder, "rill");
+	}
+	p->store = p->given_config != NULL ? p->data : choose_store(p);
+}
+
+static bool
+make_path(const char *path)
+{
+	if (mkdir(path, 0700) == 0 || errno == EEXIST)
+		return true;
+	return errno == ENOENT &&
+	       make_path(dirname(arena_printf("%s", path))) &&
+	       mkdir(path, 0700) == 0;
+}
+
+/* The folder itself, or the nearest one above it that exists. */
+static const char *
+stat_nearest(const char *folder, struct stat *st)
+{
+	char *path = arena_printf("%s", arena_absolute(folder));
+
+	while (stat(path, st) != 0 && strlen(path) > 1)
+		path = dirname(path);
+	return path;
+}
+
+/* False: the node has no key, or anybody can read it. */
+static bool
+stat_private_key(const struct plan *p, struct stat *st)
+{
+	const json_t *tls = json_object_get(p->settings, "tls");
+	const char *path = json_string_value(json_object_get(tls, "key_file"));
+
+	if (path == NULL)
+		path =
+		    json_string_value(json_object_get(tls, "certificate_file"));
+	return path != NULL && stat(path, st) == 0 &&
+	       (st->st_mode & S_IROTH) == 0;
+}
+
+/*
+ * What root writes into a store, its owner could no longer read.  An image's
+ * new volumes are open to all, and go to whoever can read the key.
+ */
+static bool
+find_owner(const struct plan *p, struct stat *st)
+{
+	const char *folder = p->is_temporary ? p->default_data : p->data;
+	struct stat other;
+
+	if (folder == NULL || (p->is_make_run && p->store != p->data))
+		return false;
+	if (folder == p->named_data && access(folder, F_OK) != 0)
+		return false;
+	stat_nearest(folder, st);
+	if ((st->st_mode & S_IWOTH) != 0 &&
+	    (stat(below(folder, "run"), &other) == 0 ||
+		stat_private_key(p, &other)))
+		*st = other;
+	return st->st_uid != 0;
+}
+
+/* A change of user clears the signal that a parent has asked for. */
+static void
+become_owner(const struct plan *p)
+{
+	struct stat st = {0};
+	int death_signal = 0;
+
+	if (geteuid() != 0 || !find_owner(p, &st))
+		return;
+	prctl(PR_GET_PDEATHSIG, &death_signal);
+	if (setgroups(0, NULL) != 0 || setgid(st.st_gid) != 0 ||
+	    setuid(st.st_uid) != 0)
+		console_warn("cannot become user %u, who owns the data (%m); "
+			     "running as root",
+		    st.st_uid);
+	prctl(PR_SET_PDEATHSIG, death_signal);
+	prctl(PR_SET_DUMPABLE, 1); /* run_lock.c looks into /proc */
+}
+
+static void
+refuse_unwritable(const struct plan *p)
+{
+	struct stat st = {0};
+	const char *cause = arena_printf("%m"),
+		   *folder = stat_nearest(p->data, &st);
+	const struct passwd *owner = getpwuid(st.st_uid);
+
+	console_die(
+	    "cannot write to %s (%s): it belongs to %s, and this is user %u. "
+	    "Either run `chown -R %u %s` as root, or choose another folder: %s",
+	    folder, cause,
+	    owner != NULL ? owner->pw_name : arena_printf("user %u", st.st_uid),
+	    geteuid(), geteuid(), folder, plan_hint(p, "data", "..."));
+}
+
+/* lighttpd's configuration has no way to quote these. */
+static const char *
+real_folder(const char *folder)
+{
+	char path[PATH_MAX];
+
+	if (realpath(folder, path) == NULL)
+		console_die("cannot open the data folder %s: %m", folder);
+	if (strpbrk(path, "\"\\\n\r\t") != NULL)
+		console_die("DATA cannot contain quotes, backslashes or "
+			    "control characters");
+	return arena_printf("%s", path);
+}
+
+void
+data_folder_prepare(struct plan *p)
+{
+	become_owner(p);
+	if (p->is_temporary)
+		p->data = p->store = temporary_folder_make();
+	if (!make_path(p->data))
+		console_die("cannot create the data folder %s as user %u: %m; "
+			    "choose another: %s",
+		    p->data, geteuid(), plan_hint(p, "data", "..."));
+	p->data = real_folder(p->data);
+	p->run = below(p->data, "run");
+	if (!make_path(p->run) || !make_path(p->store) ||
+	    access(p->run, W_OK) != 0)
+		refuse_unwritable(p);
+	p->store = real_folder(p->store);
+	p->sockets = strlen(p->run) > MAX_SOCKET_FOLDER
+			 ? temporary_folder_make()
+			 : p->run;
+}

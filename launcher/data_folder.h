@@ -1,0 +1,18 @@
+/*
+ * data_folder - where the node keeps its files, and as which user.
+ */
+#ifndef LAUNCHER_DATA_FOLDER_H
+#define LAUNCHER_DATA_FOLDER_H
+
+struct plan;
+
+/*
+ * Set the plan's data and store, unless they are temporary; nothing is written.
+ * Dies if there is no folder to use, or if it holds KurrentDB's own data.
+ */
+void data_folder_choose(struct plan *);
+
+/* Give up root if the folder has another owner, and create what is missing. */
+void data_folder_prepare(struct plan *);
+
+#endif

@@ -1,0 +1,184 @@
+#include "config.h"
+
+#include <limits.h>
+#include <openssl/err.h>
+#include <openssl/pem.h>
+#include <openssl/rand.h>
+#include <openssl/x509v3.h>
+#include <unistd.h>
+
+#include "launcher/arena.h"
+#include "launcher/console.h"
+#include "launcher/dev_certificate.h"
+#include "launcher/plan.h"
+#include "store/base/address.h"
+#include "store/base/conf_text.h"
+#include "store/base/files.h"
+
+#define DAY_S      86400L
+#define VALID_DAYS 820 /* Apple's systems refuse more than 825 */
+
+struct key_pair {
+	EVP_PKEY *key;
+	X509 *certificate;
+};
+
+static void
+must(bool has_worked)
+{
+	if (!has_worked)
+		console_die("cannot make a certificate: %s",
+		    ERR_error_string(ERR_get_error(), NULL));
+}
+
+static struct key_pair
+begin_certificate(const char *common_name)
+{
+	struct key_pair k = {EVP_EC_gen("P-256"), X509_new()};
+	X509 *c = k.certificate;
+	uint64_t serial = 0;
+
+	must(k.key != NULL && c != NULL &&
+	     RAND_bytes((unsigned char *)&serial, sizeof(serial)) == 1);
+	must(X509_set_version(c, X509_VERSION_3) && X509_set_pubkey(c, k.key) &&
+	     ASN1_INTEGER_set_uint64(X509_get_serialNumber(c), serial | 1) &&
+	     X509_gmtime_adj(X509_getm_notBefore(c), -DAY_S) &&
+	     X509_gmtime_adj(X509_getm_notAfter(c), VALID_DAYS * DAY_S));
+	must(X509_NAME_add_entry_by_txt(X509_get_subject_name(c), "CN",
+	    MBSTRING_ASC, (const unsigned char *)common_name, -1, -1, 0));
+	return k;
+}
+
+/* extensions has names and values in turn, as in openssl.cnf, and then NULL. */
+static void
+sign_certificate(
+    X509 *c, const struct key_pair *issuer, const char *const *extensions)
+{
+	X509_EXTENSION *made;
+	X509V3_CTX context = {0};
+
+	must(X509_set_issuer_name(
+	    c, X509_get_subject_name(issuer->certificate)));
+	X509V3_set_ctx(&context, issuer->certificate, c, NULL, NULL, 0);
+	for (; *extensions != NULL; extensions += 2) {
+		made = X509V3_EXT_nconf(
+		    NULL, &context, extensions[0], extensions[1]);
+		must(made != NULL && X509_add_ext(c, made, -1));
+		X509_EXTENSION_free(made);
+	}
+	must(X509_sign(c, issuer->key, EVP_sha256()) > 0);
+}
+
+/* Writes the certificate, or if that is NULL the key. */
+static void
+save_pem(
+    const char *folder, const char *name, const X509 *c, const EVP_PKEY *key)
+{
+	BIO *pem = BIO_new(BIO_s_mem());
+	char *text = NULL;
+	int error;
+
+	must(pem != NULL);
+	must(c != NULL ? PEM_write_bio_X509(pem, c)
+		       : PEM_write_bio_PrivateKey(
+			     pem, key, NULL, NULL, 0, NULL, NULL));
+	must(BIO_write(pem, "", 1) == 1 && BIO_get_mem_data(pem, &text) > 0);
+	if ((error = files_write(folder, name, text)) != 0)
+		console_die(
+		    "cannot write %s/%s: %s", folder, name, strerror(error));
+	BIO_free(pem);
+}
+
+/* node.crt goes first and comes last, so that it marks a complete set. */
+static void
+make_certificates(const char *folder, const char *names)
+{
+	const char *const of_authority[] = {"basicConstraints",
+	    "critical,CA:TRUE,pathlen:0", "keyUsage", "critical,keyCertSign",
+	    "subjectKeyIdentifier", "hash", NULL};
+	const char *const of_node[] = {"basicConstraints", "critical,CA:FALSE",
+	    "keyUsage", "critical,digitalSignature", "extendedKeyUsage",
+	    "serverAuth", "authorityKeyIdentifier", "keyid", "subjectAltName",
+	    names, NULL};
+	struct key_pair ca = begin_certificate("Rill development CA");
+	struct key_pair node = begin_certificate("localhost");
+
+	sign_certificate(ca.certificate, &ca, of_authority);
+	sign_certificate(node.certificate, &ca, of_node);
+	files_make_dir(folder);
+	files_remove(folder, "node.crt");
+	save_pem(folder, "ca.crt", ca.certificate, NULL);
+	save_pem(folder, "node.key", NULL, node.key);
+	save_pem(folder, "node.crt", node.certificate, NULL);
+	EVP_PKEY_free(ca.key);
+	EVP_PKEY_free(node.key);
+	X509_free(ca.certificate);
+	X509_free(node.certificate);
+}
+
+static bool
+is_still_valid(const char *path, const char *host)
+{
+	BIO *file = BIO_new_file(path, "r");
+	X509 *c =
+	    file != NULL ? PEM_read_bio_X509(file, NULL, NULL, NULL) : NULL;
+	time_t soon = time(NULL) + 30 * DAY_S;
+	bool is = c != NULL &&
+		  X509_cmp_time(X509_get0_notAfter(c), &soon) > 0 &&
+		  (X509_check_ip_asc(c, host, 0) == 1 ||
+		      X509_check_host(c, host, 0, 0, NULL) == 1);
+
+	X509_free(c);
+	BIO_free(file);
+	ERR_clear_error();
+	return is;
+}
+
+static const char *
+public_host(const struct plan *p)
+{
+	const char *url =
+	    json_string_value(json_object_get(p->settings, "url"));
+
+	if (url == NULL || !conf_is_url(url))
+		return p->local;
+	url += strcspn(url, "/") + 2;
+	if (*url == '[')
+		return arena_printf(
+		    "%.*s", (int)strcspn(url + 1, "]"), url + 1);
+	return arena_printf("%.*s", (int)strcspn(url, ":/"), url);
+}
+
+/* With a comma before it; empty if a certificate cannot have it. */
+static const char *
+alternative_name(const char *host)
+{
+	struct address address;
+
+	if (address_parse(&address, slice_str(host)))
+		return arena_printf(",IP:%s", host);
+	return conf_is_host(host) ? arena_printf(",DNS:%s", host) : "";
+}
+
+/* A container's name changes with each start, which is no reason for a new one.
+ */
+void
+dev_certificate_provide(struct plan *p)
+{
+	const char *folder =
+	    arena_printf("%s/" DEV_CERTIFICATE_FOLDER, p->data);
+	const char *path = arena_printf("%s/node.crt", folder),
+		   *host = public_host(p);
+	char machine[HOST_NAME_MAX + 1] = "";
+
+	gethostname(machine, sizeof(machine) - 1);
+	if (!files_have(folder, "ca.crt") || !files_have(folder, "node.key") ||
+	    !is_still_valid(path, host) || !is_still_valid(path, p->local))
+		make_certificates(folder,
+		    arena_printf("DNS:localhost,IP:127.0.0.1,IP:::1%s%s%s",
+			alternative_name(host), alternative_name(p->local),
+			alternative_name(machine)));
+	plan_default(p, "tls",
+	    json_pack("{ss ss+ ss+}", "certificate_file", path, "key_file",
+		folder, "/node.key", "ca_file", folder, "/ca.crt"));
+}

@@ -1,0 +1,21 @@
+/*
+ * dev_certificate - a certificate for development, and an authority to trust.
+ *
+ * The authority's key is thrown away after one signature, so trusting it opens
+ * no other site to whoever reads the data folder.
+ */
+#ifndef LAUNCHER_DEV_CERTIFICATE_H
+#define LAUNCHER_DEV_CERTIFICATE_H
+
+/* In the node's folder; it has ca.crt, node.crt and node.key. */
+#define DEV_CERTIFICATE_FOLDER "certificates"
+
+struct plan;
+
+/*
+ * Put it in the plan's settings.  The last one is kept while it is valid for
+ * the node's address.  Dies if it cannot be made.
+ */
+void dev_certificate_provide(struct plan *);
+
+#endif

@@ -1,0 +1,29 @@
+/*
+ * health - asks a node whether it serves.
+ *
+ * The question goes to lighttpd's socket, so that it needs neither the port nor
+ * the certificate.  An image's health check knows only that it runs in the same
+ * container; rill tells it the socket's path, on an abstract socket.
+ */
+#ifndef LAUNCHER_HEALTH_H
+#define LAUNCHER_HEALTH_H
+
+#include <stdbool.h>
+
+/* Whether GET of the path succeeds within two seconds. */
+bool health_probe(const char *web_socket, const char *path);
+
+/*
+ * Open the abstract sockets: one for this PID namespace, and one for the whole
+ * network namespace.  -1: another node has it.
+ */
+#define HEALTH_LISTENERS 2
+void health_listen(int listeners[HEALTH_LISTENERS]);
+
+/* Call this when one of them is readable. */
+void health_answer(int listener, const char *web_socket);
+
+/* rill --health-check.  False: it has said why. */
+bool health_check(void);
+
+#endif

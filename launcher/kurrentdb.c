@@ -1,0 +1,247 @@
+#include "config.h"
+
+#include <stdlib.h>
+#include <strings.h>
+#include <unistd.h>
+
+#include "launcher/arena.h"
+#include "launcher/console.h"
+#include "launcher/kurrentdb.h"
+#include "launcher/kurrentdb_network.h"
+#include "launcher/network.h"
+#include "launcher/overrides.h"
+#include "launcher/plan.h"
+#include "launcher/yaml_file.h"
+#include "store/accounts/account.h"
+#include "store/base/conf.h"
+#include "store/base/conf_tls.h"
+
+/* The absolute path that a setting names, or NULL. */
+static const char *
+readable_path(const struct overrides *o, const char *name)
+{
+	const char *path = overrides_text(o, name, NULL);
+
+	if (path != NULL && access(path, R_OK) != 0)
+		overrides_refuse(o, name, arena_printf("%m"));
+	return path != NULL ? arena_absolute(path) : NULL;
+}
+
+static void
+apply_certificate(struct plan *p, const struct overrides *o)
+{
+	const char *certificate = readable_path(o, "CertificateFile");
+	const char *key = readable_path(o, "CertificatePrivateKeyFile");
+	const char *roots = readable_path(o, "TrustedRootCertificatesPath");
+	const char *password = overrides_text(o, "CertificatePassword", NULL);
+	bool has_users = overrides_bool(o, "UserCertificates:Enabled", false);
+
+	if (roots == NULL &&
+	    (has_users || overrides_number(o, "ClusterSize", 1) > 1))
+		roots = "/etc/ssl/certs";
+	if (password != NULL)
+		setenv(CONF_TLS_PASSWORD, password, 1);
+	plan_default(p, "tls",
+	    json_pack("{ss ss* ss* sb}", "certificate_file", certificate,
+		"key_file", key, "ca_file", roots, "client_certificates",
+		has_users));
+}
+
+static void
+apply_dev(struct plan *p, const struct overrides *o)
+{
+	const char *kept = overrides_text(o, "DevCertPath", NULL);
+
+	if (overrides_number(o, "ClusterSize", 1) > 1)
+		overrides_refuse(o, "Dev",
+		    "a cluster needs certificates from one authority; set "
+		    "CertificateFile");
+	if (kept != NULL && access(kept, F_OK) == 0)
+		plan_default(
+		    p, "tls", json_pack("{ss}", "certificate_file", kept));
+	else if (kept != NULL)
+		console_warn("%s does not exist; the new certificate goes in "
+			     "the data folder",
+		    kept);
+	p->is_dev = !plan_has_tls(p);
+}
+
+/* Before version 20 a node needed no certificate, and had no Insecure. */
+static void
+apply_tls(struct plan *p, const struct overrides *o)
+{
+	bool may_be_old =
+	    p->has_old_names && overrides_get(o, "Insecure") == NULL &&
+	    overrides_get(o, "CertificatePrivateKeyFile") == NULL &&
+	    overrides_get(o, "TrustedRootCertificatesPath") == NULL;
+
+	if (overrides_get(o, "CertificateFile") != NULL)
+		apply_certificate(p, o);
+	else if (overrides_bool(o, "Dev", false))
+		apply_dev(p, o);
+	else if (plan_has_tls(p))
+		return;
+	else if (may_be_old || overrides_are_v5(o))
+		console_warn("WARNING: without a certificate, passwords and "
+			     "events travel in clear text");
+	else
+		console_die("a secure node needs a certificate: set "
+			    "KURRENTDB_CERTIFICATE_FILE, or choose --dev, "
+			    "--disable-tls or --insecure");
+}
+
+static void
+pass_password(const struct overrides *o, const char *name, const char *variable)
+{
+	const char *password = overrides_text(o, name, "changeit");
+
+	if (strcmp(password, "changeit") == 0)
+		return;
+	if (overrides_bool(o, "Insecure", false))
+		overrides_refuse(o, name,
+		    "an insecure node asks for no password; remove one of the "
+		    "two settings");
+	if (strlen(password) > ACCOUNT_MAX_PASSWORD ||
+	    strpbrk(password, "\r\n") != NULL)
+		overrides_refuse(o, name,
+		    arena_printf("a password is one line of at most %d bytes",
+			ACCOUNT_MAX_PASSWORD));
+	setenv(variable, password, 1);
+}
+
+static void
+apply_access(struct plan *p, const struct overrides *o)
+{
+	static const char *const anonymous[2][2] = {
+	    {"none", "endpoints"}, {"streams", "both"}};
+	bool is_insecure = overrides_bool(o, "Insecure", false);
+	bool streams = overrides_bool(o, "AllowAnonymousStreamAccess", false);
+	bool endpoints =
+	    overrides_bool(o, "AllowAnonymousEndpointAccess", false);
+
+	pass_password(o, "DefaultAdminPassword", CONF_ADMIN_PASSWORD);
+	pass_password(o, "DefaultOpsPassword", CONF_OPS_PASSWORD);
+	if (!is_insecure && !overrides_bool(o, "DisableTls", false))
+		apply_tls(p, o);
+	else if (overrides_get(o, "CertificateFile") != NULL)
+		console_warn("WARNING: TLS is turned off, so the certificate "
+			     "is not used");
+	plan_default(
+	    p, "sign_in", json_string(is_insecure ? "off" : "required"));
+	plan_default(
+	    p, "anonymous_access", json_string(anonymous[streams][endpoints]));
+	plan_default(p, "permissions", json_string("kurrentdb"));
+	plan_default(p, "kurrentdb_accounts", json_true());
+	if (overrides_bool(o, "DisableStatsOnHttp", false) ||
+	    !overrides_bool(o, "StatsOnExt", true))
+		plan_default(p, "stats", json_string("ops"));
+}
+
+static void
+apply_size(struct plan *p, const struct overrides *o, const char *name,
+    const char *key)
+{
+	int bytes = overrides_number(o, name, 0);
+
+	if (overrides_get(o, name) == NULL)
+		return;
+	if (bytes < 1)
+		overrides_refuse(o, name, "expected a number of bytes");
+	plan_default(p, key, json_integer(bytes));
+}
+
+static void
+apply_storage(struct plan *p, const struct overrides *o)
+{
+	p->db = overrides_text(o, "Db", NULL);
+	if (p->db != NULL && *p->db == '~')
+		overrides_refuse(
+		    o, "Db", "~ is not expanded; give the full path");
+	p->is_temporary = overrides_bool(o, "MemDb", false);
+	if (p->is_temporary ||
+	    overrides_bool(o, "UnsafeDisableFlushToDisk", false))
+		plan_default(p, "durability", json_string("os"));
+	/* KurrentDB keeps deleted events until somebody asks for a scavenge. */
+	if (!overrides_bool(o, "AutoScavenge:Enabled", false))
+		plan_default(p, "scavenge_hours", json_integer(0));
+	apply_size(p, o, "MaxAppendSize", "max_append_bytes");
+	apply_size(p, o, "MaxAppendEventSize", "max_event_bytes");
+}
+
+/* .NET takes an enum's number for its name.  Version 5's image said All. */
+static void
+apply_projections(struct plan *p, const struct overrides *o)
+{
+	bool is_usual = p->named_data != NULL || p->given_config != NULL ||
+			overrides_are_v5(o);
+	const char *which =
+	    overrides_text(o, "RunProjections", is_usual ? "All" : "None");
+
+	if (strcasecmp(which, "All") == 0 || strcmp(which, "2") == 0)
+		return;
+	if (strcasecmp(which, "None") != 0 &&
+	    strcasecmp(which, "System") != 0 && strcmp(which, "0") != 0 &&
+	    strcmp(which, "1") != 0)
+		overrides_refuse(
+		    o, "RunProjections", "expected None, System or All");
+	p->wants_projector = false;
+	console_say(
+	    "JavaScript projections are off; --run-projections=All runs them");
+}
+
+static void
+apply_version(struct plan *p, const struct overrides *o)
+{
+	if (overrides_are_v5(o)) {
+		console_warn("WARNING: these are settings of Event Store 5; as "
+			     "there, anonymous callers may use every stream "
+			     "that no ACL closes");
+		plan_default(p, "sign_in", json_string("optional"));
+		plan_default(p, "permissions", json_string("rill"));
+		plan_default(p, "state_names", json_string("master"));
+	}
+	plan_default(p, "state_names", json_string("leader"));
+	plan_default(p, "strict_leader", json_true());
+	plan_default(p, "strict_schemas", json_true());
+	if (!overrides_have_source(o, FROM_KURRENTDB))
+		plan_default(p, "dashboard_metrics", json_string("both"));
+}
+
+/* By itself on loopback, --insecure is Rill's option and leaves HTTP alone. */
+static bool
+is_only_rills_insecure(const struct plan *p, const struct overrides *o)
+{
+	const struct override *each;
+
+	for (each = o->items; each < o->items + o->n; each++)
+		if (each->match.row != NULL &&
+		    (strcmp(each->label, "--insecure") != 0 ||
+			strcmp(each->value, "true") != 0))
+			return false;
+	return overrides_count_known(o) > 0 && network_is_loopback(p->listen);
+}
+
+void
+kurrentdb_apply(struct plan *p, struct overrides *o)
+{
+	overrides_take_environment(o);
+	/* "rill DATA" may well run beside a KurrentDB, whose files those are.
+	 */
+	if ((p->named_data == NULL && p->given_config == NULL) ||
+	    p->default_data != NULL || overrides_get(o, "Config") != NULL)
+		yaml_file_read_all(o);
+	p->is_insecure = is_only_rills_insecure(p, o);
+	if (p->is_insecure || overrides_count_known(o) == 0) {
+		overrides_check_strays(o);
+		return;
+	}
+	overrides_check(o);
+	p->as_kurrentdb = true;
+	p->has_old_names = overrides_have_source(o, FROM_EVENTSTORE) &&
+			   !overrides_have_source(o, FROM_KURRENTDB);
+	apply_version(p, o);
+	apply_access(p, o);
+	apply_storage(p, o);
+	apply_projections(p, o);
+	kurrentdb_network_apply(p, o);
+}

@@ -1,0 +1,20 @@
+/*
+ * kurrentdb - turns KurrentDB's settings into a plan.
+ *
+ * One such setting gives the node KurrentDB's defaults too.  What is set wins
+ * over rill's own options, which an image's entry point passes.  A key that
+ * --set or a rill.json has wins over both.
+ */
+#ifndef LAUNCHER_KURRENTDB_H
+#define LAUNCHER_KURRENTDB_H
+
+struct overrides;
+struct plan;
+
+/*
+ * Add the variables and files to the flags, and apply them all.  Dies with the
+ * name of a setting that cannot be honored.
+ */
+void kurrentdb_apply(struct plan *, struct overrides *);
+
+#endif

@@ -1,0 +1,219 @@
+#include "config.h"
+
+#include <sys/param.h>
+
+#include "launcher/arena.h"
+#include "launcher/console.h"
+#include "launcher/kurrentdb_network.h"
+#include "launcher/network.h"
+#include "launcher/overrides.h"
+#include "launcher/plan.h"
+#include "store/base/conf_cluster.h"
+#include "store/base/conf_text.h"
+
+/* KurrentDB's defaults. */
+#define REPLICATION_PORT 1112
+#define V5_GOSSIP_PORT   2112
+#define KEEP_ALIVE_MS    10000
+
+static const char *
+bind_address(const struct overrides *o, const char *name, const char *otherwise)
+{
+	const char *address =
+	    network_resolve(overrides_text(o, name, otherwise));
+
+	if (address == NULL)
+		overrides_refuse(o, name, "expected an IP address");
+	if (overrides_get(o, name) != NULL && network_try_bind(address, 0) != 0)
+		overrides_refuse(o, name, "this machine has no such address");
+	return address;
+}
+
+static const char *
+advertised_host(
+    const struct overrides *o, const char *name, const char *otherwise)
+{
+	const char *host = overrides_text(o, name, NULL);
+
+	if (host != NULL && !conf_is_address(network_join(host, 1)))
+		overrides_refuse(o, name,
+		    "expected a host name or an IP address, without a port");
+	return host != NULL && !network_is_wildcard(host) ? host : otherwise;
+}
+
+static json_t *
+list_seeds(const struct overrides *o)
+{
+	struct slice item,
+	    rest = slice_str(overrides_text(o, "GossipSeed", ""));
+	json_t *seeds = json_array();
+	const char *seed;
+
+	while (rest.n > 0) {
+		if ((item = slice_trim(slice_take(&rest, ','))).n == 0)
+			continue;
+		seed = arena_printf("%.*s", (int)item.n, item.p);
+		if (!conf_is_address(seed))
+			overrides_refuse(o, "GossipSeed",
+			    "expected HOST:PORT, with commas between several");
+		json_array_append_new(seeds, json_string(seed));
+	}
+	return seeds;
+}
+
+static json_t *
+choose_seeds(const struct overrides *o)
+{
+	const char *name = advertised_host(o, "ClusterDns", NULL);
+	int port = overrides_number(o, "ClusterGossipPort",
+	    overrides_are_v5(o) ? V5_GOSSIP_PORT : PLAN_HTTP_PORT);
+
+	if (name != NULL && overrides_bool(o, "DiscoverViaDns", true))
+		return json_pack("[s]", network_join(name, port));
+	if (overrides_get(o, "GossipSeed") == NULL)
+		overrides_refuse(o, "ClusterSize",
+		    "a cluster needs GossipSeed, or ClusterDns with "
+		    "DiscoverViaDns");
+	return list_seeds(o);
+}
+
+/* Whoever is admitted as a node can read and write everything. */
+static void
+secure_cluster(struct plan *p, const struct overrides *o, json_t *cluster)
+{
+	const char *name =
+	    overrides_text(o, "CertificateReservedNodeCommonName", NULL);
+
+	if (plan_has_tls(p)) {
+		json_object_set_new(cluster, "use_tls", json_true());
+		if (name != NULL)
+			json_object_set_new(
+			    cluster, "common_name", json_string(name));
+		return;
+	}
+	p->cluster_secret = overrides_text(o, "ClusterSecret", NULL);
+	if (p->cluster_secret == NULL && plan_says(p, "sign_in", "required"))
+		overrides_refuse(o, "ClusterSize",
+		    "the nodes of a secure cluster need CertificateFile or "
+		    "ClusterSecret");
+}
+
+static void
+apply_cluster(struct plan *p, const struct overrides *o, int size)
+{
+	const char *bind = bind_address(o, "ReplicationIp", p->listen);
+	const char *host = advertised_host(o, "ReplicationHostAdvertiseAs",
+	    network_is_wildcard(bind) ? network_own_address() : bind);
+	int port = overrides_number(o, "ReplicationPort", REPLICATION_PORT);
+	int advertised =
+	    overrides_number(o, "ReplicationTcpPortAdvertiseAs", port);
+	json_t *cluster = json_pack("{ss ss so si sb si}", "listen",
+	    network_join(host, advertised), "bind", network_join(bind, port),
+	    "gossip_seeds", choose_seeds(o), "size", size, "votes",
+	    !overrides_bool(o, "ReadOnlyReplica", false), "priority",
+	    overrides_number(o, "NodePriority", 0));
+
+	secure_cluster(p, o, cluster);
+	plan_default(p, "cluster", cluster);
+	if (overrides_are_v5(o))
+		p->gossip_port =
+		    overrides_number(o, "IntHttpPort", V5_GOSSIP_PORT);
+}
+
+/* A node that was meant for a cluster must not take writes on its own. */
+static void
+check_lone_node(const struct overrides *o)
+{
+	json_t *seeds = list_seeds(o);
+	size_t n = json_array_size(seeds);
+
+	json_decref(seeds);
+	if (n > 1)
+		overrides_refuse(o, "GossipSeed",
+		    "several seeds need a ClusterSize above 1");
+	if (overrides_bool(o, "ReadOnlyReplica", false))
+		overrides_refuse(
+		    o, "ReadOnlyReplica", "this needs a ClusterSize above 1");
+}
+
+/* A lone node that advertises nothing answers with the address it was asked by.
+ */
+static void
+apply_url(struct plan *p, const struct overrides *o, bool is_cluster)
+{
+	const char *host = advertised_host(o, "AdvertiseHostToClientAs",
+	    advertised_host(o, "NodeHostAdvertiseAs", NULL));
+	int port = overrides_number(o, "AdvertiseNodePortToClientAs",
+	    overrides_number(o, "NodePortAdvertiseAs", 0));
+
+	if (host == NULL && port == 0 && !is_cluster)
+		return;
+	if (host == NULL)
+		host = is_cluster && network_is_wildcard(p->listen)
+			   ? network_own_address()
+			   : p->local;
+	plan_default(p, "url",
+	    json_string(plan_url(p, host, port != 0 ? port : p->port)));
+	plan_default(p, "strict_url", json_true());
+}
+
+/* Unless it is asked for, the TCP protocol gives way to other uses of its port.
+ */
+static void
+apply_tcp(struct plan *p, const struct overrides *o, bool is_cluster)
+{
+	int port = overrides_number(o, "NodeTcpPort", PLAN_TCP_PORT);
+	int advertised = overrides_number(o, "AdvertiseTcpPortToClientAs", 0);
+	const char *option = arena_printf("%d", port);
+	bool is_asked =
+	    overrides_bool(o, "EnableExternalTcp", overrides_are_v5(o));
+	bool is_taken =
+	    port == p->port || network_try_bind(p->listen, port) != 0 ||
+	    (is_cluster && port == overrides_number(o, "ReplicationPort", 0));
+
+	if (overrides_get(o, "NodeTcpPort") != NULL ||
+	    (is_asked && *p->tcp.option == '\0'))
+		p->tcp.option = option;
+	if (!overrides_bool(o, "EnableExternalTcp", true) ||
+	    (!is_asked && is_taken &&
+		(*p->tcp.option == '\0' || strcmp(p->tcp.option, option) == 0)))
+		p->tcp.option = "off";
+	p->tcp.is_plain = overrides_bool(o, "DisableExternalTcpTls", false);
+	if (advertised != 0)
+		plan_default(p,
+		    plan_has_tls(p) && !p->tcp.is_plain ? "secure_tcp_port"
+							: "tcp_port",
+		    json_integer(advertised));
+}
+
+/* The gateway has one period, for the silence and for the reply. */
+static void
+apply_keep_alive(struct plan *p, const struct overrides *o)
+{
+	int interval = overrides_number(o, "KeepAliveInterval", KEEP_ALIVE_MS);
+	int timeout = overrides_number(o, "KeepAliveTimeout", KEEP_ALIVE_MS);
+
+	p->ping_seconds = MAX(MAX(interval, timeout) / 1000, 1);
+}
+
+void
+kurrentdb_network_apply(struct plan *p, const struct overrides *o)
+{
+	int size = overrides_number(o, "ClusterSize", 1);
+
+	if (size < 1 || size > CONF_MAX_NODES)
+		overrides_refuse(o, "ClusterSize",
+		    arena_printf(
+			"expected 1 to %d voting nodes", CONF_MAX_NODES));
+	/* First, since replication does not follow NodeIp. */
+	if (size > 1)
+		apply_cluster(p, o, size);
+	else
+		check_lone_node(o);
+	p->listen = bind_address(o, "NodeIp", p->listen);
+	p->local = network_is_wildcard(p->listen) ? "127.0.0.1" : p->listen;
+	p->port = overrides_number(o, "NodePort", p->port);
+	apply_url(p, o, size > 1);
+	apply_tcp(p, o, size > 1);
+	apply_keep_alive(p, o);
+}

@@ -1,0 +1,322 @@
+#include "config.h"
+
+#include <assert.h>
+#include <fnmatch.h>
+#include <limits.h>
+#include <stdlib.h>
+#include <strings.h>
+#include <unistd.h>
+
+#include "launcher/arena.h"
+#include "launcher/console.h"
+#include "launcher/overrides.h"
+#include "store/base/json.h"
+
+/* Variables that Kubernetes and Docker links make of a service's name. */
+static const char *const service_links[] = {"*_SERVICE_HOST=*",
+    "*_SERVICE_PORT=*", "*_SERVICE_PORT_*=*", "*_PORT=tcp://*",
+    "*_PORT_[0-9]*_TCP*=*", NULL};
+
+static bool
+is_kind(const struct override *o, enum setting_kind kind)
+{
+	return o->match.row != NULL && o->match.row->kind == kind;
+}
+
+static bool
+is_bool_word(const char *text)
+{
+	return strcasecmp(text, "true") == 0 || strcasecmp(text, "false") == 0;
+}
+
+void
+overrides_add(struct overrides *all, struct override o)
+{
+	struct slice trimmed = slice_trim(slice_str(o.value));
+
+	o.match = setting_table_find(o.name);
+	if (!is_kind(&o, SETTING_SECRET))
+		o.value = arena_printf("%.*s", (int)trimmed.n, trimmed.p);
+	if (*o.value == '\0' ||
+	    (is_kind(&o, SETTING_PORT) && strcmp(o.value, "0") == 0))
+		return;
+	if (all->n == OVERRIDES_MAX)
+		console_die("%s: there are more than %d settings", o.label,
+		    OVERRIDES_MAX);
+	all->items[all->n++] = o;
+}
+
+/* After a switch, the next word may be rill's DATA. */
+static bool
+is_value_of(const char *name, const char *next)
+{
+	const struct override o = {.match = setting_table_find(name)};
+
+	if (next == NULL ||
+	    (next[0] == '-' && (next[1] < '0' || next[1] > '9')))
+		return false;
+	if (is_kind(&o, SETTING_BOOL) || strncasecmp(name, "enable", 6) == 0 ||
+	    strncasecmp(name, "disable", 7) == 0 ||
+	    strncasecmp(name, "start", 5) == 0)
+		return is_bool_word(next);
+	return true;
+}
+
+int
+overrides_add_flag(struct overrides *all, const char *word, const char *next)
+{
+	size_t n = strcspn(word, "=");
+	bool has_sign =
+	    word[n] == '\0' && n > 2 && strchr("+-", word[n - 1]) != NULL;
+	struct override o = {FROM_FLAG,
+	    .label = arena_printf("%.*s", (int)n - has_sign, word),
+	    .value = "true"};
+
+	o.name = o.label + strspn(o.label, "-");
+	if (strncasecmp(o.name, "KurrentDB:", 10) == 0 ||
+	    strncasecmp(o.name, "EventStore:", 11) == 0)
+		o.name += strcspn(o.name, ":") + 1;
+	o.match = setting_table_find(o.name);
+	if (word[n] == '=')
+		o.value = word + n + 1;
+	else if (has_sign)
+		o.value = word[n - 1] == '+' ? "true" : "false";
+	else if (is_value_of(o.name, next))
+		o.value = next;
+	else if (is_kind(&o, SETTING_TEXT) || is_kind(&o, SETTING_SECRET))
+		console_die("%s needs a value", word);
+	overrides_add(all, o);
+	return o.value == next ? 2 : 1;
+}
+
+static void
+add_variable(
+    struct overrides *all, const char *entry, enum override_source source)
+{
+	size_t i, n = strcspn(entry, "=");
+	struct override o = {
+	    source, .label = arena_printf("%.*s", (int)n, entry)};
+
+	for (i = 0; service_links[i] != NULL; i++)
+		if (fnmatch(service_links[i], entry, 0) == 0)
+			return;
+	o.name = o.label + strcspn(o.label, "_") + 1;
+	o.value = entry + n + (entry[n] == '=');
+	overrides_add(all, o);
+}
+
+void
+overrides_take_environment(struct overrides *all)
+{
+	size_t i, first = all->n;
+
+	for (i = 0; environ[i] != NULL; i++)
+		if (strncasecmp(environ[i], "EVENTSTORE_", 11) == 0)
+			add_variable(all, environ[i], FROM_EVENTSTORE);
+		else if (strncasecmp(environ[i], "KURRENTDB_", 10) == 0)
+			add_variable(all, environ[i], FROM_KURRENTDB);
+	for (i = first; i < all->n; i++)
+		unsetenv(all->items[i].label);
+}
+
+size_t
+overrides_count_known(const struct overrides *all)
+{
+	size_t i, n = 0;
+
+	for (i = 0; i < all->n; i++)
+		n += all->items[i].match.row != NULL;
+	return n;
+}
+
+bool
+overrides_have_source(const struct overrides *all, enum override_source source)
+{
+	size_t i;
+
+	for (i = 0; i < all->n; i++)
+		if (all->items[i].source == source)
+			return true;
+	return false;
+}
+
+bool
+overrides_are_v5(const struct overrides *all)
+{
+	static const char *const later[] = {"Insecure", "DisableTls", "Dev",
+	    "CertificateFile", "TrustedRootCertificatesPath",
+	    "DefaultAdminPassword", "AllowAnonymousStreamAccess", NULL};
+	bool has_old_name = false;
+	size_t i;
+
+	for (i = 0; later[i] != NULL; i++)
+		if (overrides_get(all, later[i]) != NULL)
+			return false;
+	for (i = 0; i < all->n; i++)
+		has_old_name |= all->items[i].match.is_v5;
+	return has_old_name && !overrides_have_source(all, FROM_KURRENTDB);
+}
+
+/* The later source wins, then the newer name, then the later mention. */
+static const struct override *
+find_winner(const struct overrides *all, struct setting_match m)
+{
+	const struct override *o, *best = NULL;
+	bool has_synonyms = m.row->kind < SETTING_IGNORED;
+
+	for (o = all->items; o < all->items + all->n; o++) {
+		if (o->match.row != m.row ||
+		    (!has_synonyms && o->match.index != m.index))
+			continue;
+		if (best == NULL || o->source > best->source ||
+		    (o->source == best->source &&
+			o->match.index <= best->match.index))
+			best = o;
+	}
+	return best;
+}
+
+const struct override *
+overrides_get(const struct overrides *all, const char *name)
+{
+	struct setting_match m = setting_table_find(name);
+
+	assert(m.row != NULL);
+	return find_winner(all, m);
+}
+
+static const char *
+shown_value(const struct override *o)
+{
+	return is_kind(o, SETTING_SECRET) ? "(hidden)" : o->value;
+}
+
+/* NULL: nothing is wrong with its value. */
+static const char *
+find_objection(const struct override *o)
+{
+	const struct setting *row = o->match.row;
+	char *end;
+	long long n = strtoll(o->value, &end, 10);
+
+	if (!json_utf8_valid(slice_str(o->value)))
+		return "the value is not UTF-8";
+	if (row->kind == SETTING_BOOL && !is_bool_word(o->value))
+		return "expected true or false";
+	if (row->kind == SETTING_PORT && (*end != '\0' || n < 1 || n > 65535))
+		return "expected a port from 1 to 65535";
+	if (row->kind == SETTING_NUMBER &&
+	    (*end != '\0' || n < INT_MIN || n > INT_MAX))
+		return "expected a whole number of at most 32 bits";
+	if (row->kind == SETTING_REFUSED &&
+	    (row->harmless == NULL || strcasecmp(o->value, row->harmless) != 0))
+		return row->note;
+	return NULL;
+}
+
+static bool
+report_known(const struct overrides *all, const struct override *o)
+{
+	const struct override *winner = find_winner(all, o->match);
+	const char *objection = winner == o ? find_objection(o) : NULL;
+
+	assert(winner != NULL);
+	if (objection != NULL)
+		console_warn("%s=%s: %s", o->label, shown_value(o), objection);
+	else if (winner != o)
+		console_say("%s is overridden by %s", o->label, winner->label);
+	else if (is_kind(o, SETTING_IGNORED))
+		console_say("%s has no meaning in Rill: %s", o->label,
+		    o->match.row->note);
+	else
+		console_say("using %s=%s", o->label, shown_value(o));
+	return objection == NULL;
+}
+
+/* Its value is not shown, since it might be a password. */
+static bool
+report_unknown(const struct override *o, bool is_allowed)
+{
+	const char *similar = setting_table_suggest(o->name);
+
+	if (is_allowed)
+		console_warn(
+		    "%s has no meaning in Rill, and is ignored", o->label);
+	else if (similar != NULL)
+		console_warn(
+		    "unknown option %s; did you mean %s?", o->label, similar);
+	else if (o->source == FROM_FLAG)
+		console_warn("unknown option %s; see --help", o->label);
+	else
+		console_warn("unknown option %s; remove it, or set "
+			     "KURRENTDB_ALLOW_UNKNOWN_OPTIONS=true",
+		    o->label);
+	return is_allowed;
+}
+
+/* KurrentDB does not check inside sections, and version 5 checked nothing. */
+void
+overrides_check(const struct overrides *all)
+{
+	bool is_lenient =
+	    overrides_bool(all, "AllowUnknownOptions", overrides_are_v5(all));
+	bool are_valid = true;
+	const struct override *o;
+
+	for (o = all->items; o < all->items + all->n; o++)
+		if (o->match.row != NULL)
+			are_valid &= report_known(all, o);
+		else
+			are_valid &=
+			    report_unknown(o, is_lenient || o->match.is_nested);
+	if (!are_valid)
+		console_die("the node cannot start with these settings");
+}
+
+/* An application's EVENTSTORE_URL must not keep its developer's node down. */
+void
+overrides_check_strays(const struct overrides *all)
+{
+	const struct override *o;
+
+	for (o = all->items; o < all->items + all->n; o++)
+		if (o->match.row == NULL &&
+		    !report_unknown(
+			o, o->source != FROM_FLAG &&
+			       setting_table_suggest(o->name) == NULL))
+			exit(EXIT_FAILURE);
+}
+
+const char *
+overrides_text(
+    const struct overrides *all, const char *name, const char *otherwise)
+{
+	const struct override *o = overrides_get(all, name);
+
+	return o != NULL ? o->value : otherwise;
+}
+
+bool
+overrides_bool(const struct overrides *all, const char *name, bool otherwise)
+{
+	const struct override *o = overrides_get(all, name);
+
+	return o != NULL ? strcasecmp(o->value, "true") == 0 : otherwise;
+}
+
+int
+overrides_number(const struct overrides *all, const char *name, int otherwise)
+{
+	const struct override *o = overrides_get(all, name);
+
+	return o != NULL ? (int)strtol(o->value, NULL, 10) : otherwise;
+}
+
+void
+overrides_refuse(const struct overrides *all, const char *name, const char *why)
+{
+	const struct override *o = overrides_get(all, name);
+
+	assert(o != NULL);
+	console_die("%s=%s: %s", o->label, shown_value(o), why);
+}

@@ -1,0 +1,52 @@
+#include "config.h"
+
+#include <ctype.h>
+
+#include "launcher/arena.h"
+#include "launcher/network.h"
+#include "launcher/plan.h"
+
+void
+plan_default(struct plan *p, const char *key, json_t *value)
+{
+	if (json_object_get(p->settings, key) == NULL)
+		json_object_set(p->settings, key, value);
+	json_decref(value);
+}
+
+bool
+plan_has_tls(const struct plan *p)
+{
+	return p->is_dev || json_object_get(p->settings, "tls") != NULL;
+}
+
+bool
+plan_says(const struct plan *p, const char *key, const char *value)
+{
+	const char *set = json_string_value(json_object_get(p->settings, key));
+
+	return set != NULL && strcmp(set, value) == 0;
+}
+
+const char *
+plan_url(const struct plan *p, const char *host, int port)
+{
+	return arena_printf("%s://%s", plan_has_tls(p) ? "https" : "http",
+	    network_join(host, port));
+}
+
+const char *
+plan_hint(const struct plan *p, const char *option, const char *value)
+{
+	char *variable = arena_printf("%s", option), *c;
+
+	for (c = variable; *c != '\0'; c++)
+		*c = (char)toupper((unsigned char)*c);
+	if (p->is_make_run)
+		return arena_printf("make run %s=%s", variable, value);
+	if (strcmp(option, "data") == 0)
+		return arena_printf("rill %s", value);
+	if (strcmp(option, "insecure") == 0)
+		return "rill --insecure";
+	return arena_printf("rill --%s %s", option, value);
+}

@@ -1,0 +1,79 @@
+/*
+ * plan - the node that rill is about to run.
+ *
+ * The command line fills it in, KurrentDB's settings override that, and the
+ * steps in main.c complete it.  Its strings are never freed: see arena.h.
+ */
+#ifndef LAUNCHER_PLAN_H
+#define LAUNCHER_PLAN_H
+
+#include <jansson.h>
+#include <stdbool.h>
+
+#include "launcher/programs.h"
+
+#define PLAN_HTTP_PORT   2113
+#define PLAN_TCP_PORT    1113
+#define PLAN_MAX_WORKERS 64
+
+struct plan_tcp {
+	const char *option;  /* [ADDRESS:]PORT or "off"; empty: not asked for */
+	const char *proxies; /* as they follow a port of the gateway */
+	bool is_plain;       /* even if the node has a certificate */
+	const char *address; /* numeric; NULL: the protocol is not served */
+	int port;
+};
+
+struct plan {
+	struct programs programs;
+	bool is_make_run, is_in_terminal;
+	bool as_kurrentdb;  /* it was given at least one of those settings */
+	bool has_old_names; /* EVENTSTORE_*, and no KURRENTDB_* */
+
+	const char *listen; /* numeric, once the command line is read */
+	const char *local;  /* where this machine reaches the node */
+	int port;
+	int gossip_port; /* a second HTTP port, for Event Store 5; 0: none */
+	const char *proxies;
+	struct plan_tcp tcp;
+	int ping_seconds; /* 0: the gateway's default */
+	bool is_insecure; /* for local gRPC and TCP clients only */
+	bool is_dev;      /* make a certificate */
+	int workers;
+	bool wants_projector;
+
+	const char *named_data;   /* the argument DATA, or NULL */
+	const char *default_data; /* --default-data, or NULL */
+	const char *db;           /* KurrentDB's setting, or NULL */
+	bool is_temporary;        /* MemDb */
+	const char *data;         /* the node's folder */
+	const char *store;        /* that, or one inside it */
+	const char *run;          /* generated files */
+	const char *sockets;      /* the same, unless its path is too long */
+
+	const char *given_config;   /* a rill.json to start from, or NULL */
+	json_t *settings;           /* the members of the generated rill.json */
+	const char *cluster_secret; /* or NULL */
+	const char *config, *lighttpd_config, *web_socket, *worker_socket;
+	const char *error_log; /* lighttpd's; NULL: standard error */
+};
+
+/* Set a key of rill.json, unless it is set.  Takes the reference. */
+void plan_default(struct plan *, const char *key, json_t *value);
+
+bool plan_has_tls(const struct plan *);
+
+/* Whether a key of rill.json is set to this string. */
+bool plan_says(const struct plan *, const char *key, const char *value);
+
+/* With the node's scheme. */
+const char *plan_url(const struct plan *, const char *host, int port);
+
+/*
+ * What the user types to set an option: "rill --port 8080", or "make run
+ * PORT=8080".  "data" stands for the argument.
+ */
+const char *plan_hint(
+    const struct plan *, const char *option, const char *value);
+
+#endif

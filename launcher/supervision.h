@@ -1,0 +1,16 @@
+/*
+ * supervision - starts the node's programs, watches them and stops them.
+ *
+ * The projector and the workers are restarted.  If the agent, lighttpd or the
+ * gateway exits, the rest is stopped too, for whatever restarts rill.  Orphans
+ * are adopted and reaped, so rill can be process 1.
+ */
+#ifndef LAUNCHER_SUPERVISION_H
+#define LAUNCHER_SUPERVISION_H
+
+struct plan;
+
+/* Run until SIGTERM or SIGINT.  Returns rill's exit status. */
+int supervision_run(const struct plan *);
+
+#endif

@@ -1,0 +1,71 @@
+#include "config.h"
+
+#include <ftw.h>
+#include <glob.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "launcher/arena.h"
+#include "launcher/console.h"
+#include "launcher/run_lock.h"
+#include "launcher/temporary_folder.h"
+
+#define PREFIX "/rill-temporary."
+
+static int
+remove_entry(
+    const char *path, const struct stat *st, int type, struct FTW *walk)
+{
+	(void)st;
+	(void)type;
+	(void)walk;
+	remove(path);
+	return 0;
+}
+
+/* For on_exit(3). */
+static void
+remove_tree(int status, void *folder)
+{
+	(void)status;
+	nftw(folder, remove_entry, 8, FTW_DEPTH | FTW_PHYS);
+}
+
+static void
+remove_abandoned(const char *parent)
+{
+	struct stat st;
+	glob_t found;
+	char **path;
+
+	if (glob(arena_printf("%s" PREFIX "??????", parent), 0, NULL, &found) !=
+	    0)
+		return;
+	for (path = found.gl_pathv; *path != NULL; path++)
+		if (lstat(*path, &st) == 0 && S_ISDIR(st.st_mode) &&
+		    st.st_uid == geteuid() &&
+		    run_lock_is_abandoned(arena_printf("%s/run", *path)))
+			remove_tree(0, *path);
+	globfree(&found);
+}
+
+const char *
+temporary_folder_make(void)
+{
+	const char *const parents[] = {getenv("TMPDIR"), "/tmp", "/dev/shm"};
+	char *folder;
+	size_t i;
+
+	for (i = 0; i < sizeof(parents) / sizeof(parents[0]); i++) {
+		if (parents[i] == NULL || *parents[i] != '/')
+			continue;
+		remove_abandoned(parents[i]);
+		folder =
+		    mkdtemp(arena_printf("%s" PREFIX "XXXXXX", parents[i]));
+		if (folder != NULL && on_exit(remove_tree, folder) == 0)
+			return folder;
+	}
+	console_die("cannot create a temporary folder: %m; set TMPDIR");
+}
