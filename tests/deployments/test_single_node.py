@@ -54,7 +54,9 @@ def test_the_settings_of_older_versions_serve_tcp_clients(compose, file):
 
 
 def test_a_node_of_version_5_calls_itself_master(compose):
-    assert json.loads(get(compose("version-5").up()["db"], "/info"))["state"] == "master"
+    db = compose("version-5").up()["db"]
+    wait_until(lambda: json.loads(get(db, "/info"))["state"] == "master",
+               START_SECONDS, "it is master")
 
 
 def test_discovery_leads_to_the_mapped_port(compose):
@@ -72,7 +74,8 @@ def test_certificates_of_es_gencert_serve_clients_and_projections(compose, make_
 def test_a_secure_node_refuses_clients_without_its_password(compose, make_certificates):
     make_certificates("db")
     deployment = compose("tls").up()
-    assert "AccessDenied" in deployment.client(secure(""), "count")["count"]
+    anonymous = deployment["db"].execute("curl", "-ksi", "https://db:2113/streams/order-1")
+    assert anonymous.stdout.split()[1] == "401"
     assert "Unauthenticated" in deployment.client(secure(), "count")["count"]
 
 
