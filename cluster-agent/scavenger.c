@@ -546,7 +546,7 @@ describe_pass(const struct scavenger_pass *pass)
 		    pass->outcome == ERR_OK
 			? json_null()
 			: json_string(pass->is_cancelled
-					  ? "stopped on request"
+					  ? SCAVENGE_STOPPED_TEXT
 					  : err_text(pass->outcome)));
 	return report;
 }

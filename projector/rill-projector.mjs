@@ -73,13 +73,16 @@ function keyIn(folder) {
   }
 }
 
+// What a node says with "state_names": "leader".
+const ROLES = new Map([["leader", "master"], ["follower", "slave"], ["readonlyreplica", "slave"]]);
+
 /** @param {Node} node @returns {Promise<string>} master or slave; else nobody knows just now */
 async function roleOf(node) {
   const answer = await node.ask("GET", "/info").catch(() => null);
   if (answer?.status !== 200) return "";
   const { state, projectionsMode } = JSON.parse(answer.body.toString());
   // A node of version 0.2 always says None: it would not know for whom this acts, and is about to be replaced.
-  return projectionsMode === "None" ? "" : state;
+  return projectionsMode === "None" ? "" : ROLES.get(state) ?? state;
 }
 
 // Node.js cannot send to a Unix datagram socket itself.

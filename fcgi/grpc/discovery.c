@@ -10,13 +10,8 @@
 #include "fcgi/grpc/services.h"
 #include "fcgi/server/request.h"
 #include "fcgi/service/members.h"
+#include "fcgi/service/node_info.h"
 #include "store/events/message.h"
-
-/*
- * What clients take the server for: they ask it for what that version can do,
- * unless it says otherwise below.
- */
-#define SERVER_VERSION "26.1.0"
 
 #define STREAMS "/event_store.client.streams.streams/"
 #define GROUPS                                          \
@@ -105,7 +100,7 @@ supported_methods(struct request *r)
 			m.n_methods++;
 		}
 	m.methods = list;
-	m.server_version = (char *)(uintptr_t)SERVER_VERSION;
+	m.server_version = (char *)(uintptr_t)NODE_KURRENTDB_VERSION;
 	message_add(&r->reply.body, &m.base);
 }
 

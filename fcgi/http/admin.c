@@ -1,24 +1,36 @@
 /*
- * admin - /admin/...: backups, scavenging, and the node's role in the cluster.
+ * admin - /admin/...: backups, scavenging, shutdown, and the node's role.
  */
 #include "config.h"
 
 #include <jansson.h>
 #include <stdlib.h>
 
+#include "fcgi/http/json_out.h"
 #include "fcgi/http/media.h"
 #include "fcgi/http/response.h"
 #include "fcgi/http/routes.h"
 #include "fcgi/server/header.h"
 #include "fcgi/server/request.h"
+#include "fcgi/server/server.h"
 #include "fcgi/service/members.h"
 #include "fcgi/http/options.h"
 #include "fcgi/service/operations.h"
+#include "store/base/conf.h"
 #include "store/node/control.h"
 
+#define JSON_TYPE "application/json; charset=utf-8"
+
+static void
+reply_id(struct request *r, const char *name, const char *id)
+{
+	r->http->content_type = JSON_TYPE;
+	buf_printf(&r->reply.body, "{\n  \"%s\": \"%s\"\n}", name, id);
+}
+
 /*
- * Answered at once, as by the reference, whose later versions' query
- * parameters mean nothing here.
+ * Answered at once.  KurrentDB's query parameters mean nothing here.  A node
+ * that gives KurrentDB's version in /info returns an id as that does.
  */
 static void
 scavenge(struct request *r)
@@ -26,12 +38,78 @@ scavenge(struct request *r)
 	struct operations_pass pass;
 	bool as_kurrentdb = false;
 
-	if (!options_read_rules(r, &as_kurrentdb) ||
-	    !operations_scavenge(r, as_kurrentdb ? &pass : NULL) ||
-	    !as_kurrentdb)
+	if (!options_read_rules(r, &as_kurrentdb))
 		return;
-	r->http->content_type = "application/json; charset=utf-8";
-	buf_printf(&r->reply.body, "{\n  \"scavengeId\": \"%s\"\n}", pass.id);
+	if (!as_kurrentdb && r->server->conf->state_names != CONF_STATES_LEADER)
+		operations_scavenge(r, NULL);
+	else if (operations_scavenge(r, &pass))
+		reply_id(r, "scavengeId", pass.id);
+}
+
+static void
+stop_scavenge(struct request *r)
+{
+	struct operations_pass pass;
+
+	if (!operations_stop_scavenge(r, r->uri.segments[2], &pass))
+		return;
+	r->http->content_type = JSON_TYPE;
+	buf_printf(&r->reply.body, "\"%s\"", pass.id);
+}
+
+/* /admin/scavenge/current and /admin/scavenge/last. */
+static void
+show_pass(struct request *r)
+{
+	bool wants_last = slice_is(r->uri.segments[2], "last");
+	struct json_out o = {.buf = &r->reply.body};
+	struct operations_latest pass;
+
+	if (!operations_check_right(r))
+		return;
+	if (operations_latest_scavenge(r, OPERATIONS_PATIENCE_MS, &pass) !=
+	    ERR_OK) {
+		operations_refuse(r, "The node's agent does not answer.");
+		return;
+	}
+	r->http->content_type = JSON_TYPE;
+	json_out_open(&o, '{');
+	if (pass.is_running || (wants_last && pass.id[0] != '\0')) {
+		json_out_string_member(&o, "scavengeId", slice_str(pass.id));
+		json_out_name(&o, "scavengeLink");
+		buf_printf(o.buf, "\"/admin/scavenge/%s\"", pass.id);
+	}
+	if (wants_last)
+		json_out_string_member(
+		    &o, "scavengeResult", slice_str(pass.result));
+	json_out_close(&o, '}');
+}
+
+/* Rill's indexes have no parts to merge, so the merge is done at once. */
+static void
+merge_indexes(struct request *r)
+{
+	char text[GUID_TEXT_LEN + 1];
+	struct guid id;
+
+	if (!operations_check_right(r))
+		return;
+	guid_random(&id);
+	guid_print(text, &id);
+	reply_id(r, "mergeIndexesId", text);
+}
+
+/* Scripts call this after replacing certificates, which Rill notices itself. */
+static void
+reload_config(struct request *r)
+{
+	operations_check_right(r);
+}
+
+static void
+shut_down(struct request *r)
+{
+	operations_shut_down(r);
 }
 
 /* Answer with the agent's report. */
@@ -54,7 +132,7 @@ reply_report(struct request *r, json_t *request, int status)
 	text = json_dumps(call.result, JSON_INDENT(2) | JSON_PRESERVE_ORDER);
 	json_decref(call.result);
 	http_set_status(r, status, status == 200 ? "OK" : "Accepted");
-	r->http->content_type = "application/json; charset=utf-8";
+	r->http->content_type = JSON_TYPE;
 	reply_header(&r->reply, "Cache-Control", "no-store");
 	buf_add_str(&r->reply.body, text);
 	free(text);
@@ -120,6 +198,12 @@ const struct resource http_admin_routes[] = {
     {"/admin/node/resign", "POST, OPTIONS", {POST(NULL, NULL, resign)}},
     {"/admin/scavenge", "GET, POST, OPTIONS",
 	{GET(NULL, show_scavenge), POST(NULL, &media_info, scavenge)}},
-
+    {"/admin/scavenge/current", "GET, DELETE, OPTIONS",
+	{ASK(NULL, show_pass), DELETE(NULL, stop_scavenge)}},
+    {"/admin/scavenge/last", "GET, OPTIONS", {ASK(NULL, show_pass)}},
+    {"/admin/scavenge/*", "DELETE, OPTIONS", {DELETE(NULL, stop_scavenge)}},
+    {"/admin/mergeindexes", "POST, OPTIONS", {POST(NULL, NULL, merge_indexes)}},
+    {"/admin/reloadconfig", "POST, OPTIONS", {POST(NULL, NULL, reload_config)}},
+    {"/admin/shutdown", "POST, OPTIONS", {POST(NULL, NULL, shut_down)}},
     {.path = NULL},
 };

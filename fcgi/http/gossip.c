@@ -11,6 +11,7 @@
 #include "fcgi/http/xml_out.h"
 #include "fcgi/server/request.h"
 #include "fcgi/server/server.h"
+#include "fcgi/service/node_info.h"
 #include "store/base/buf.h"
 #include "store/base/clock.h"
 #include "store/base/conf.h"
@@ -27,6 +28,7 @@ enum value {
 	NO_EPOCH,
 	IS_ALIVE,
 	TCP_PORT,
+	TLS_PORT,
 	CLIENT_PORT,
 	SECURE_PORT,
 	HTTP_PORT,
@@ -47,7 +49,7 @@ static const struct field {
     {"isAlive", IS_ALIVE},
     {"internalTcpIp", TCP_HOST},
     {"internalTcpPort", TCP_PORT},
-    {"internalSecureTcpPort", ZERO},
+    {"internalSecureTcpPort", TLS_PORT},
     {"externalTcpIp", CLIENT_HOST},
     {"externalTcpPort", CLIENT_PORT},
     {"externalSecureTcpPort", SECURE_PORT},
@@ -66,13 +68,6 @@ static const struct field {
 
 #define FIELDS (sizeof(fields) / sizeof(fields[0]))
 
-/* The reference's words; it has no read-only replicas, so that is KurrentDB's.
- */
-static const char *const states[] = {[MEMBER_UNKNOWN] = "Unknown",
-    [MEMBER_MASTER] = "Master",
-    [MEMBER_REPLICA] = "Slave",
-    [MEMBER_READ_ONLY] = "ReadOnlyReplica"};
-
 /* Of one member, as JSON and XML have them. */
 struct values {
 	struct slice text[VALUES];
@@ -88,7 +83,7 @@ print_number(char room[BUF_INT_SIZE], int64_t n)
 
 /* A member's id is made of its address, so each node prints the same one. */
 static void
-find_values(struct values *v, const struct member *m)
+find_values(struct values *v, const struct gossip *g, const struct member *m)
 {
 	struct host_port http = host_port_of_member(m), tcp = {http.host, 0};
 	struct guid id;
@@ -99,7 +94,7 @@ find_values(struct values *v, const struct member *m)
 	guid_print(v->id, &id);
 	v->text[ID] = slice(v->id, GUID_TEXT_LEN);
 	v->text[SEEN] = slice(v->seen, clock_print(v->seen, m->seen));
-	v->text[STATE] = slice_str(states[m->state]);
+	v->text[STATE] = slice_str(node_info_state_name(m->state, g->names));
 	v->text[TCP_HOST] = tcp.host;
 	v->text[HTTP_HOST] = http.host;
 	v->text[NO_EPOCH] = slice_str("00000000-0000-0000-0000-000000000000");
@@ -112,15 +107,36 @@ find_values(struct values *v, const struct member *m)
 	v->text[SECURE_PORT] = print_number(v->numbers[4], m->tcp.secure_port);
 	v->text[PRIORITY] = print_number(v->numbers[5], m->priority);
 	v->text[ZERO] = slice_str("0");
+	v->text[TLS_PORT] =
+	    v->text[g->has_secure_replication ? TCP_PORT : ZERO];
 }
 
 static void
-print_json_member(struct json_out *o, const struct member *m)
+add_kurrentdb_fields(
+    struct json_out *o, const struct gossip *g, const struct member *m)
+{
+	struct host_port own = host_port_of_member(m), at = own;
+
+	if (g->endpoints != NULL)
+		at = g->endpoints[m - g->members];
+	json_out_string_member(o, "internalHttpEndPointIp", own.host);
+	json_out_int_member(o, "internalHttpEndPointPort", own.port);
+	json_out_string_member(o, "httpEndPointIp", at.host);
+	json_out_int_member(o, "httpEndPointPort", at.port);
+	json_out_bool_member(
+	    o, "isReadOnlyReplica", m->state == MEMBER_READ_ONLY);
+	json_out_string_member(
+	    o, "esVersion", slice_str(node_info_version(g->names)));
+}
+
+static void
+print_json_member(
+    struct json_out *o, const struct gossip *g, const struct member *m)
 {
 	struct values v;
 	size_t i;
 
-	find_values(&v, m);
+	find_values(&v, g, m);
 	json_out_open_item(o, '{');
 	for (i = 0; i < FIELDS; i++) {
 		json_out_name(o, fields[i].name);
@@ -129,6 +145,7 @@ print_json_member(struct json_out *o, const struct member *m)
 		else
 			buf_add_slice(o->buf, v.text[fields[i].value]);
 	}
+	add_kurrentdb_fields(o, g, m);
 	json_out_close(o, '}');
 }
 
@@ -141,7 +158,7 @@ print_json(struct buf *b, const struct gossip *g, struct host_port self)
 	json_out_open(&o, '{');
 	json_out_open_member(&o, "members", '[');
 	for (i = 0; i < g->n; i++)
-		print_json_member(&o, &g->members[i]);
+		print_json_member(&o, g, &g->members[i]);
 	json_out_close(&o, ']');
 	json_out_string_member(&o, "serverIp", self.host);
 	json_out_int_member(&o, "serverPort", self.port);
@@ -149,12 +166,12 @@ print_json(struct buf *b, const struct gossip *g, struct host_port self)
 }
 
 static void
-print_xml_member(struct buf *b, const struct member *m)
+print_xml_member(struct buf *b, const struct gossip *g, const struct member *m)
 {
 	struct values v;
 	size_t i;
 
-	find_values(&v, m);
+	find_values(&v, g, m);
 	buf_add_str(b, "<MemberInfoDto>");
 	for (i = 0; i < FIELDS; i++)
 		xml_out_member(b, fields[i].name, v.text[fields[i].value]);
@@ -168,7 +185,7 @@ print_xml(struct buf *b, const struct gossip *g, struct host_port self)
 
 	buf_add_str(b, XML_OUT_DECLARATION "<ClusterInfoDto><Members>");
 	for (i = 0; i < g->n; i++)
-		print_xml_member(b, &g->members[i]);
+		print_xml_member(b, g, &g->members[i]);
 	buf_add_str(b, "</Members>");
 	xml_out_element(b, "ServerIp", self.host);
 	buf_printf(b, "<ServerPort>%" PRId64 "</ServerPort></ClusterInfoDto>",
@@ -194,12 +211,12 @@ print_text_field(struct buf *b, const struct field *f, const struct values *v,
 }
 
 static void
-print_text_member(struct buf *b, const struct member *m)
+print_text_member(struct buf *b, const struct gossip *g, const struct member *m)
 {
 	struct values v;
 	size_t i;
 
-	find_values(&v, m);
+	find_values(&v, g, m);
 	for (i = 0; i < FIELDS; i++) {
 		if (i > 0)
 			buf_add_str(b, ", ");
@@ -218,7 +235,7 @@ print_text(struct buf *b, const struct gossip *g, struct host_port self)
 	for (i = 0; i < g->n; i++) {
 		if (i > 0)
 			buf_add_char(b, ',');
-		print_text_member(b, &g->members[i]);
+		print_text_member(b, g, &g->members[i]);
 	}
 	buf_add_char(b, ']');
 }
@@ -254,13 +271,26 @@ put_master_first(struct member *members, size_t n)
 	members[i] = first;
 }
 
+static bool
+is_encrypted(const struct conf_cluster *c)
+{
+	return c != NULL && (c->use_tls || c->certificate_file != NULL ||
+				c->secret_file != NULL);
+}
+
 static void
 serve_gossip(struct request *r)
 {
 	const struct conf *conf = r->server->conf;
 	struct member members[MEMBERS_MOST];
-	struct gossip g = {.members = members, .url = slice_str(conf->url)};
+	struct host_port endpoints[MEMBERS_MOST];
+	struct gossip g = {.members = members,
+	    .url = slice_str(conf->url),
+	    .names = conf->state_names,
+	    .has_secure_replication = is_encrypted(conf->cluster),
+	    .endpoints = endpoints};
 	enum err e = members_find(r, members, &g.n);
+	size_t i;
 
 	if (e != ERR_OK) {
 		fail_with(r, e);
@@ -268,6 +298,10 @@ serve_gossip(struct request *r)
 	}
 	if (slice_is(request_query(r, "format"), "json"))
 		put_master_first(members, g.n);
+	for (i = 0; i < g.n; i++)
+		endpoints[i] = members[i].url.n > 0
+				   ? members_endpoint(r, members[i].url)
+				   : host_port_of_member(&members[i]);
 	caching_never(r);
 	gossip_print(&r->reply.body, &g, r->http->wanted.type);
 }

@@ -7,6 +7,8 @@
  */
 #include "config.h"
 
+#include <ctype.h>
+
 #include "fcgi/http/caching.h"
 #include "fcgi/http/json_out.h"
 #include "fcgi/http/media.h"
@@ -15,15 +17,13 @@
 #include "fcgi/server/request.h"
 #include "fcgi/server/server.h"
 #include "fcgi/service/members.h"
+#include "fcgi/service/node_info.h"
+#include "fcgi/service/operations.h"
 #include "fcgi/service/projector.h"
 #include "store/base/address.h"
 #include "store/base/conf.h"
+#include "store/base/conf_tls.h"
 #include "store/base/identity.h"
-#include "store/node/role.h"
-#include "store/node/store.h"
-
-/* The release of the reference whose protocol this is. */
-#define PROTOCOL_VERSION "4.1.1.0"
 
 #define PING_TEXT "Ping request successfully handled"
 #define PING_ID   177 /* a counter of the reference */
@@ -48,49 +48,75 @@ ping(struct request *r)
 	json_out_close(&o, '}');
 }
 
-/* In the words of the reference. */
-static const char *
-state_of(struct store *st)
+/* Event Store 4 has no read-only replicas. */
+static void
+add_state(struct json_out *o, const struct server *s)
 {
-	struct role_view v = {.kind = ROLE_NONE};
+	enum conf_state_names names = s->conf->state_names;
+	enum member_state state = node_info_state(s);
+	const char *p;
 
-	if (store_is_open(st))
-		role_look(store_role(st), &v);
-	switch (v.kind) {
-	case ROLE_MASTER:
-		return "master";
-	case ROLE_REPLICA:
-		return "slave";
-	case ROLE_NONE:
-		break;
-	}
-	return "unknown";
+	if (state == MEMBER_READ_ONLY && names == CONF_STATES_MASTER)
+		state = MEMBER_REPLICA;
+	json_out_name(o, "state");
+	buf_add_char(o->buf, '"');
+	for (p = node_info_state_name(state, names); *p != '\0'; p++)
+		buf_add_char(o->buf, (char)tolower((unsigned char)*p));
+	buf_add_char(o->buf, '"');
+}
+
+/* The built-in projections and AtomPub cannot be turned off. */
+static void
+add_kurrentdb_members(struct json_out *o, const struct conf *c)
+{
+	bool has_accounts = c->sign_in != CONF_SIGN_IN_OFF;
+
+	json_out_string_member(
+	    o, "dbVersion", slice_str(NODE_KURRENTDB_VERSION));
+	json_out_open_member(o, "features", '{');
+	json_out_bool_member(o, "projections", true);
+	json_out_bool_member(o, "userManagement", has_accounts);
+	json_out_bool_member(o, "atomPub", true);
+	json_out_close(o, '}');
+	json_out_open_member(o, "authentication", '{');
+	json_out_string_member(
+	    o, "type", slice_str(has_accounts ? "internal" : "insecure"));
+	json_out_open_member(o, "properties", '[');
+	json_out_close(o, ']');
+	json_out_close(o, '}');
 }
 
 static void
+add_own_members(struct json_out *o, const struct conf_cluster *cluster)
+{
+	json_out_string_member(o, "rillVersion", slice_str(PACKAGE_VERSION));
+	if (cluster != NULL)
+		json_out_string_member(o, "replication",
+		    slice_str(cluster->nodes[cluster->self].listen));
+}
+
+/*
+ * It is JSON whatever type was asked for, as in the reference.  Its clients
+ * that ask for text may compare all of it, so they get no newer members.
+ */
+static void
 info(struct request *r)
 {
-	const struct conf_cluster *cluster = r->server->conf->cluster;
-	bool projects = projector_is_there(r->server->conf->data);
+	const struct conf *c = r->server->conf;
 	struct json_out o = {.buf = &r->reply.body};
 
-	/*
-	 * It is JSON whatever type was asked for, as in the reference: clients
-	 * that ask for text may compare all of it.
-	 */
 	json_out_open(&o, '{');
-	json_out_string_member(&o, "esVersion", slice_str(PROTOCOL_VERSION));
 	json_out_string_member(
-	    &o, "state", slice_str(state_of(r->server->store)));
+	    &o, "esVersion", slice_str(node_info_version(c->state_names)));
+	add_state(&o, r->server);
 	/* The reference's own projections write what are indexes here. */
-	json_out_string_member(
-	    &o, "projectionsMode", slice_str(projects ? "All" : "System"));
-	if (r->http->wanted.type == MEDIA_JSON)
-		json_out_string_member(
-		    &o, "rillVersion", slice_str(PACKAGE_VERSION));
-	if (r->http->wanted.type == MEDIA_JSON && cluster != NULL)
-		json_out_string_member(&o, "replication",
-		    slice_str(cluster->nodes[cluster->self].listen));
+	json_out_string_member(&o, "projectionsMode",
+	    slice_str(projector_is_there(c->data) ? "All" : "System"));
+	if (r->http->wanted.type == MEDIA_JSON ||
+	    c->state_names == CONF_STATES_LEADER) {
+		add_own_members(&o, c->cluster);
+		add_kurrentdb_members(&o, c);
+	}
 	json_out_close(&o, '}');
 }
 
@@ -98,8 +124,24 @@ static const char *const durabilities[] = {"disk", "os", NULL};
 static const char *const sign_ins[] = {"optional", "required", "off", NULL};
 static const char *const rule_sets[] = {"rill", "kurrentdb", NULL};
 static const char *const readers[] = {"all", "ops", NULL};
+static const char *const anonymous[] = {
+    "none", "streams", "endpoints", "both", NULL};
+static const char *const state_names[] = {"master", "leader", NULL};
+static const char *const dashboards[] = {
+    "kurrentdb", "eventstore", "both", "off", NULL};
 
-enum kind { TEXT, NUMBER, BYTES, FLAG, ADDRESSES, HOSTS, NODES, WORD, READERS };
+enum kind {
+	TEXT,
+	NUMBER,
+	BYTES,
+	FLAG,
+	ADDRESSES,
+	HOSTS,
+	NODES,
+	WORD,
+	READERS,
+	TLS
+};
 
 /*
  * What rill.json says, for /info/options, in the order in which it is told.
@@ -108,7 +150,7 @@ enum kind { TEXT, NUMBER, BYTES, FLAG, ADDRESSES, HOSTS, NODES, WORD, READERS };
 static const struct option {
 	const char *name, *group, *text;
 	enum kind kind;
-	size_t at; /* in struct conf, unless it is HOSTS, NODES or READERS */
+	size_t at; /* in struct conf, but for HOSTS, NODES, READERS and TLS */
 	const char *const *choices;
 } options[] = {
 #define OPTION(name, kind, group, text)                                     \
@@ -153,6 +195,14 @@ static const struct option {
 	"Whether replicas send gRPC clients to the master as KurrentDB does."),
     OPTION(strict_schemas, FLAG, "http",
 	"Whether records must follow KurrentDB's rules for schemas."),
+    OPTION(strict_url, FLAG, "http",
+	"Whether gossip names each node's url, however the client came."),
+    {"state_names", "http", "What /info and /gossip call the roles of nodes.",
+	WORD, offsetof(struct conf, state_names), state_names},
+    {"dashboard_metrics", "http",
+	"The prefix of the metrics for Kurrent's dashboards.", WORD,
+	offsetof(struct conf, dashboard_metrics), dashboards},
+    OPTION(tls, TLS, "http", "The node's certificate file; empty: no TLS."),
     OPTION(tcp_port, NUMBER, "tcp", "TCP port advertised to clients; 0: none."),
     OPTION(secure_tcp_port, NUMBER, "tcp",
 	"TCP port with TLS advertised to clients; 0: none."),
@@ -164,6 +214,9 @@ static const struct option {
 	"Addresses whose X-Forwarded-For header is trusted."),
     {"sign_in", "access", "Whether callers must sign in.", WORD,
 	offsetof(struct conf, sign_in), sign_ins},
+    {"anonymous_access", "access",
+	"What needs no account although sign-in is required.", WORD,
+	offsetof(struct conf, anonymous_access), anonymous},
     {"permissions", "access",
 	"Whose rules apply to $all, and to anonymous use of groups and "
 	"projections.",
@@ -245,6 +298,9 @@ add_value(struct buf *b, const struct option *o, const struct request *r)
 	case WORD:
 		buf_add_str(b, o->choices[*(const unsigned *)p]);
 		break;
+	case TLS:
+		buf_add_str(b, c->tls == NULL ? "" : c->tls->certificate_file);
+		break;
 	case READERS:
 		buf_add_str(b, readers[!c->stats_public]);
 		break;
@@ -276,6 +332,16 @@ print_option(
 	json_out_close(out, '}');
 }
 
+static bool
+may_read_options(struct request *r)
+{
+	if (r->server->conf->permissions == CONF_PERMISSIONS_KURRENTDB)
+		return operations_check_right(r);
+	return identity_is_admin(r->who) ||
+	       fail_because(
+		   r, ERR_DENIED, "Only members of $admins can read this.");
+}
+
 /*
  * In the reference's form, with possibleValues where there are few.  It is JSON
  * whatever type was asked for, as above.
@@ -286,11 +352,8 @@ show_options(struct request *r)
 	struct json_out out = {.buf = &r->reply.body};
 	size_t i;
 
-	if (!identity_is_admin(r->who)) {
-		fail_because(
-		    r, ERR_DENIED, "Only members of $admins can read this.");
+	if (!may_read_options(r))
 		return;
-	}
 	caching_never(r);
 	json_out_open(&out, '[');
 	for (i = 0; i < sizeof(options) / sizeof(options[0]); i++)

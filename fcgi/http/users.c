@@ -217,6 +217,34 @@ show_account(struct request *r)
 	account_free(&a);
 }
 
+/* Who the caller is, even without an account: the groups are its other roles.
+ */
+static void
+show_login(struct request *r)
+{
+	struct document d;
+	struct slice group;
+	size_t i;
+
+	if (!identity_is_signed_in(r->who)) {
+		fail_because(r, ERR_DENIED, "Send a login and a password.");
+		return;
+	}
+	d = begin_document(r);
+	json_out_open_member(&d.out, "data", '{');
+	json_out_string_member(&d.out, "loginName", identity_login(r->who));
+	json_out_string_member(&d.out, "fullName", identity_login(r->who));
+	json_out_open_member(&d.out, "groups", '[');
+	for (i = 1; identity_role(r->who, i, &group); i++) {
+		json_out_item(&d.out);
+		json_out_string(&d.out, group);
+	}
+	json_out_close(&d.out, ']');
+	json_out_bool_member(&d.out, "disabled", false);
+	json_out_close(&d.out, '}');
+	end_document(&d, &current, "Success");
+}
+
 /*
  * The login in the path.  /users/$current is a resource of its own, which has
  * no argument.
@@ -407,5 +435,6 @@ const struct resource http_users_routes[] = {
     {"/users/*/command/change-password", "POST, OPTIONS",
 	{POST(&media_jx, &media_jx, run_command)}},
     {"/admin/default-password", "GET, OPTIONS", {GET(NULL, look_for_default)}},
+    {"/admin/login", "GET, OPTIONS", {GET(&media_json, show_login)}},
     {.path = NULL},
 };

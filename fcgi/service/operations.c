@@ -13,6 +13,7 @@
 #include "store/node/control.h"
 #include "store/node/role.h"
 #include "store/node/store.h"
+#include "store/upkeep/scavenge.h"
 
 /* The agent needs up to 15 s for a command that involves other nodes. */
 #define CLUSTER_PATIENCE_MS 20000
@@ -80,6 +81,39 @@ operations_stop_scavenge(
 	if (e == ERR_INVALID)
 		return fail_with(r, ERR_NO_SCAVENGE);
 	return e == ERR_OK || operations_refuse(r, call.why);
+}
+
+static const char *
+result_of(const json_t *pass)
+{
+	const char *error = json_string_value(json_object_get(pass, "error"));
+
+	if (!json_is_object(pass))
+		return "Unknown";
+	if (error == NULL)
+		return "Success";
+	return strcmp(error, SCAVENGE_STOPPED_TEXT) == 0 ? "Stopped"
+							 : "Errored";
+}
+
+enum err
+operations_latest_scavenge(
+    const struct request *r, int patience_ms, struct operations_latest *latest)
+{
+	struct control_call call = {.patience_ms = patience_ms};
+	enum err e =
+	    members_ask(r, &call, json_pack("{s:s}", "command", "scavenging"));
+	const json_t *pass = json_object_get(call.result, "running");
+	const char *id;
+
+	latest->is_running = json_is_object(pass);
+	if (!latest->is_running)
+		pass = json_object_get(call.result, "last");
+	latest->result = latest->is_running ? "InProgress" : result_of(pass);
+	id = json_string_value(json_object_get(pass, "id"));
+	snprintf(latest->id, sizeof(latest->id), "%s", id == NULL ? "" : id);
+	json_decref(call.result);
+	return e;
 }
 
 /* The request is freed. */

@@ -10,6 +10,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "store/base/err.h"
 #include "store/base/guid.h"
 #include "store/base/slice.h"
 
@@ -40,6 +41,17 @@ bool operations_scavenge(struct request *, struct operations_pass *pass);
  */
 bool operations_stop_scavenge(
     struct request *, struct slice id, struct operations_pass *);
+
+/* The pass that is running, or else the last since the agent started. */
+struct operations_latest {
+	char id[GUID_TEXT_LEN + 1]; /* "": there is none */
+	bool is_running;
+	const char *result; /* KurrentDB's word; static */
+};
+
+/* Checks no right, and does not fail the request.  Returns as control_ask(). */
+enum err operations_latest_scavenge(
+    const struct request *, int patience_ms, struct operations_latest *);
 
 /* Stop the agent, and with it all that rill(1) has started. */
 bool operations_shut_down(struct request *);

@@ -29,13 +29,16 @@
 #define PATIENCE_MS  30000 /* for a node that fails while we wait for it */
 #define TICKS_PER_MS (CLOCK_TICKS_PER_S / 1000)
 
-/* From Event Store's word for it; NULL: it has none at the moment. */
+/* From a state in /info or /gossip; NULL: it has none at the moment. */
 static const char *
 role_of(const char *state)
 {
-	if (strcasecmp(state, "master") == 0)
+	if (strcasecmp(state, "master") == 0 ||
+	    strcasecmp(state, "leader") == 0)
 		return "master";
-	if (strcasecmp(state, "slave") == 0 || strcmp(state, READ_ONLY) == 0)
+	if (strcasecmp(state, "slave") == 0 ||
+	    strcasecmp(state, "follower") == 0 ||
+	    strcasecmp(state, READ_ONLY) == 0)
 		return "replica";
 	return NULL;
 }

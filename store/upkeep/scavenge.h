@@ -61,4 +61,7 @@ enum err scavenge_run(struct env *, struct scavenge *);
 /* Only the second phase of a pass, which changes no row.  The same errors. */
 enum err scavenge_compact(struct env *, struct scavenge *);
 
+/* The "error" that the agent reports for a pass that a client has stopped. */
+#define SCAVENGE_STOPPED_TEXT "stopped on request"
+
 #endif

@@ -23,7 +23,7 @@ from wallclock import WallClock
 HTTP_PORT, TCP_PORT, AGENT_PORT = 2113, 1113, 7001
 HTTPS_PORT = 2443  # beside HTTP_PORT, if rill.json has a tls section
 LAST_BYTES, LAST_LINES = 100_000, 40
-ROLES = {"master": "master", "slave": "replica"}
+ROLES = {"master": "master", "slave": "replica", "leader": "master", "follower": "replica"}
 # For tests of something else than who is master, who then stays it, even if the
 # machine stands still for a second.
 CALM = {"heartbeat_ms": 500}

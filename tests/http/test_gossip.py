@@ -13,6 +13,8 @@ FIELDS = """instanceId timeStamp state isAlive internalTcpIp internalTcpPort
     internalHttpIp internalHttpPort externalHttpIp externalHttpPort
     lastCommitPosition writerCheckpoint chaserCheckpoint epochPosition
     epochNumber epochId nodePriority""".split()
+NEWER_FIELDS = """internalHttpEndPointIp internalHttpEndPointPort httpEndPointIp httpEndPointPort
+    isReadOnlyReplica esVersion""".split()
 
 
 def names_of_xml():
@@ -30,7 +32,7 @@ def test_json_has_one_member_the_node_itself(node):
     assert list(told) == ["members", "serverIp", "serverPort"]
     assert (told["serverIp"], told["serverPort"]) == ("127.0.0.1", node.port)
     (member,) = told["members"]
-    assert list(member) == FIELDS
+    assert list(member) == FIELDS + NEWER_FIELDS
     assert member["state"] == "Master" and member["isAlive"] is True
     assert member["externalHttpIp"] == "127.0.0.1"
     assert member["externalHttpPort"] == node.port

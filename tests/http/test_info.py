@@ -68,7 +68,8 @@ def test_they_are_read_only(node, where):
 def test_what_is_said_of_the_node_as_text_is_what_the_reference_said(node):
     """Members of our own stand in JSON alone, where nobody minds them."""
     said = get(node, "/info", "application/json").json()
-    assert said.pop("rillVersion")
+    for newer in ("rillVersion", "dbVersion", "features", "authentication"):
+        assert said.pop(newer)
     for accept in ("text/plain", "text/xml"):
         answer = get(node, "/info", accept)
         assert answer.headers["content-type"].startswith(accept)

@@ -15,8 +15,9 @@ OPERATIONS = [(path, method) for path, item in DOCUMENT["paths"].items()
               for method in item]
 NAME = re.compile(r"\{(\w+)\}")
 
-# The reference has these methods, for an account that cannot be.
-NEVER_THERE = {("/users/$current", "put"), ("/users/$current", "delete")}
+# The reference has these methods, for an account that cannot be; and no scavenge runs.
+NEVER_THERE = {("/users/$current", "put"), ("/users/$current", "delete"),
+               ("/admin/scavenge/current", "delete"), ("/admin/scavenge/{guid}", "delete")}
 
 
 def resolve(thing):
@@ -193,7 +194,7 @@ def fill_in(node, path):
 def test_the_methods_are_those_that_a_node_has(node, path):
     for method in METHODS:
         answer = node.request(method.upper(), fill_in(node, path),
-                              headers=ADMIN)
+                              headers={} if path == "/admin/shutdown" else ADMIN)
         if method in DOCUMENT["paths"][path]:
             assert (answer.status not in (404, 405)
                     or (path, method) in NEVER_THERE), (method, answer.body)
@@ -218,7 +219,7 @@ def test_the_types_are_those_that_a_node_gives(node, path):
             assert answer.headers["content-type"].startswith(name)
 
 
-@pytest.mark.parametrize("path", DOCUMENT["paths"])
+@pytest.mark.parametrize("path", [p for p in DOCUMENT["paths"] if p != "/admin/shutdown"])
 def test_refusals_are_among_the_answers(node, path):
     where = fill_in(node, path)
     for method, operation in DOCUMENT["paths"][path].items():

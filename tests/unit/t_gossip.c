@@ -21,7 +21,8 @@ static const struct member members[] = {
 	{{"fd00::2", 7}, 0, 0}, MEMBER_REPLICA, false, SEEN, -1, 0},
 };
 
-static const struct gossip cluster = {members, 2, {"https://[fd00::2]/es", 20}};
+static const struct gossip cluster = {
+    .members = members, .n = 2, .url = {"https://[fd00::2]/es", 20}};
 
 static struct buf printed;
 
@@ -70,8 +71,7 @@ json_is_the_references(void **state)
 	    "      \"epochPosition\": 0,\n"
 	    "      \"epochNumber\": 0,\n"
 	    "      \"epochId\": \"00000000-0000-0000-0000-000000000000\",\n"
-	    "      \"nodePriority\": 0\n"
-	    "    },\n";
+	    "      \"nodePriority\": 0,\n";
 	const char *text = print(&cluster, MEDIA_JSON);
 
 	(void)state;
@@ -139,7 +139,8 @@ a_lone_node_is_one_member(void **state)
 	static const struct member alone = {{"", 0},
 	    {"http://127.0.0.1:2113", 21}, {{"127.0.0.1", 9}, 1113, 0},
 	    MEMBER_MASTER, true, SEEN, 7, 0};
-	static const struct gossip g = {&alone, 1, {"http://127.0.0.1", 16}};
+	static const struct gossip g = {
+	    .members = &alone, .n = 1, .url = {"http://127.0.0.1", 16}};
 	const char *text = print(&g, MEDIA_JSON);
 
 	(void)state;
@@ -151,7 +152,8 @@ a_lone_node_is_one_member(void **state)
 static const char *
 print_member(const struct member *m)
 {
-	return print(&(struct gossip){m, 1, cluster.url}, MEDIA_JSON);
+	return print(&(struct gossip){.members = m, .n = 1, .url = cluster.url},
+	    MEDIA_JSON);
 }
 
 static void
@@ -163,6 +165,19 @@ a_member_that_does_not_vote_is_a_read_only_replica(void **state)
 	m.state = MEMBER_READ_ONLY;
 	assert_non_null(
 	    strstr(print_member(&m), "\"state\": \"ReadOnlyReplica\""));
+	assert_non_null(
+	    strstr(print_member(&m), "\"isReadOnlyReplica\": true"));
+}
+
+static void
+encrypted_replication_has_a_secure_port(void **state)
+{
+	struct gossip g = cluster;
+
+	(void)state;
+	g.has_secure_replication = true;
+	assert_non_null(
+	    strstr(print(&g, MEDIA_JSON), "\"internalSecureTcpPort\": 7001"));
 }
 
 static void
@@ -210,6 +225,7 @@ main(void)
 		a_member_that_does_not_vote_is_a_read_only_replica),
 	    cmocka_unit_test(a_port_ends_with_its_url),
 	    cmocka_unit_test(a_member_has_its_priority),
+	    cmocka_unit_test(encrypted_replication_has_a_secure_port),
 	    cmocka_unit_test(a_member_without_a_url_has_its_host_and_no_port),
 	};
 

@@ -15,8 +15,19 @@ export class ApiError extends Error {
   }
 }
 
+const EVERYONE = { login: "$insecure", name: "", groups: ["$admins"] };
+let insecure = false;
+
+/** Whether sign-in is off, which gives everyone all rights. */
+export const isInsecure = () => insecure;
+
+export async function detectInsecure() {
+  const info = await json("/info").catch(() => null);
+  insecure = info?.authentication?.type === "insecure";
+}
+
 export function user() {
-  return session.current()?.user ?? null;
+  return insecure ? EVERYONE : session.current()?.user ?? null;
 }
 
 export function isIn(group) {

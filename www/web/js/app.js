@@ -2,7 +2,7 @@
 // signal that ends its requests when somebody goes elsewhere.
 
 import { address, place } from "./address.js";
-import { ApiError, BASE, isIn, user } from "./api.js";
+import { ApiError, BASE, detectInsecure, isIn, isInsecure, user } from "./api.js";
 import { fill, h } from "./dom.js";
 import { appendView } from "./append.js";
 import { categoriesView } from "./categories.js";
@@ -71,6 +71,10 @@ function lost({ main: where }) {
 
 function sayWho() {
   const who = document.getElementById("who");
+  if (isInsecure()) {
+    fill(who, h("span", { class: "tag warn", title: "Sign-in is off: everyone who can reach this node has all rights." }, "Insecure"));
+    return;
+  }
   if (user() === null) {
     fill(who, h("a", { href: "#/sign-in", class: "button" }, "Sign in"));
     return;
@@ -113,7 +117,7 @@ async function show() {
   for (const link of document.querySelectorAll("[data-nav]")) {
     if (link.dataset.nav === name) link.setAttribute("aria-current", "page");
     else link.removeAttribute("aria-current");
-    if (link.dataset.nav === "users") link.hidden = !isIn("$admins");
+    if (link.dataset.nav === "users") link.hidden = isInsecure() || !isIn("$admins");
   }
   sayWho();
   document.title = "Rill";
@@ -166,5 +170,5 @@ document.addEventListener("keydown", (event) => {
 });
 
 window.addEventListener("hashchange", navigate);
-await share(BASE, () => (hasUnsaved() ? sayWho() : show()));
+await Promise.all([detectInsecure(), share(BASE, () => (hasUnsaved() ? sayWho() : show()))]);
 show();

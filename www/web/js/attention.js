@@ -1,6 +1,7 @@
 // What somebody has to see to, and how.
 
-import { isIn, json, streamPath, feed } from "./api.js";
+import { address } from "./address.js";
+import { isIn, isInsecure, json, streamPath, feed } from "./api.js";
 import { h } from "./dom.js";
 import { addressOf } from "./members.js";
 import { metrics } from "./metrics.js";
@@ -10,6 +11,7 @@ const DAY_MS = 86400000;
 const WEEK_MS = 7 * DAY_MS;
 const LEAST_FREE_BYTES = 2 ** 30;
 const LEAST_FREE_PART = 0.1;
+const MOST_NAMED = 3; // faulted projections
 
 /**
  * @typedef {object} Concern
@@ -20,7 +22,7 @@ const LEAST_FREE_PART = 0.1;
 
 /** Whoever can reach the node knows the password that every new store has. @returns {Promise<Concern[]>} */
 async function password() {
-  if (!isIn("$admins") || !(await json("/admin/default-password")).isInUse) return [];
+  if (isInsecure() || !isIn("$admins") || !(await json("/admin/default-password")).isInUse) return [];
   return [{ isUrgent: true, what: "The admin account still has the default password.", todo: [h("a", { href: "#/users/edit/admin" }, "Change it")] }];
 }
 
@@ -58,9 +60,21 @@ async function members() {
     todo: ["Check ", h("code", null, "rillctl status"), " and ", h("code", null, "journalctl -u rill-agent"), " on that machine"] }));
 }
 
+/** @returns {Promise<Concern[]>} */
+async function projections() {
+  /** @type {{ projections: { name: string, status: string }[] }} */
+  const list = await json("/projections/all-non-transient");
+  const faulted = list.projections.filter((p) => p.status.startsWith("Faulted"));
+  if (faulted.length > MOST_NAMED) {
+    return [{ isUrgent: true, what: `${faulted.length} projections are faulted.`, todo: [h("a", { href: "#/projections" }, "See which")] }];
+  }
+  return faulted.map(({ name }) => ({ isUrgent: true, what: `Projection ${name} is faulted.`,
+    todo: [h("a", { href: address(["projection", name]) }, "See the error"), ", fix it, and start the projection again"] }));
+}
+
 /** The urgent ones first.  What cannot be looked at is left out. @returns {Promise<Concern[]>} */
 export async function concerns() {
-  const found = await Promise.allSettled([password(), members(), disk(), backup()]);
+  const found = await Promise.allSettled([password(), members(), disk(), projections(), backup()]);
   return found.flatMap((each) => (each.status === "fulfilled" ? each.value : [])).sort((a, b) => Number(b.isUrgent) - Number(a.isUrgent));
 }
 

@@ -11,8 +11,10 @@ const MOST_POINTS = 150;
  * @typedef {{ members: Member[], serverIp: string, serverPort: number }} Gossip
  */
 
-/** Event Store's protocol calls a replica a slave. @param {string} state */
-export const roleOf = (state) => state.toLowerCase().replace("slave", "replica").replace("readonlyreplica", "read-only replica");
+const ROLES = new Map([["leader", "master"], ["slave", "replica"], ["follower", "replica"], ["readonlyreplica", "read-only replica"]]);
+
+/** Rill's word for a state in /info or /gossip. @param {string} state */
+export const roleOf = (state) => ROLES.get(state.toLowerCase()) ?? state.toLowerCase();
 
 /** @param {Member} member */
 export const addressOf = ({ externalHttpIp: host, externalHttpPort: port }) => `${host.includes(":") ? `[${host}]` : host}:${port}`;

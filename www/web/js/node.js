@@ -13,7 +13,7 @@ const EVERY_MS = 2000;
 const CONCERNS_EVERY = 10; // looks
 
 function factList(info, get) {
-  const list = [["Role", roleOf(info.state)], ["Version", info.rillVersion ?? "—"], ["Protocol", `Event Store ${info.esVersion}`], ["Address", location.host]];
+  const list = [["Role", roleOf(info.state)], ["Version", info.rillVersion ?? "—"], ["Protocol", `${info.esVersion === info.dbVersion ? "KurrentDB" : "Event Store"} ${info.esVersion}`], ["Address", location.host]];
   if (get) {
     list.push(["Store", bytes(get("table_bytes"))], ["Log", bytes(get("log_bytes"))],
       ["Free disk space", bytes(get("disk_free_bytes"))],
