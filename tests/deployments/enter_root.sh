@@ -6,7 +6,7 @@
 set -eu
 
 image=$1 layer=$2 root_mode=$4
-hostname "$3"
+echo "$3" >/proc/sys/kernel/hostname # hostname(1) refuses underscores
 shift 4
 
 mount -t tmpfs layer "$layer"

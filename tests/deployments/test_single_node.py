@@ -40,7 +40,8 @@ def test_a_node_is_ready_for_every_usual_wait_once_it_logs_that_it_leads(compose
 def test_a_client_that_waits_only_for_the_open_port_is_served(compose):
     deployment = compose("insecure")
     db = deployment.start(*deployment.services)
-    done = db.execute("bash", "-c", """until : </dev/tcp/db/2113; do sleep 0.01; done 2>&-
+    done = db.execute("bash", "-c", """
+        until : </dev/tcp/db/2113; do sleep 0.01; done 2>/dev/null
         curl -sS --fail 'http://db:2113/streams/$all' -H 'Accept: application/json'""")
     assert done.returncode == 0, done.stderr
 
