@@ -93,9 +93,10 @@ static void
 trim_lines(struct buf *b)
 {
 	struct slice rest = buf_slice(b), line;
+	char end = slice_find(rest, '\n') < rest.n ? '\n' : '\r';
 
 	for (b->n = 0; rest.n > 0; b->p[b->n++] = '\n') {
-		line = slice_trim(without_bom(slice_take(&rest, '\n')));
+		line = slice_trim(without_bom(slice_take(&rest, end)));
 		memmove(b->p + b->n, line.p, line.n);
 		b->n += line.n;
 	}

@@ -42,6 +42,7 @@ def files(tmp_path_factory, authority):
             "other.crt": other, "other.key": other_key, "cut.crt": own + issuer[:200],
             "windows.pem": (BOM + own + BOM + issuer + BOM + key).replace(b"\n", b"\r\n"),
             "indented.pem": (own + issuer + key).replace(b"\n", b"\n  "),
+            "cr.pem": (own + issuer + key).replace(b"\n", b"\r"),
             "wide.crt": own.decode().encode("utf-16"), "empty": b"",
             "password": BOM + "sésame\r\n".encode(), "wrong": b"barley"}.items():
         (folder / name).write_bytes(content)
@@ -67,7 +68,7 @@ def refusal(worker, authority):
     "chain.crt node.key", "all.pem", "windows.pem", "indented.pem", "chain.crt pkcs1.key",
     "chain.crt pkcs1-secret.key password", "chain.crt secret.key password", "chain.crt der.key",
     "chain.crt der-secret.key password", "other.der other.key", "open.p12", "open.p12 - password",
-    "secret.p12 - password", "legacy.p12 - password"])
+    "secret.p12 - password", "legacy.p12 - password", "cr.pem"])
 def test_a_format_is_read(make_secure, files, names):
     assert make_secure(tls=files(*names.split())).common_name() == "node"
 
