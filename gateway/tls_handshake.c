@@ -69,7 +69,7 @@ log_client(const struct handshake *h, const char *what, const char *cause)
 
 /* Closing with unread input would reset the connection, and lose the reason. */
 static void
-refuse(struct handshake *h, const char *cause)
+fail_handshake(struct handshake *h, const char *cause)
 {
 	h->gateway->metrics.tls.failed++;
 	log_client(h, "handshake failed", cause);
@@ -120,7 +120,8 @@ refuse_plain(struct handshake *h, struct slice said)
 	if (!buf_failed(&b))
 		uv_try_write(h->stream, &all, 1);
 	buf_fini(&b);
-	refuse(h, "this port requires TLS, and the client does not use it");
+	fail_handshake(
+	    h, "this port requires TLS, and the client does not use it");
 }
 
 static enum tls_offer
@@ -143,7 +144,7 @@ begin_tls(struct handshake *h, struct slice first)
 	h->ends.rule = PROXY_NEVER;
 	h->ssl = tls_context_accept(h->gateway->tls, offer_of(h));
 	if (h->ssl == NULL)
-		refuse(h, "out of memory");
+		fail_handshake(h, "out of memory");
 	else
 		transport_begin_tls(h->stream, h->ssl, first);
 }
@@ -157,13 +158,13 @@ take_first_bytes(struct handshake *h, struct slice bytes)
 
 	buf_add_slice(&h->said, bytes);
 	if (buf_failed(&h->said)) {
-		refuse(h, "out of memory");
+		fail_handshake(h, "out of memory");
 		return;
 	}
 	rest = buf_slice(&h->said);
 	found = connection_take_header(&ends, &rest);
 	if (found == PROXY_MALFORMED) {
-		refuse(h, "it sent no valid PROXY header");
+		fail_handshake(h, "it sent no valid PROXY header");
 		return;
 	}
 	if (found == PROXY_PART || rest.n < TELLING_BYTES)
@@ -172,7 +173,7 @@ take_first_bytes(struct handshake *h, struct slice bytes)
 	if (slice_starts(rest, "\x16\x03"))
 		begin_tls(h, rest);
 	else if (slice_starts(rest, "PROX") || slice_starts(rest, "\r\n\r\n"))
-		refuse(
+		fail_handshake(
 		    h, "it sent a PROXY header, but proxy= does not name it");
 	else
 		refuse_plain(h, rest);
@@ -217,13 +218,12 @@ on_read(uv_stream_t *stream, ssize_t n, const uv_buf_t *b)
 
 	if (n < 0 && (n != UV_EPROTO || transport_failure(stream) == NULL)) {
 		if (h->ssl != NULL && !h->is_refused)
-			refuse(h, "the client hung up; it may not trust the "
-				  "node's certificate");
+			fail_handshake(h, "the client hung up");
 		close_handshake(h);
 	} else if (h->is_refused) {
 		return;
 	} else if (n < 0) {
-		refuse(h, transport_failure(stream));
+		fail_handshake(h, transport_failure(stream));
 	} else if (h->ssl == NULL) {
 		take_first_bytes(h, slice(b->base, (size_t)n));
 	} else if (n > 0 || SSL_is_init_finished(h->ssl)) {

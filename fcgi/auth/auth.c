@@ -645,9 +645,10 @@ auth_check(struct request *r)
 	/* A foreign page stays anonymous, even if it knows "changeit". */
 	if (r->server->conf->sign_in == CONF_SIGN_IN_OFF && !program_is(r))
 		return origin_is_foreign(r) || let_anybody(r);
+	if (!request_has(r, HEADER_AUTHORIZATION) && trusted_has_header(r))
+		return trusted_sign_in(r);
 	if (!request_has(r, HEADER_AUTHORIZATION))
-		return trusted_has_header(r) ? trusted_sign_in(r)
-					     : check_certificate(r);
+		return check_certificate(r);
 	if (is_sent_by_another_site(r))
 		return fail_because(r, ERR_INVALID,
 		    "A page on another site sent this request with "

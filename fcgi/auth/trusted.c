@@ -6,12 +6,13 @@
 #include "fcgi/server/header.h"
 #include "fcgi/server/request.h"
 #include "fcgi/server/server.h"
-#include "protocol/relay.h"
 #include "store/base/conf.h"
 #include "store/base/conf_tls.h"
 #include "store/base/identity.h"
 
 #define MAX_GROUPS 256
+
+#define VERIFIED "verified-by-rill-gateway" /* see protocol/relay.h */
 
 bool
 trusted_has_header(const struct request *r)
@@ -66,8 +67,7 @@ trusted_certificate_login(const struct request *r)
 	const struct conf_tls *tls = r->server->conf->tls;
 
 	if (tls == NULL || !tls->client_certificates ||
-	    !slice_is(
-		request_header(r, HEADER_SSL_CIPHER), RELAY_USER_VERIFIED) ||
+	    !slice_is(request_header(r, HEADER_SSL_CIPHER), VERIFIED) ||
 	    origin_is_foreign(r))
 		return slice("", 0);
 	return request_header(r, HEADER_SSL_COMMON_NAME);

@@ -20,7 +20,6 @@ TOLD_OTHERWISE = {
     ("fcgi/grpc/projections.c", "update_projection", "properties"): "print_properties()",
     ("fcgi/service/projection_owner.c", "print_for_older_nodes", "text"): "make_string()",
     ("fcgi/service/projection_owner.c", "projection_asker", "text"): "make_string()",
-    ("gateway/output_buffer.c", "leave_rest", "out"): "write_out()",
     ("store/accounts/account.c", "account_write", "document"): "own_event_write_json()",
     ("store/accounts/users.c", "notify", "document"): "own_event_write_json()",
     ("store/accounts/users.c", "write_first_account", "account"): "print_admin()",

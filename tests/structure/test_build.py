@@ -38,7 +38,8 @@ def test_only_the_agent_needs_the_libraries_of_a_cluster(program):
                              timeout=30, capture_output=True, check=True).stdout
     needed = set(re.findall(r"\(NEEDED\).*\[lib([\w-]+)", dynamic))
     assert "c" in needed
-    assert needed & {"raft", "ssl", "crypto"} == set()
+    assert "raft" not in needed
+    assert program != "fcgi/rill.fcgi" or needed & {"ssl", "crypto"} == set()
 
 
 def test_the_debian_package_has_the_version_of_the_programs():

@@ -24,6 +24,7 @@ CALLED_BY_A_LIBRARY = {
     ("gateway/http2/response.c", "read_out"),
     ("gateway/http2/session.c", "on_data"),
     ("gateway/http2/session.c", "on_header"),
+    ("gateway/tls_context.c", "on_alpn"),
     ("store/bdb/env_copy.c", "on_write"),
     ("store/bdb/env_io.c", "tell_size"),
     ("store/ctl/http.c", "on_progress"),

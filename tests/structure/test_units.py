@@ -63,7 +63,7 @@ APART = {
     "gateway": {
         "http1_proxy": "connections whose protocol is known",
         "proxy_header": "needs no connection, and is fuzzed by itself",
-        "protocol_detection": "connections that nobody knows yet",
+        "tls_handshake": "connections that are not encrypted yet",
     },
     "gateway/http2": {
         "web_ui": "speaks to the web server, not to a worker",
