@@ -11,8 +11,9 @@ import threading
 import pytest
 
 from authority import Authority, openssl
-from node import SOURCE, wait_until
-from rillctl_client import SECONDS, assert_refused, environment, rillctl
+from node import SOURCE, Node, wait_until
+from projections import COUNT
+from rillctl_client import SECONDS, assert_refused, environment, rillctl, said
 
 NODEJS = shutil.which("nodejs") or shutil.which("node")
 NAME = "node.rill.test"  # never looked up: the programs get --url
@@ -155,6 +156,31 @@ def test_rillctl_signs_in_with_a_certificate(server, authority, tmp_path):
     rillctl(server, "streams", "--config", config, "--cert", user.certificate, "--key", user.key)
     assert server.is_trusted()
     assert server.peer["subject"] == ((("commonName", "ann"),),)
+
+
+@pytest.mark.skipif(not NODEJS, reason="nodejs is not installed")
+@pytest.mark.parametrize("sign_in", ["required", "off"])
+def test_a_real_node_runs_a_projection_that_rillctl_creates(authority, tmp_path, sign_in):
+    node = Node(tmp_path / "node", projector=True, sign_in=sign_in,
+                tls=authority.section(issue(authority), client_certificates=True))
+    admin = authority.user("admin")
+    login = ["--cert", admin.certificate, "--key", admin.key] if sign_in == "required" else []
+    (tmp_path / "count.js").write_text("fromStream('s')" + COUNT)
+
+    def run(*words):
+        return rillctl("", *words, *login, "--config", node.data / "run/rill.json", text="{}")
+
+    node.launch()
+    try:
+        wait_until(lambda: "serves https://" in node.output and run("streams").returncode == 0,
+                   SECONDS, "the node and its projector serve")
+        said(run("append", "s"))
+        said(run("projections", "create", "count", tmp_path / "count.js"))
+        wait_until(lambda: json.loads(run("projections", "state", "count").stdout.strip() or "0")
+                   == {"n": 1}, SECONDS, "the event is counted")
+    finally:
+        node.stop()
+        print(node.output)
 
 
 @pytest.mark.parametrize("option, status, why", [
