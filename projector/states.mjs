@@ -26,13 +26,15 @@ const printAppend = (stream, type, members) =>
  * Items for a request that appends to several streams, each behind a comma.  They become bytes piece by piece: as
  * objects, thousands of them would take many times the memory.
  * @param {string} prefix of the streams @param {import("./writer.mjs").Batch} batch
- * @returns {{ pieces: Buffer[], unnamed: string[] }} unnamed: streams that cannot be, so their states are left out
+ * @returns {{ pieces: Buffer[], unnamed: string[], largest: number }} unnamed: streams that cannot be, so their states
+ *   are left out; largest: the characters of the largest state
  */
 export function printStates(prefix, { states, fresh, deleted }) {
   const [isFresh, isDeleted] = [new Set(fresh), new Set(deleted)];
   const pieces = [];
   const unnamed = [];
   let text = "";
+  let largest = 0;
   for (const [partition, ...values] of states) {
     const stream = prefix + partition;
     if (!isName(stream)) {
@@ -40,13 +42,15 @@ export function printStates(prefix, { states, fresh, deleted }) {
       continue;
     }
     const metadata = isDeleted.has(partition) ? ',"metadata":{"deleted":true}' : "";
-    text += printAppend(stream, "$ProjectionState", JSON.stringify(values) + metadata);
+    const data = JSON.stringify(values);
+    largest = Math.max(largest, data.length - "[]".length);
+    text += printAppend(stream, "$ProjectionState", data + metadata);
     if (isFresh.has(partition)) text += printAppend(`$$${stream}`, "$metadata", KEPT_TEXT);
     if (text.length < PIECE) continue;
     pieces.push(Buffer.from(text));
     text = "";
   }
-  return { pieces: [...pieces, Buffer.from(text)], unnamed };
+  return { pieces: [...pieces, Buffer.from(text)], unnamed, largest };
 }
 
 /** @param {string} partition @param {{ data: any, metadata: any } | null} event @returns {StoredState} */

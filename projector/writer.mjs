@@ -67,6 +67,7 @@ export class Writer {
   #version;
   #as;
   #refusals;
+  #stateSize = 0; // characters of the largest state in the last request that had any
   /** @type {Map<string, { last: number, isNew: boolean }>} streams that are written to; isNew: it makes them */
   #known = new Map();
   /** @type {AbortSignal} */
@@ -328,11 +329,12 @@ export class Writer {
     const { name, number, run, tracks } = this.#about;
     const { events, refused } = await this.#printEvents(step);
     const targets = this.#printTargets(events, step);
-    const { pieces: states, unnamed } = printStates(this.stateStream(""), step.outcome);
+    const { pieces: states, unnamed, largest } = printStates(this.stateStream(""), step.outcome);
+    if (largest > 0) this.#stateSize = largest;
     for (const stream of unnamed) refused.set(stream, { count: 1, why: "not a valid name for a partition that has state" });
     const count = [...refused.values()].reduce((sum, one) => sum + one.count, 0);
     const before = (this.#refusals.count ??= /** @type {{ refused?: number }} */ (step.progress).refused ?? 0);
-    const progress = { ...step.progress, refused: before + count || undefined };
+    const progress = { ...step.progress, refused: before + count || undefined, stateSize: this.#stateSize || undefined };
     /** @type {Append[]} */
     const appends = [
       { stream: `$projection-${name}`, expectedVersion: number },

@@ -18,6 +18,9 @@
 #include "store/base/be.h"
 #include "store/base/buf.h"
 
+/* What the paths of the calls below begin with. */
+#define RELAY_SERVICE "/rill.Tcp/"
+
 /* One request, one answer. */
 #define RELAY_ASK "/rill.Tcp/Ask"
 /*

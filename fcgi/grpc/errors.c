@@ -178,6 +178,14 @@ grpc_print_message(struct buf *b, const struct request *r)
 	buf_fail_with(b, &f->sentence);
 }
 
+static enum tally_call
+counted_as(enum grpc_code code)
+{
+	if (code == UNIMPLEMENTED)
+		return TALLY_CALL_UNIMPLEMENTED;
+	return code == DEADLINE_EXCEEDED ? TALLY_CALL_LATE : TALLY_CALL_FAILED;
+}
+
 /* Start the trailers, in place of all messages that have not been sent. */
 static struct buf *
 add_status(struct request *r, enum grpc_code code, const struct buf *message)
@@ -185,6 +193,7 @@ add_status(struct request *r, enum grpc_code code, const struct buf *message)
 	struct buf *b = &r->reply.trailers;
 
 	r->failure.is_reported = true;
+	r->meter.end = counted_as(code);
 	buf_reset(&r->reply.body);
 	buf_reset(b);
 	buf_add_str(b, "grpc-status: ");

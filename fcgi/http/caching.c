@@ -193,6 +193,14 @@ caching_for_stats(struct request *r)
 	    &r->reply, "Vary", is_open ? "Accept" : "Accept, Authorization");
 }
 
+void
+caching_for_metrics(struct request *r)
+{
+	reply_header(&r->reply, "Cache-Control", "max-age=1, %s",
+	    r->who == NULL && caching_may_be_public(r) ? "public" : "private");
+	reply_header(&r->reply, "Vary", "Accept, Authorization");
+}
+
 /* What the response cache keeps beside a response's headers and body. */
 struct cached_response {
 	const char *allow, *content_type;

@@ -52,6 +52,9 @@ void caching_settle(struct request *);
 /* Add Cache-Control and Vary for the node's statistics: one second. */
 void caching_for_stats(struct request *);
 
+/* Likewise for /metrics, whose contents depend on who asks. */
+void caching_for_metrics(struct request *);
+
 /* Answer from the response cache.  False: the handler has to run. */
 bool caching_find_response(struct request *);
 

@@ -1,219 +1,258 @@
 /*
- * metrics - /metrics, in the text format of Prometheus, version 0.0.4.
+ * metrics - /metrics: Rill's own names, and then dashboard_metrics.h.
  */
 #include "config.h"
 
-#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
 
 #include "fcgi/http/caching.h"
+#include "fcgi/http/dashboard_metrics.h"
+#include "fcgi/http/prometheus.h"
 #include "fcgi/http/response.h"
 #include "fcgi/http/routes.h"
 #include "fcgi/server/meter.h"
 #include "fcgi/server/request.h"
+#include "fcgi/service/inventory.h"
 #include "fcgi/service/snapshot.h"
 #include "fcgi/service/statistics.h"
 
-#define PREFIX "rill_"
+#define LABELS_SIZE 64
 
 static void
-print_head(struct buf *b, const char *name, const char *type, const char *help)
+print_counter(
+    struct prometheus *p, const char *name, uint64_t value, const char *help)
 {
-	buf_printf(b,
-	    "# HELP " PREFIX "%s %s\n"
-	    "# TYPE " PREFIX "%s %s\n",
-	    name, help, name, type);
+	prometheus_counter(p, name, help);
+	prometheus_int(p, "", value);
 }
 
 static void
-print_counter(struct buf *b, const char *name, uint64_t value, const char *help)
+print_gauge(
+    struct prometheus *p, const char *name, uint64_t value, const char *help)
 {
-	print_head(b, name, "counter", help);
-	buf_printf(b, PREFIX "%s %" PRIu64 "\n", name, value);
+	prometheus_gauge(p, name, help);
+	prometheus_int(p, "", value);
 }
 
 static void
-print_gauge(struct buf *b, const char *name, int64_t value, const char *help)
+print_requests(struct prometheus *p, const struct tally_sums *sums)
 {
-	print_head(b, name, "gauge", help);
-	buf_printf(b, PREFIX "%s %" PRId64 "\n", name, value);
-}
-
-/* Microseconds as seconds. */
-static void
-print_seconds(struct buf *b, uint64_t us)
-{
-	buf_printf(b, "%" PRIu64 ".%06" PRIu64, us / 1000000, us % 1000000);
-}
-
-static void
-print_requests(struct buf *b, const struct snapshot *s)
-{
+	char labels[LABELS_SIZE];
 	enum tally_method m;
 	int c;
 
-	print_head(b, "requests_total", "counter",
-	    "Requests served, by method and status class.");
-	for (m = 0; m < TALLY_METHODS; m++)
-		for (c = 0; c < TALLY_CLASSES; c++)
-			buf_printf(b,
-			    PREFIX "requests_total{method=\"%s\","
-				   "status=\"%dxx\"} %" PRIu64 "\n",
-			    meter_method_name(m), c + 2,
-			    s->sums.requests[m][c]);
-}
-
-static void
-print_histogram(struct buf *b, const struct snapshot *s, enum tally_timed t)
-{
-	const char *what = t == TALLY_READ ? "read" : "append";
-	const uint64_t *buckets = s->sums.buckets[t];
-	uint64_t n = 0;
-	size_t i;
-
-	for (i = 0; i < TALLY_LIMITS; i++) {
-		n += buckets[i];
-		buf_printf(
-		    b, PREFIX "request_seconds_bucket{what=\"%s\",le=\"", what);
-		print_seconds(b, tally_limits_us[i]);
-		buf_printf(b, "\"} %" PRIu64 "\n", n);
+	prometheus_counter(
+	    p, "requests", "Requests served, by method and status class.");
+	for (m = 0; m < TALLY_METHODS; m++) {
+		for (c = 0; c < TALLY_CLASSES; c++) {
+			snprintf(labels, sizeof(labels),
+			    "method=\"%s\",status=\"%dxx\"",
+			    meter_method_name(m), c + 2);
+			prometheus_int(p, labels, sums->requests[m][c]);
+		}
 	}
-	n += buckets[TALLY_LIMITS];
-	buf_printf(b,
-	    PREFIX "request_seconds_bucket{what=\"%s\",le=\"+Inf\"} %" PRIu64
-		   "\n" PREFIX "request_seconds_count{what=\"%s\"} %" PRIu64
-		   "\n" PREFIX "request_seconds_sum{what=\"%s\"} ",
-	    what, n, what, n, what);
-	print_seconds(b, s->sums.timed_us[t]);
-	buf_add_char(b, '\n');
+	prometheus_histogram(p, "request_seconds",
+	    "Time from a request's arrival at the worker to its response.");
+	prometheus_buckets(p, "what=\"read\"", sums->buckets[TALLY_READ],
+	    sums->timed_us[TALLY_READ]);
+	prometheus_buckets(p, "what=\"append\"", sums->buckets[TALLY_APPEND],
+	    sums->timed_us[TALLY_APPEND]);
 }
 
 static void
-print_counts(struct buf *b, const struct snapshot *s)
+print_counts(struct prometheus *p, const struct snapshot *s)
 {
 	const uint64_t *n = s->sums.counts;
 
-	print_counter(b, "appends_total", n[TALLY_APPENDS],
+	print_counter(p, "appends", n[TALLY_APPENDS],
 	    "Successful append and delete requests.");
-	print_counter(b, "events_written_total", n[TALLY_EVENTS],
+	print_counter(p, "events_written", n[TALLY_EVENTS],
 	    "Events written by this node.");
-	print_counter(b, "event_bytes_total", n[TALLY_EVENT_BYTES],
+	print_counter(p, "event_bytes", n[TALLY_EVENT_BYTES],
 	    "Bytes of events in successful appends.");
-	print_counter(b, "commits_total", n[TALLY_COMMITS],
+	print_counter(p, "commits", n[TALLY_COMMITS],
 	    "Transactions that committed appends.");
-	print_head(b, "commit_seconds_total", "counter",
+	prometheus_counter(p, "commit_seconds",
 	    "Time spent in transactions that committed appends.");
-	buf_add_str(b, PREFIX "commit_seconds_total ");
-	print_seconds(b, n[TALLY_COMMIT_US]);
-	buf_add_char(b, '\n');
-	print_counter(b, "failed_logins_total", n[TALLY_FAILED_LOGINS],
+	prometheus_real(p, "", (double)n[TALLY_COMMIT_US] / 1e6);
+	print_counter(p, "events_read", s->sums.events_read,
+	    "Events read from the store for readers and subscribers.");
+	print_counter(p, "failed_logins", n[TALLY_FAILED_LOGINS],
 	    "Requests whose credentials were rejected.");
-	print_counter(b, "recoveries_total", n[TALLY_RECOVERIES],
+	print_counter(p, "recoveries", n[TALLY_RECOVERIES],
 	    "Recoveries of the store, including the one at each start.");
-	print_counter(b, "repeated_answers_total", n[TALLY_REPEATED],
+	print_counter(p, "repeated_answers", n[TALLY_REPEATED],
 	    "Reads served from the response cache because nothing had been "
 	    "written since.");
 }
 
 static void
-print_state(struct buf *b, const struct snapshot *s)
+print_state(struct prometheus *p, const struct snapshot *s)
 {
+	const struct role_view *role = &s->role;
+	char labels[LABELS_SIZE];
 	enum role_kind kind;
 
-	print_head(b, "role", "gauge",
+	prometheus_gauge(p, "role",
 	    "1 for the node's current role in its cluster, 0 for the others.");
-	for (kind = ROLE_NONE; kind <= ROLE_MASTER; kind++)
-		buf_printf(b, PREFIX "role{role=\"%s\"} %d\n", role_text(kind),
-		    s->role.kind == kind);
-	print_gauge(b, "up", s->is_open, "Whether the store is open.");
-	print_gauge(b, "waiting_requests", s->living.gauges[TALLY_WAITING],
+	for (kind = ROLE_NONE; kind <= ROLE_MASTER; kind++) {
+		snprintf(
+		    labels, sizeof(labels), "role=\"%s\"", role_text(kind));
+		prometheus_int(p, labels, role->kind == kind);
+	}
+	print_gauge(p, "replication_lag_events",
+	    role->master_position > role->position
+		? role->master_position - role->position
+		: 0,
+	    "Events that the master was last known to have and this node "
+	    "lacks.");
+	print_gauge(p, "up", s->is_open, "Whether the store is open.");
+	print_gauge(p, "waiting_requests",
+	    (uint64_t)s->living.gauges[TALLY_WAITING],
 	    "Long polls waiting for events.");
-	print_gauge(b, "queued_appends", s->living.gauges[TALLY_QUEUED],
+	print_gauge(p, "queued_appends",
+	    (uint64_t)s->living.gauges[TALLY_QUEUED],
 	    "Appends waiting for the writer.");
 }
 
 /* What is known of an open store only. */
 static void
-print_store(struct buf *b, const struct snapshot *s)
+print_store(struct prometheus *p, const struct snapshot *s)
 {
 	const struct usage *u = &s->usage;
 
-	print_gauge(b, "next_position", (int64_t)s->end,
-	    "Position of the next event in $all.");
-	print_gauge(b, "table_bytes", (int64_t)u->table_bytes,
-	    "Size of the store's tables.");
-	print_gauge(b, "log_bytes", (int64_t)u->log_bytes,
-	    "Size of the store's log files.");
-	print_gauge(b, "last_checkpoint_timestamp_seconds",
-	    u->library.checkpoint_s, "When the last checkpoint was written.");
-	print_counter(b, "cache_hits_total", u->library.cache_hits,
+	print_gauge(
+	    p, "next_position", s->end, "Position of the next event in $all.");
+	print_gauge(
+	    p, "table_bytes", u->table_bytes, "Size of the store's tables.");
+	print_gauge(
+	    p, "log_bytes", u->log_bytes, "Size of the store's log files.");
+	print_gauge(p, "last_checkpoint_timestamp_seconds",
+	    (uint64_t)u->library.checkpoint_s,
+	    "When the last checkpoint was written.");
+	print_counter(p, "cache_hits", u->library.cache_hits,
 	    "Pages found in the cache since the last recovery.");
-	print_counter(b, "cache_misses_total", u->library.cache_misses,
+	print_counter(p, "cache_misses", u->library.cache_misses,
 	    "Pages not found in the cache since the last recovery.");
 }
 
 static void
-print_groups(struct buf *b, const struct group_sums *s)
+print_groups(struct prometheus *p, const struct inventory_group_sums *s)
 {
-	print_gauge(b, "groups", (int64_t)s->n, "Consumer groups.");
-	print_gauge(b, "group_most_behind", (int64_t)s->most_behind,
+	print_gauge(p, "groups", s->n, "Consumer groups.");
+	print_gauge(p, "group_most_behind", s->most_behind,
 	    "Largest backlog of any consumer group, in messages.");
-	print_gauge(b, "messages_out", (int64_t)s->out,
+	print_gauge(p, "messages_out", s->out,
 	    "Messages in flight: delivered but not yet acknowledged.");
-	print_gauge(b, "messages_to_retry", (int64_t)s->waiting,
-	    "Messages awaiting retry.");
 	print_gauge(
-	    b, "messages_parked", (int64_t)s->parked, "Parked messages.");
-	print_gauge(b, "messages_delivered", (int64_t)s->delivered,
+	    p, "messages_to_retry", s->waiting, "Messages awaiting retry.");
+	print_gauge(p, "messages_parked", s->parked, "Parked messages.");
+	print_gauge(p, "messages_delivered", s->delivered,
 	    "Messages delivered so far by the existing groups.");
-	print_gauge(b, "messages_answered", (int64_t)s->answered,
+	print_gauge(p, "messages_answered", s->answered,
 	    "Messages that consumers of the existing groups have acknowledged "
 	    "or rejected.");
 }
 
 static void
-print_machine(struct buf *b, const struct snapshot *s)
+print_machine(struct prometheus *p, const struct snapshot *s)
 {
-	print_gauge(b, "disk_bytes", (int64_t)s->usage.disk_bytes,
+	print_gauge(p, "disk_bytes", s->usage.disk_bytes,
 	    "Size of the file system that holds the data folder.");
-	print_gauge(b, "disk_free_bytes", (int64_t)s->usage.disk_free_bytes,
+	print_gauge(p, "disk_free_bytes", s->usage.disk_free_bytes,
 	    "Free space on the file system that holds the data folder.");
-	print_gauge(b, "processes", (int64_t)s->living.npids,
+	print_gauge(p, "processes", s->living.npids,
 	    "Processes of the node: the agent and the workers.");
-	print_gauge(b, "threads", (int64_t)s->threads,
+	print_gauge(p, "threads", s->processes.threads,
 	    "Threads of the node's processes.");
-	print_gauge(b, "resident_memory_bytes", (int64_t)s->resident_bytes,
+	print_gauge(p, "resident_memory_bytes", s->processes.resident_bytes,
 	    "Resident memory of the node's processes; shared memory is counted "
 	    "once per process.");
-	print_gauge(b, "open_files", (int64_t)s->open_files,
+	print_gauge(p, "open_files", s->processes.open_files,
 	    "Open files of the node's processes, where they can be counted.");
+	prometheus_gauge(p, "cpu_percent",
+	    "CPU use of the node's processes, in percent of one processor.");
+	prometheus_real(p, "", s->sampled.cpu);
 }
 
+static const struct prometheus_family of_groups[] = {
+    {"group_lag_messages", prometheus_gauge, INVENTORY_LAG,
+	"Messages that the group has yet to deliver, including retries."},
+    {"group_in_flight_messages", prometheus_gauge, INVENTORY_IN_FLIGHT,
+	"Messages delivered but not yet acknowledged."},
+    {"group_parked_messages", prometheus_gauge, INVENTORY_PARKED,
+	"Parked messages."},
+    {"group_oldest_parked_seconds", prometheus_gauge, INVENTORY_PARKED_AGE,
+	"How long the oldest parked message has been parked."},
+    {"group_consumers", prometheus_gauge, INVENTORY_CONSUMERS,
+	"Connected consumers."},
+    {"group_delivered", prometheus_counter, INVENTORY_DELIVERED,
+	"Messages delivered, including retries."},
+    {.name = NULL},
+};
+
+static const struct prometheus_family of_projections[] = {
+    {"projection_progress_ratio", prometheus_gauge, INVENTORY_PROGRESS,
+	"How much of its source the projection has handled."},
+    {"projection_events", prometheus_counter, INVENTORY_HANDLED,
+	"Events handled since the projection was last started."},
+    {.name = NULL},
+};
+
+static void
+print_inventory(struct prometheus *p, const struct inventory *inventory)
+{
+	const struct inventory_list *list = &inventory->projections;
+
+	print_groups(p, &inventory->sums);
+	prometheus_families(p, of_groups, &inventory->groups);
+	print_gauge(p, "projections_faulted", inventory->faulted,
+	    "Projections that an error has stopped.");
+	prometheus_gauge(p, "projection_state",
+	    "1 for the projection's current state, 0 for the others.");
+	prometheus_items(p, "state=\"running\"", list, INVENTORY_RUNNING);
+	prometheus_items(p, "state=\"stopped\"", list, INVENTORY_STOPPED);
+	prometheus_items(p, "state=\"faulted\"", list, INVENTORY_FAULTED);
+	prometheus_families(p, of_projections, list);
+	prometheus_gauge(p, "omitted",
+	    "Groups and projections that are too many to have their own "
+	    "series.");
+	prometheus_int(p, "what=\"groups\"", inventory->groups.omitted);
+	prometheus_int(p, "what=\"projections\"", list->omitted);
+}
+
+/* A failing store does not fail the scrape: that is when it is needed most. */
 static void
 metrics(struct request *r)
 {
-	struct buf *b = &r->reply.body;
+	struct prometheus p = {.buf = &r->reply.body,
+	    .prefix = "rill_",
+	    .total = "_total",
+	    .stream_label = "stream",
+	    .group_label = "group"};
+	struct inventory *inventory = NULL;
 	struct snapshot s;
 
 	if (!statistics_may_look(r))
 		return;
 	snapshot_take(&s, r->server);
-	print_requests(b, &s);
-	print_head(b, "request_seconds", "histogram",
-	    "Time from a request's arrival at the worker to its response.");
-	print_histogram(b, &s, TALLY_READ);
-	print_histogram(b, &s, TALLY_APPEND);
-	print_counts(b, &s);
-	print_state(b, &s);
-	if (s.is_open) {
-		print_store(b, &s);
-		print_groups(b, &s.groups);
-	}
-	print_machine(b, &s);
-	r->http->content_type = "text/plain; version=0.0.4; charset=utf-8";
-	caching_for_stats(r);
+	print_requests(&p, &s.sums);
+	print_counts(&p, &s);
+	print_state(&p, &s);
+	if (s.is_open)
+		print_store(&p, &s);
+	if (s.is_open && inventory_read(&inventory, r) == ERR_OK)
+		print_inventory(&p, inventory);
+	print_machine(&p, &s);
+	dashboard_metrics_print(r, &s, inventory);
+	free(inventory);
+	r->http->content_type = PROMETHEUS_TYPE;
+	caching_for_metrics(r);
 }
 
+/* ASK(): other requests get the thread's turn while it lists and waits. */
 const struct resource http_metrics_routes[] = {
-    {"/metrics", "GET, OPTIONS", {GET(NULL, metrics)}},
+    {"/metrics", "GET, OPTIONS", {ASK(NULL, metrics)}},
     {.path = NULL},
 };

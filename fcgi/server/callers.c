@@ -69,6 +69,7 @@ callers_begin(struct request *r, const struct clients_about *about)
 {
 	struct caller c;
 
+	r->meter.timed = TALLY_TIMED; /* it lasts as long as the client likes */
 	if (r->caller != 0)
 		return;
 	find_caller(r, &c);

@@ -45,3 +45,45 @@ meter_note(
 		tally_time(
 		    tally, timed, (uint64_t)(clock_mono_us() - r->came_us));
 }
+
+void
+meter_note_wait(const struct request *r)
+{
+	int64_t now = clock_mono_us();
+
+	tally_peak(store_tally(r->server->store), TALLY_PEAK_THREAD_WAIT_US,
+	    (uint64_t)(now - r->came_us), now);
+}
+
+void
+meter_begin_call(struct request *r, enum tally_timed timed)
+{
+	if (r->meter.is_open)
+		return;
+	r->meter = (struct meter_call){.is_open = true, .timed = timed};
+	tally_begin_call(store_tally(r->server->store));
+}
+
+void
+meter_end_call(struct request *r)
+{
+	struct tally *tally;
+
+	if (!r->meter.is_open)
+		return;
+	tally = store_tally(r->server->store);
+	if (r->meter.timed != TALLY_TIMED)
+		tally_time_call(tally, r->meter.timed,
+		    r->meter.end != TALLY_CALL_OK,
+		    (uint64_t)(clock_mono_us() - r->came_us));
+	tally_end_call(tally, r->meter.end);
+	r->meter.is_open = false;
+}
+
+void
+meter_note_append(const struct request *r, int64_t since_us, bool failed)
+{
+	if (r->meter.is_open)
+		tally_time_call(store_tally(r->server->store), TALLY_APPEND,
+		    failed, (uint64_t)(clock_mono_us() - since_us));
+}

@@ -17,4 +17,21 @@ const char *meter_method_name(enum tally_method);
  */
 void meter_note(const struct request *, enum tally_class, enum tally_timed);
 
+/* A request that was queued has got a thread. */
+void meter_note_wait(const struct request *);
+
+/* What a request keeps while it counts as a gRPC call. */
+struct meter_call {
+	bool is_open;
+	enum tally_timed timed;
+	enum tally_call end; /* set by whoever reports a failure */
+};
+
+/* Count a gRPC call.  Both may be called again, and then do nothing. */
+void meter_begin_call(struct request *, enum tally_timed);
+void meter_end_call(struct request *);
+
+/* Time one of the appends that a call carries, if it is a gRPC call. */
+void meter_note_append(const struct request *, int64_t since_us, bool failed);
+
 #endif

@@ -127,6 +127,7 @@ request_pass_on(struct request *from, struct request *to)
 static void
 release_handler(struct request *r)
 {
+	meter_end_call(r);
 	callers_end(r);
 	if (r->context != NULL)
 		r->free_context(r->context);
@@ -226,6 +227,8 @@ greet(struct request *r)
 {
 	if (r->state != REQUEST_QUEUED)
 		r->came_us = clock_mono_us();
+	else
+		meter_note_wait(r);
 	r->wait = (struct waiting){0};
 	r->poll = (struct polling){0};
 	choose_id(r);

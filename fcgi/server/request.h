@@ -15,6 +15,7 @@
 #include "fcgi/server/failure.h"
 #include "fcgi/server/headers.h"
 #include "fcgi/server/input_budget.h"
+#include "fcgi/server/meter.h"
 #include "fcgi/server/parking.h"
 #include "fcgi/server/poll.h"
 #include "fcgi/server/protocol.h"
@@ -73,6 +74,7 @@ struct request {
 	struct answer_basis basis;  /* all zero: it is made each time */
 	struct waiting wait;
 	struct polling poll;
+	struct meter_call meter;
 	uint32_t caller; /* of callers_begin(); 0: there is none */
 
 	/*

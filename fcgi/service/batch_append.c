@@ -287,6 +287,7 @@ answer_append(struct batch_call *b, struct batch_append *a)
 	b->codec->answer(b->request, a);
 	a->is_answered = true;
 	callers_move(b->request, 1, 0);
+	meter_note_append(b->request, a->came_us, e != ERR_OK);
 }
 
 /* Append the results that there are to the reply's body. */

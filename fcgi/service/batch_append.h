@@ -38,6 +38,7 @@ struct batch_append {
 	bool is_answered; /* at its deadline; the writer may still have it */
 	enum err written; /* the writer's result, on its way to the call */
 	int64_t heard_ms; /* when its last message came */
+	int64_t came_us;  /* when its first did */
 	struct batch_append *next;
 	TAILQ_ENTRY(batch_append) link; /* among all of the call */
 	struct batch_call *call;

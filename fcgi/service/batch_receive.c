@@ -94,6 +94,7 @@ batch_append_begin(struct batch_call *b, const struct identity *who,
 	if (!input_budget_charge(&a->charge, all))
 		a->result = ERR_NO_MEMORY;
 	a->is_open = true;
+	a->came_us = clock_mono_us();
 	TAILQ_INSERT_TAIL(&b->all, a, link);
 	list_add(&b->open, a);
 	b->nopen++;

@@ -182,6 +182,7 @@ fill_figures(struct projection_standing *now, const json_t *definition,
 	now->handled_since = number_in(progress, "sinceStart");
 	now->busy_ms = number_in(progress, "busyMs");
 	now->cached = number_in(progress, "cached");
+	now->state_size = number_in(progress, "stateSize");
 }
 
 /* A fault can quote events, so it is guarded like the state. */
@@ -198,12 +199,11 @@ tell_fault(
 			       "projection's sources.");
 }
 
-enum err
-projection_status(struct request *r, const struct projection_view *s,
+static enum err
+tell_status(struct request *r, const struct projection_view *s, bool runs,
     const struct projection_telling *t)
 {
 	const struct projection *p = &s->projection;
-	bool runs = s->is_own || projector_is_there(r->server->conf->data);
 	struct projection_standing now = {
 	    .name = s->name, .mode = projection_text(p->definition, "mode")};
 	json_t *progress;
@@ -224,10 +224,19 @@ projection_status(struct request *r, const struct projection_view *s,
 	return ERR_OK;
 }
 
+enum err
+projection_status(struct request *r, const struct projection_view *s,
+    const struct projection_telling *t)
+{
+	return tell_status(
+	    r, s, s->is_own || projector_is_there(r->server->conf->data), t);
+}
+
 struct adding {
 	const struct projection_telling *telling;
 	struct request *request;
 	const char *mode;
+	bool has_projector;
 	enum err outcome;
 };
 
@@ -242,7 +251,7 @@ add_other(void *arg, struct slice name, const struct projection *p)
 	    !slice_is(projection_text(p->definition, "mode"), a->mode) ||
 	    !projection_may_see(a->request, p->definition))
 		return;
-	a->outcome = projection_status(a->request, &s, a->telling);
+	a->outcome = tell_status(a->request, &s, a->has_projector, a->telling);
 }
 
 static enum err
@@ -274,7 +283,9 @@ projections_each(struct request *r, enum projections_kind which,
 	    [PROJECTIONS_ONE_TIME] = {false, {"OneTime"}},
 	    [PROJECTIONS_TRANSIENT] = {false, {"Transient"}},
 	};
-	struct adding a = {.telling = t, .request = r};
+	struct adding a = {.telling = t,
+	    .request = r,
+	    .has_projector = projector_is_there(r->server->conf->data)};
 	enum err e = lists[which].has_own ? add_own(r, t) : ERR_OK;
 	size_t mode;
 

@@ -37,6 +37,7 @@ struct projection_standing {
 	int64_t handled_since; /* events */
 	int64_t busy_ms;       /* that handling them took */
 	int64_t cached;        /* partitions whose states are in memory */
+	int64_t state_size; /* characters of the largest that it last wrote */
 };
 
 struct projection_telling {

@@ -55,6 +55,14 @@ has_reached_position(struct request *r, const struct read_options *o)
 	return false;
 }
 
+static void
+count_read(const struct request *r, const struct reading *rd)
+{
+	if (page_count(rd->page) > 0)
+		tally_read(store_tally(r->server->store), page_count(rd->page),
+		    page_bytes(rd->page));
+}
+
 bool
 read_consistently(struct request *r, struct consistent_read *read)
 {
@@ -68,6 +76,8 @@ read_consistently(struct request *r, struct consistent_read *read)
 	    r->server->store, read->body, read->arg);
 	if (read->outcome == ERR_NOT_MASTER || read->outcome == ERR_NO_MASTER)
 		return master_redirect(r);
+	if (read->outcome == ERR_OK && read->body == reading_run)
+		count_read(r, read->arg);
 	return auth_holds(r);
 }
 

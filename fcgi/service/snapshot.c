@@ -1,121 +1,109 @@
 #include "config.h"
 
-#include <dirent.h>
-#include <stdio.h>
-#include <stdlib.h>
-#include <string.h>
 #include <unistd.h>
 
 #include "fcgi/server/server.h"
+#include "fcgi/service/members.h"
 #include "fcgi/service/snapshot.h"
+#include "store/base/clock.h"
 #include "store/base/conf.h"
-#include "store/base/identity.h"
+#include "store/base/mutex.h"
 #include "store/node/run.h"
 #include "store/node/store.h"
-#include "store/subscriptions/status.h"
 
-#define LINE_SIZE 256
+#define SAMPLE_MS 1000
 
-/* A file of /proc/PID: its first line, or false. */
-static bool
-read_line(char line[LINE_SIZE], pid_t pid, const char *name)
+#define USUAL_HTTP_PORT 2113
+#define USUAL_TCP_PORT  1113
+
+/* This process's last sample, from which the next one's rates are found. */
+static struct {
+	struct mutex mutex;
+	int64_t at_ms; /* 0: there is none */
+	struct procfs_processes processes;
+	struct procfs_machine machine;
+	struct tally_sums sums;
+	struct snapshot_sampled result;
+} last = {.mutex.lock = PTHREAD_MUTEX_INITIALIZER};
+
+/* Sums over processes go back when one of them ends. */
+static double
+rate_of(double now, double before, double span)
 {
-	char path[64];
-	FILE *f;
-	bool ok;
-
-	snprintf(path, sizeof(path), "/proc/%ld/%s", (long)pid, name);
-	if ((f = fopen(path, "re")) == NULL)
-		return false;
-	ok = fgets(line, LINE_SIZE, f) != NULL;
-	fclose(f);
-	return ok;
-}
-
-static uint64_t
-count_files(pid_t pid)
-{
-	char path[64];
-	const struct dirent *entry;
-	uint64_t n = 0;
-	DIR *d;
-
-	snprintf(path, sizeof(path), "/proc/%ld/fd", (long)pid);
-	if ((d = opendir(path)) == NULL)
-		return 0;
-	while ((entry = readdir(d)) != NULL)
-		n += entry->d_name[0] != '.';
-	closedir(d);
-	return n;
-}
-
-/* The nth field behind the name in stat, from 0: the state; see proc(5). */
-static uint64_t
-stat_field(const char *line, unsigned int n)
-{
-	const char *at = strrchr(line, ')');
-
-	for (at = at == NULL ? "" : at + 1; n > 0 && *at != '\0'; n--)
-		at += 1 + strcspn(at + 1, " ");
-	return strtoull(at, NULL, 10);
+	return now > before && span > 0 ? (now - before) / span : 0;
 }
 
 static void
-look_at_process(struct snapshot *s, pid_t pid)
+find_rates(const struct snapshot *s, int64_t now_ms)
 {
-	char line[LINE_SIZE];
-	uint64_t page = (uint64_t)sysconf(_SC_PAGESIZE);
+	const struct procfs_machine *m = &s->machine, *old = &last.machine;
+	const uint64_t *n = s->sums.counts, *old_n = last.sums.counts;
+	double seconds = last.at_ms == 0 ? s->processes.age_s
+					 : (double)(now_ms - last.at_ms) / 1000;
+	struct snapshot_sampled *out = &last.result;
 
-	if (read_line(line, pid, "statm"))
-		s->resident_bytes +=
-		    page * strtoull(line + strcspn(line, " "), NULL, 10);
-	if (read_line(line, pid, "stat"))
-		s->threads += stat_field(line, 17);
-	s->open_files += count_files(pid);
+	out->cpu =
+	    100 * rate_of(s->processes.cpu_s, last.processes.cpu_s, seconds);
+	out->machine_cpu =
+	    100 * rate_of((double)(m->cpu_ticks - m->idle_ticks),
+		      (double)(old->cpu_ticks - old->idle_ticks),
+		      (double)m->cpu_ticks - (double)old->cpu_ticks);
+	if (last.at_ms == 0)
+		return; /* the tally is older than the processes */
+	out->appends_per_s = rate_of(
+	    (double)n[TALLY_APPENDS], (double)old_n[TALLY_APPENDS], seconds);
+	out->writer_busy =
+	    100 * rate_of((double)n[TALLY_COMMIT_US],
+		      (double)old_n[TALLY_COMMIT_US], seconds * 1e6);
+	if (out->writer_busy > 100) /* each worker has a writer */
+		out->writer_busy = 100;
+}
+
+/*
+ * The gateway or a web server holds the connections, and a worker knows only
+ * the advertised ports.  If nothing listens on one, it is taken to be mapped to
+ * the usual port.
+ */
+static void
+count_connections(const struct conf *c)
+{
+	enum { HTTP, USUAL_HTTP, TCP, SECURE_TCP, USUAL_TCP, PORTS };
+	struct procfs_port p[PORTS] = {
+	    [HTTP].number =
+		(unsigned int)host_port_of_url(slice_str(c->url)).port,
+	    [USUAL_HTTP].number = USUAL_HTTP_PORT,
+	    [TCP].number = c->tcp_port,
+	    [SECURE_TCP].number =
+		c->secure_tcp_port == c->tcp_port ? 0 : c->secure_tcp_port,
+	    [USUAL_TCP].number =
+		c->tcp_port + c->secure_tcp_port > 0 ? USUAL_TCP_PORT : 0,
+	};
+
+	procfs_count_sockets(p, PORTS);
+	last.result.http_connections =
+	    p[p[HTTP].listeners > 0 ? HTTP : USUAL_HTTP].connections;
+	last.result.tcp_connections =
+	    p[TCP].listeners + p[SECURE_TCP].listeners > 0
+		? p[TCP].connections + p[SECURE_TCP].connections
+		: p[USUAL_TCP].connections;
 }
 
 static void
-look_at_machine(struct snapshot *s)
+take_sample(struct snapshot *s, const struct conf *c)
 {
-	uint64_t page = (uint64_t)sysconf(_SC_PAGESIZE);
+	int64_t now_ms = clock_mono_ms();
 
-	s->pid = getpid();
-	s->free_memory_bytes = page * (uint64_t)sysconf(_SC_AVPHYS_PAGES);
-	if (getloadavg(s->load, 3) != 3)
-		memset(s->load, 0, sizeof(s->load));
-}
-
-static void
-forget_groups(void *arg)
-{
-	*(struct group_sums *)arg = (struct group_sums){.n = 0};
-}
-
-static enum err
-add_group(void *arg, const struct status *s)
-{
-	struct group_sums *sums = arg;
-
-	sums->n++;
-	if (status_backlog(s) > sums->most_behind)
-		sums->most_behind = status_backlog(s);
-	sums->out += s->out;
-	sums->waiting += s->waiting;
-	sums->parked += s->parked;
-	sums->delivered += s->delivered;
-	sums->answered += s->answered;
-	return ERR_OK;
-}
-
-static enum err
-read_groups(struct txn *tx, void *arg)
-{
-	struct status_query all = {.who = identity_server(),
-	    .begin = forget_groups,
-	    .each = add_group,
-	    .arg = arg};
-
-	return status_read(tx, &all);
+	mutex_lock(&last.mutex);
+	if (last.at_ms == 0 || now_ms - last.at_ms >= SAMPLE_MS) {
+		find_rates(s, now_ms);
+		count_connections(c);
+		last.at_ms = now_ms;
+		last.processes = s->processes;
+		last.machine = s->machine;
+		last.sums = s->sums;
+	}
+	s->sampled = last.result;
+	mutex_unlock(&last.mutex);
 }
 
 void
@@ -124,15 +112,14 @@ snapshot_take(struct snapshot *s, struct server *server)
 	struct store *st = server->store;
 	size_t i;
 
-	*s = (struct snapshot){.started = server->started};
+	*s = (struct snapshot){.pid = getpid(), .started = server->started};
 	tally_sum(store_tally(st), &s->sums);
 	tally_look(store_tally(st), &s->living);
 	role_look(store_role(st), &s->role);
 	s->is_open = usage_read(st, server->conf->data, &s->usage) == ERR_OK &&
 		     run_read_end(st, &s->end) == ERR_OK;
-	if (s->is_open)
-		run_read(st, read_groups, &s->groups);
 	for (i = 0; i < s->living.npids; i++)
-		look_at_process(s, s->living.pids[i]);
-	look_at_machine(s);
+		procfs_add_process(&s->processes, s->living.pids[i]);
+	procfs_read_machine(&s->machine);
+	take_sample(s, server->conf);
 }

@@ -10,18 +10,23 @@
 #include <stdint.h>
 #include <sys/types.h>
 
+#include "fcgi/service/procfs.h"
 #include "store/node/role.h"
 #include "store/node/tally.h"
 #include "store/node/usage.h"
 
 struct server;
 
-/* Of all consumer groups. */
-struct group_sums {
-	uint64_t n;
-	uint64_t most_behind; /* messages that one has yet to hand out */
-	uint64_t out, waiting, parked;
-	uint64_t delivered, answered;
+/*
+ * A worker measures these when asked, but at most once a second.  Rates are
+ * averages since its previous measurement.
+ */
+struct snapshot_sampled {
+	double cpu; /* of the node's processes, in percent of one processor */
+	double machine_cpu; /* in percent of all processors */
+	double appends_per_s;
+	double writer_busy; /* percent of the time */
+	uint64_t http_connections, tcp_connections;
 };
 
 struct snapshot {
@@ -30,19 +35,14 @@ struct snapshot {
 	struct usage usage;
 	bool is_open; /* else usage and position are not known */
 	struct role_view role;
-	uint64_t end; /* the next event's position */
-	struct group_sums groups;
+	uint64_t end;                      /* the next event's position */
+	struct procfs_processes processes; /* the agent and the workers */
+	struct procfs_machine machine;
+	struct snapshot_sampled sampled;
 
-	/* Of all the node's processes that may be looked at. */
-	uint64_t resident_bytes;
-	uint64_t threads;
-	uint64_t open_files;
-
-	/* Of the process that answers, and of the machine. */
+	/* Of the process that answers. */
 	pid_t pid;
 	int64_t started; /* ticks since 1970 */
-	uint64_t free_memory_bytes;
-	double load[3];
 };
 
 void snapshot_take(struct snapshot *, struct server *);

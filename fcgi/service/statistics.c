@@ -59,6 +59,17 @@ ratio(uint64_t part, uint64_t whole)
 }
 
 static void
+add_disk_traffic(struct statistics *s, const struct procfs_processes *p)
+{
+	add_number(s, "proc-diskIo-readBytes", "Read from disk (bytes)",
+	    p->read_bytes);
+	add_number(s, "proc-diskIo-writtenBytes", "Written to disk (bytes)",
+	    p->written_bytes);
+	add_number(s, "proc-diskIo-readOps", "Read calls", p->read_calls);
+	add_number(s, "proc-diskIo-writeOps", "Write calls", p->write_calls);
+}
+
+static void
 add_processes(struct statistics *s, const struct snapshot *now)
 {
 	char started[CLOCK_TEXT_SIZE];
@@ -69,11 +80,16 @@ add_processes(struct statistics *s, const struct snapshot *now)
 	add_number(s, "proc-id", "Process id of the responding worker",
 	    (uint64_t)now->pid);
 	add_number(s, "proc-mem", "Memory of all processes (bytes)",
-	    now->resident_bytes);
-	add_number(
-	    s, "proc-threadsCount", "Threads of all processes", now->threads);
+	    now->processes.resident_bytes);
+	add_number(s, "proc-threadsCount", "Threads of all processes",
+	    now->processes.threads);
 	add_number(s, "proc-openFiles", "Open files of all processes",
-	    now->open_files);
+	    now->processes.open_files);
+	add_real(s, "proc-cpu", "CPU use of all processes (% of one processor)",
+	    now->sampled.cpu);
+	add_disk_traffic(s, &now->processes);
+	add_number(s, "proc-tcp-connections", "Connections of TCP clients",
+	    now->sampled.tcp_connections);
 }
 
 static void
@@ -83,11 +99,16 @@ add_machine(struct statistics *s, const struct snapshot *now)
 	uint64_t used = u->disk_bytes - u->disk_free_bytes;
 	char usage[STATISTIC_SIZE];
 
+	add_number(s, "sys-freeMem", "Free memory (bytes)",
+	    now->machine.free_memory_bytes);
 	add_number(
-	    s, "sys-freeMem", "Free memory (bytes)", now->free_memory_bytes);
-	add_real(s, "sys-loadavg-1m", "Load, 1 minute", now->load[0]);
-	add_real(s, "sys-loadavg-5m", "Load, 5 minutes", now->load[1]);
-	add_real(s, "sys-loadavg-15m", "Load, 15 minutes", now->load[2]);
+	    s, "sys-totalMem", "Memory (bytes)", now->machine.memory_bytes);
+	if (now->machine.cpu_ticks > 0)
+		add_real(s, "sys-cpu", "CPU use (%)", now->sampled.machine_cpu);
+	add_real(s, "sys-loadavg-1m", "Load, 1 minute", now->machine.load[0]);
+	add_real(s, "sys-loadavg-5m", "Load, 5 minutes", now->machine.load[1]);
+	add_real(
+	    s, "sys-loadavg-15m", "Load, 15 minutes", now->machine.load[2]);
 	add_number(s, "sys-drive-data-availableBytes",
 	    "Free disk space (bytes)", u->disk_free_bytes);
 	add_number(
@@ -113,6 +134,13 @@ add_queues(struct statistics *s, const struct snapshot *now)
 	    (uint64_t)now->living.gauges[TALLY_QUEUED]);
 	add_number(s, "es-queue-writer-totalItemsProcessed",
 	    "Completed appends", n[TALLY_APPENDS]);
+	add_number(s, "es-queue-writer-avgItemsPerSecond", "Appends a second",
+	    (uint64_t)now->sampled.appends_per_s);
+	add_real(s, "es-queue-writer-idleTimePercent", "Idle time (%)",
+	    100 - now->sampled.writer_busy);
+	add_number(s, "es-queue-writer-lengthCurrentTryPeak",
+	    "Most appends in a recent commit",
+	    now->living.peaks[TALLY_PEAK_COMMIT_APPENDS]);
 	add_text(s, "es-queue-longPolls-queueName", "Name", "longPolls");
 	add_text(s, "es-queue-longPolls-groupName", "Group", "");
 	add_number(s, "es-queue-longPolls-length", "Waiting requests",
@@ -124,9 +152,12 @@ add_store(struct statistics *s, const struct snapshot *now)
 {
 	const uint64_t *n = now->sums.counts;
 
-	if (now->is_open)
+	if (now->is_open) {
 		add_number(
 		    s, "es-checksum", "Position of the next event", now->end);
+		add_number(s, "es-checksumNonFlushed",
+		    "Position of the next event", now->end);
+	}
 	add_queues(s, now);
 	add_real(s, "es-writer-meanFlushSize", "Mean commit size (bytes)",
 	    ratio(n[TALLY_EVENT_BYTES], n[TALLY_COMMITS]));

@@ -12,6 +12,7 @@
 #include "fcgi/tcp/commands.h"
 #include "fcgi/worker/anonymous.h"
 #include "fcgi/worker/route.h"
+#include "protocol/relay.h"
 #include "store/base/clock.h"
 #include "store/base/log.h"
 
@@ -43,6 +44,22 @@ find_resource(struct request *r, struct route *to)
 		to->resource = routes_find(r);
 }
 
+/* TCP requests are relayed in gRPC calls, but do not count as such. */
+static void
+count_call(struct request *r, const struct grpc_method *m)
+{
+	const char *path = m == NULL ? "" : m->path;
+
+	if (slice_starts(slice_str(path), RELAY_SERVICE))
+		return;
+	if (m != NULL && m->need == HANDLER_APPENDS)
+		meter_begin_call(r, TALLY_APPEND);
+	else if (strcmp(path, "/event_store.client.streams.Streams/Read") == 0)
+		meter_begin_call(r, TALLY_READ);
+	else
+		meter_begin_call(r, TALLY_TIMED);
+}
+
 struct route
 route_begin(struct request *r)
 {
@@ -58,6 +75,8 @@ route_begin(struct request *r)
 	if (to.resource != NULL)
 		to.method = routes_find_method(
 		    to.resource, request_header(r, HEADER_METHOD));
+	if (r->protocol->is_rpc)
+		count_call(r, to.call);
 	return to;
 }
 

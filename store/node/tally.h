@@ -7,13 +7,14 @@
  * the next one takes over a slot that nobody holds and counts on.  So sums
  * never go back, whoever dies, and gauges are those of the living.
  *
- * There is nothing in it but numbers: no stream's name, no user's.  A count
- * more is a line in an enum below; the file is another one then, so give it the
- * next number in its name.
+ * There is nothing in it but numbers: no stream's name, no user's.  Processes
+ * of 0.3 may share the file, so its slots must not change.  Each has an
+ * extension behind them all, for what is in tally_sums from events_read on.
  */
 #ifndef STORE_NODE_TALLY_H
 #define STORE_NODE_TALLY_H
 
+#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <sys/types.h>
@@ -65,17 +66,47 @@ enum tally_timed { TALLY_READ, TALLY_APPEND, TALLY_TIMED };
 #define TALLY_LIMITS 14
 extern const uint32_t tally_limits_us[TALLY_LIMITS];
 
+/* How a gRPC call ended. */
+enum tally_call {
+	TALLY_CALL_OK,
+	TALLY_CALL_FAILED, /* in any other way than these two */
+	TALLY_CALL_UNIMPLEMENTED,
+	TALLY_CALL_LATE,
+	TALLY_CALL_ENDS
+};
+
+/* Of these, the highest value of the last 16 to 20 seconds is kept. */
+enum tally_peak {
+	TALLY_PEAK_THREAD_WAIT_US,
+	TALLY_PEAK_WRITER_WAIT_US,
+	TALLY_PEAK_COMMIT_US,
+	TALLY_PEAK_COMMIT_BYTES,
+	TALLY_PEAK_COMMIT_APPENDS,
+	TALLY_PEAKS
+};
+
+struct tally_times {
+	uint64_t buckets[TALLY_LIMITS + 1];
+	uint64_t us;
+};
+
 struct tally_sums {
 	uint64_t counts[TALLY_COUNTS];
 	uint64_t requests[TALLY_METHODS][TALLY_CLASSES];
 	uint64_t buckets[TALLY_TIMED][TALLY_LIMITS + 1];
 	uint64_t timed_us[TALLY_TIMED];
+
+	uint64_t events_read, bytes_read;
+	uint64_t calls[TALLY_CALL_ENDS];
+	struct tally_times good_calls[TALLY_TIMED], failed_calls[TALLY_TIMED];
 };
 
 #define TALLY_SLOTS 64
 
 struct tally_living {
 	int64_t gauges[TALLY_GAUGES];
+	int64_t open_calls;
+	uint64_t peaks[TALLY_PEAKS];
 	pid_t pids[TALLY_SLOTS];
 	size_t npids;
 };
@@ -94,6 +125,15 @@ void tally_move(struct tally *, enum tally_gauge, int64_t by);
 
 void tally_request(struct tally *, enum tally_method, enum tally_class);
 void tally_time(struct tally *, enum tally_timed, uint64_t us);
+void tally_read(struct tally *, uint64_t events, uint64_t bytes);
+
+void tally_begin_call(struct tally *);
+void tally_end_call(struct tally *, enum tally_call);
+void tally_time_call(
+    struct tally *, enum tally_timed, bool failed, uint64_t us);
+
+/* Note a value that was seen at a moment of clock_mono_us(). */
+void tally_peak(struct tally *, enum tally_peak, uint64_t value, int64_t at_us);
 
 /* Since the data folder was made. */
 void tally_sum(struct tally *, struct tally_sums *);

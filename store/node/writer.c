@@ -36,6 +36,7 @@ struct job {
 	struct job *next;
 	size_t bytes;
 	size_t events; /* and conditions, and tasks */
+	int64_t queued_us;
 	enum err result;
 	/* Called with the result; NULL: a thread waits for it. */
 	writer_done_f *done;
@@ -78,6 +79,15 @@ may_join(const struct lot *lot, const struct job *j)
 				  lot->bytes + j->bytes <= BATCH_MAX_BYTES);
 }
 
+static void
+note_wait(struct writer *w, const struct job *j)
+{
+	int64_t now = clock_mono_us();
+
+	tally_peak(store_tally(w->store), TALLY_PEAK_WRITER_WAIT_US,
+	    (uint64_t)(now - j->queued_us), now);
+}
+
 /*
  * Wait for jobs and take as many as fit into a batch.  False: the queue is
  * empty and the writer is to stop.
@@ -106,6 +116,8 @@ take_lot(struct writer *w, struct lot *lot)
 		atomic_store(&j->round, w->round);
 	tally_move(store_tally(w->store), TALLY_QUEUED, -(int64_t)lot->n);
 	mutex_unlock(&w->loop.mutex);
+	if (lot->n > 0)
+		note_wait(w, lot->jobs[0]);
 	return lot->n > 0;
 }
 
@@ -128,6 +140,7 @@ count_written(const struct batch *b, int64_t since_us)
 {
 	struct tally *t = store_tally(b->store);
 	uint64_t bytes = 0, granted = 0, skipped = 0;
+	int64_t now = clock_mono_us();
 	size_t i;
 
 	for (i = 0; i < b->n; i++) {
@@ -142,7 +155,10 @@ count_written(const struct batch *b, int64_t since_us)
 	tally_add(t, TALLY_EVENT_BYTES, bytes);
 	tally_add(t, TALLY_EVENTS, b->end - b->begin - skipped);
 	tally_add(t, TALLY_COMMITS, 1);
-	tally_add(t, TALLY_COMMIT_US, (uint64_t)(clock_mono_us() - since_us));
+	tally_add(t, TALLY_COMMIT_US, (uint64_t)(now - since_us));
+	tally_peak(t, TALLY_PEAK_COMMIT_US, (uint64_t)(now - since_us), now);
+	tally_peak(t, TALLY_PEAK_COMMIT_BYTES, bytes, now);
+	tally_peak(t, TALLY_PEAK_COMMIT_APPENDS, granted, now);
 }
 
 /* Carry out jobs in one transaction. */
@@ -377,6 +393,7 @@ job_of(const struct change *c)
 static void
 enqueue(struct writer *w, struct job *j)
 {
+	j->queued_us = clock_mono_us();
 	mutex_lock(&w->loop.mutex);
 	atomic_store(&j->round, w->round);
 	if (j->done == NULL)

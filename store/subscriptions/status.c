@@ -57,18 +57,50 @@ find_processed(struct handling *h, struct status *st)
 	return e;
 }
 
+/* Each removal of parked messages writes their stream's metadata. */
 static enum err
-count_parked(struct handling *h, uint64_t *parked)
+count_unparkings(struct txn *tx, struct slice parked, uint64_t *n)
 {
+	char name[STREAM_MAX_META_NAME];
+	struct stream meta;
+	enum err e = stream_lookup(tx, name_meta(name, parked), &meta);
+
+	if (e == ERR_OK)
+		*n = (uint64_t)meta.last + 1;
+	return e;
+}
+
+static enum err
+read_parked_history(
+    struct txn *tx, const struct stream *s, int64_t oldest, struct status *st)
+{
+	struct page *pg = page_new();
+	enum err e = stream_event(tx, s, oldest, pg);
+
+	st->ever_parked = (uint64_t)s->last + 1;
+	if (e == ERR_OK)
+		st->parked_since = page_entry(pg, 0)->event.created;
+	page_free(&pg);
+	if (e != ERR_OK && e != ERR_NO_EVENT)
+		return e;
+	return count_unparkings(tx, s->name, &st->unparkings);
+}
+
+static enum err
+count_parked(struct walk *w, struct status *st)
+{
+	struct handling *h = &w->h;
 	char name[STREAM_MAX_NAME];
 	struct removed removed;
 	struct stream s;
 	enum err e = stream_lookup(h->tx, parked_stream(name, &h->key), &s);
 
-	*parked = 0;
 	if (e == ERR_OK &&
 	    (e = parked_load_removed(h->tx, &s, &removed)) == ERR_OK)
-		*parked = removed_remaining(&removed);
+		st->parked = removed_remaining(&removed);
+	if (e == ERR_OK && w->query->wants_parked_history)
+		e = read_parked_history(
+		    h->tx, &s, removed_skip(&removed, s.first), st);
 	return e == ERR_NO_STREAM || e == ERR_DELETED ? ERR_OK : e;
 }
 
@@ -125,7 +157,7 @@ tell_of_group(struct walk *w)
 	w->found++;
 	if ((e = count_behind(h, &st.behind)) == ERR_OK &&
 	    (e = find_processed(h, &st)) == ERR_OK &&
-	    (e = count_parked(h, &st.parked)) == ERR_OK &&
+	    (e = count_parked(w, &st)) == ERR_OK &&
 	    (e = holders_read(h, w->query, &st, pg)) == ERR_OK)
 		e = w->query->each(w->query->arg, &st);
 	free(st.consumers);

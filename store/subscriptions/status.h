@@ -48,6 +48,11 @@ struct status {
 	uint64_t answered;
 	uint32_t out, waiting; /* messages now */
 	uint64_t parked;
+	/* These three if the query wants the parked history. */
+	int64_t parked_since; /* when the oldest was, in ticks; 0: none is */
+	uint64_t ever_parked;
+	uint64_t unparkings; /* transactions that replayed or discarded some */
+
 	struct rate_sample recent; /* deliveries */
 	bool is_paused;
 	struct status_consumer
@@ -99,6 +104,7 @@ struct status_query {
 	 */
 	int64_t messages, messages_from;
 	bool wants_oldest;
+	bool wants_parked_history;
 	void (*begin)(void *arg); /* called before, and again if what was read
 				     does not count: forget it */
 	status_each_f *each;

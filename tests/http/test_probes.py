@@ -107,8 +107,8 @@ def test_projections_run_on_a_leader(leader, name):
 
 
 def test_rillctl_takes_a_leader_for_the_master(leader):
-    said = rillctl_client.said(rillctl_client.rillctl(leader, "status", "--json"))
-    assert json.loads("".join(said))["role"] == "master"
+    said = rillctl_client.rillctl(leader, "status", "--json").stdout
+    assert json.loads(said)["role"] == "master"
 
 
 def test_operators_read_the_options_under_kurrentdbs_permissions_only(node, leader):

@@ -12,32 +12,8 @@ import pytest
 import fastcgi
 from events import (ADMIN, assert_refused, basic, event, get, new_name, path,
                     started, write)
+from metrics import read_metrics
 from node import Node, wait_until
-
-SAMPLE = re.compile(r'(rill_[a-z_]+)(\{[a-z]+="[^"]*"(?:,[a-z]+="[^"]*")*\})? '
-                    r"([0-9.e+-]+)")
-
-
-def read_metrics(node, headers=None):
-    """{name and labels: value} of an answer that must be well-formed."""
-    answer = node.request("GET", "/metrics", headers=headers)
-    assert answer.status == 200, answer.body
-    types, values = {}, {}
-    for line in answer.body.decode().splitlines():
-        if line.startswith("# HELP "):
-            assert len(line.split(" ", 3)) == 4
-        elif line.startswith("# TYPE "):
-            _, _, name, kind = line.split()
-            assert name not in types
-            types[name] = kind
-        else:
-            name, labels, value = SAMPLE.fullmatch(line).groups()
-            base = re.sub("_(bucket|sum|count)$", "", name)
-            assert name in types or types.get(base) == "histogram", line
-            assert name.endswith("_total") == (types.get(name) == "counter")
-            assert name + (labels or "") not in values
-            values[name + (labels or "")] = float(value)
-    return values
 
 
 def test_stats_have_the_groups_of_the_reference(node):
@@ -176,13 +152,13 @@ def test_a_histogram_is_cumulative(node):
     assert buckets[-1] == values['rill_request_seconds_count{what="read"}']
 
 
-def test_neither_names_streams_or_users(node):
+def test_neither_names_users_files_or_streams_without_groups(node):
     stream = new_name("secret-stream")
     write(node, stream, [event()])
     get(node, path(stream))
     for where in ("/stats?metadata=true", "/metrics"):
         body = node.request("GET", where, headers=ADMIN).body
-        for name in (stream, "admin", str(node.data)):
+        for name in (stream, '"admin"', str(node.data)):
             assert name.encode() not in body
 
 

@@ -6,6 +6,7 @@
 #include <unistd.h>
 
 #include "store/base/alloc.h"
+#include "store/base/clock.h"
 #include "store/node/tally.h"
 #include "tests/unit/fixture_store.h"
 
@@ -109,9 +110,11 @@ a_slot_that_is_taken_over_waits_for_nothing(void **state)
 	struct tally *a = open_in(*state), *b;
 
 	tally_move(a, TALLY_QUEUED, 9);
+	tally_begin_call(a);
 	tally_close(&a);
 	b = open_in(*state);
 	assert_int_equal(living(b).gauges[TALLY_QUEUED], 0);
+	assert_int_equal(living(b).open_calls, 0);
 	tally_close(&b);
 }
 
@@ -153,10 +156,28 @@ requests_and_times_are_sorted(void **state)
 	tally_close(&t);
 }
 
+static void
+a_peak_is_the_highest_recent_value(void **state)
+{
+	struct tally *a = open_in(*state), *b = open_in(*state);
+	int64_t now = clock_mono_us();
+
+	tally_peak(a, TALLY_PEAK_COMMIT_US, 99, now - 20000000);
+	assert_int_equal(living(b).peaks[TALLY_PEAK_COMMIT_US], 0);
+	tally_peak(a, TALLY_PEAK_COMMIT_US, 7, now);
+	tally_peak(a, TALLY_PEAK_COMMIT_US, 3, now);
+	tally_peak(b, TALLY_PEAK_COMMIT_US, 5, now);
+	assert_int_equal(living(b).peaks[TALLY_PEAK_COMMIT_US], 7);
+	tally_close(&a);
+	tally_close(&b);
+}
+
 int
 main(void)
 {
 	const struct CMUnitTest tests[] = {
+	    cmocka_unit_test_setup_teardown(
+		a_peak_is_the_highest_recent_value, make_dir, remove_dir),
 	    cmocka_unit_test_setup_teardown(
 		sums_are_of_all_and_stay, make_dir, remove_dir),
 	    cmocka_unit_test_setup_teardown(

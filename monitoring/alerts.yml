@@ -1,0 +1,89 @@
+# Prometheus alert rules for Rill. They assume one scrape job for each cluster,
+# with an account in $ops. Adjust the limits for lag to your workload.
+groups:
+  - name: rill
+    rules:
+      - alert: RillNodeDown
+        expr: up == 0 and on (job, instance) max_over_time(rill_up[1d])
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: Node {{ $labels.instance }} does not answer scrapes.
+
+      - alert: RillStoreUnavailable
+        expr: rill_up == 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: The store on {{ $labels.instance }} is not open. See the agent's log.
+
+      - alert: RillNoMaster
+        expr: sum by (job) (rill_role{role="master"}) == 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: Cluster {{ $labels.job }} has no master, so appends fail.
+
+      - alert: RillNodeWithoutRole
+        expr: rill_role{role="none"} == 1
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: Node {{ $labels.instance }} is neither master nor replica.
+
+      - alert: RillReplicaBehind
+        expr: rill_replication_lag_events > 10000
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: Node {{ $labels.instance }} is {{ $value }} events behind its master.
+
+      - alert: RillDiskNearlyFull
+        expr: rill_disk_free_bytes < 2^30 or rill_disk_free_bytes < rill_disk_bytes / 10
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: Node {{ $labels.instance }} has {{ $value | humanize1024 }}B of disk space left.
+
+      - alert: RillRequestsFailing
+        expr: >-
+          sum by (job, instance) (rate(rill_requests_total{status="5xx"}[5m]))
+          / sum by (job, instance) (rate(rill_requests_total[5m])) > 0.05
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: Node {{ $labels.instance }} fails {{ $value | humanizePercentage }} of its requests.
+
+      - alert: RillCrashLooping
+        expr: increase(rill_recoveries_total[30m]) > 3
+        labels: {severity: warning}
+        annotations:
+          summary: Node {{ $labels.instance }} keeps recovering its store.
+
+      - alert: RillGroupBehind
+        expr: min by (job, stream, group) (rill_group_lag_messages) > 10000
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: Group {{ $labels.group }} on {{ $labels.stream }} is {{ $value }} messages behind.
+
+      - alert: RillMessagesParked
+        expr: max by (job, stream, group) (rill_group_parked_messages) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: Group {{ $labels.group }} on {{ $labels.stream }} has {{ $value }} parked messages.
+
+      - alert: RillProjectionFaulted
+        expr: max by (job, projection) (rill_projection_state{state="faulted"}) == 1
+        for: 1m
+        labels: {severity: warning}
+        annotations:
+          summary: Projection {{ $labels.projection }} has stopped with an error.
+
+      - alert: RillSeriesOmitted
+        expr: max by (job, what) (rill_omitted) > 0
+        for: 15m
+        labels: {severity: info}
+        annotations:
+          summary: The alerts miss {{ $value }} {{ $labels.what }}, which have no series.
