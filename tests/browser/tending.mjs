@@ -74,6 +74,22 @@ export const tending = {
     assert.equal(await concerns(v).count(), 2, "the streams' page tells of what is urgent");
   },
 
+  async "a faulted projection needs attention"(v) {
+    await change(v, /\/all-non-transient$/, inJson((d) => { d.projections = [{ name: "totals", status: "Faulted (Enabled)" }]; }));
+    await v.enter();
+    await v.go("#/node");
+    const concern = concerns(v).filter({ hasText: "Projection totals is faulted." });
+    assert.equal(await concern.getByRole("link").getAttribute("href"), "#/projection/totals");
+  },
+
+  async "an insecure node asks nobody to sign in"(v) {
+    await change(v, /\/info$/, inJson((d) => { d.authentication.type = "insecure"; }));
+    await v.go();
+    await v.page.getByRole("heading", { name: "Streams", exact: true }).waitFor();
+    assert.equal(await v.page.locator("#who").textContent(), "Insecure");
+    assert.equal(await v.page.getByRole("link", { name: "Sign in" }).count(), 0);
+  },
+
   async "who calls by gRPC is listed, with what is open"(v) {
     const call = () => http("POST", "/event_store.client.gossip.Gossip/Read", { type: "application/grpc", headers: { "Connection-Name": MARKUP } });
     const open = [{ kind: "consumer", group: "billing", stream: "order-1", since: daysAgo(1), sent: 1200, held: 3 }, { kind: "appends", since: daysAgo(1), sent: 7 }];
