@@ -7,10 +7,10 @@ import pytest
 import source
 
 ALLOWED = {
-    "store": {"protocol", "store"},
-    "cluster-agent": {"cluster-agent", "protocol", "store"},
+    "store": {"protocol", "store", "tls"},
+    "cluster-agent": {"cluster-agent", "protocol", "store", "tls"},
     "fcgi": {"fcgi", "protocol", "store"},
-    "gateway": {"gateway", "protocol", "store"},
+    "gateway": {"gateway", "protocol", "store", "tls"},
 }
 
 
