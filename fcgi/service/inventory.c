@@ -10,7 +10,6 @@
 #include "store/base/clock.h"
 #include "store/base/conf.h"
 #include "store/base/identity.h"
-#include "store/events/message.h"
 #include "store/node/run.h"
 #include "store/subscriptions/status.h"
 
@@ -82,9 +81,9 @@ set_places(double *f, const struct status *s)
 	if (slice_is(s->stream, "$all")) {
 		f[INVENTORY_KNOWN_NUMBER] = f[INVENTORY_DONE_NUMBER] = NAN;
 		f[INVENTORY_KNOWN_POSITION] =
-		    (double)MESSAGE_POSITION(s->known);
+		    (double)checkpoint_position(s->known);
 		f[INVENTORY_DONE_POSITION] =
-		    (double)MESSAGE_POSITION(s->processed);
+		    (double)checkpoint_position(s->processed);
 	} else {
 		f[INVENTORY_KNOWN_POSITION] = f[INVENTORY_DONE_POSITION] = NAN;
 		f[INVENTORY_KNOWN_NUMBER] = (double)s->known;

@@ -24,10 +24,16 @@ checkpoint_print(
 {
 	if (slice_is(stream, "$all"))
 		snprintf(out, CHECKPOINT_TEXT_SIZE, "C:%" PRIu64 "/P:%" PRIu64,
-		    MESSAGE_POSITION(place), MESSAGE_POSITION(place));
+		    checkpoint_position(place), checkpoint_position(place));
 	else
 		snprintf(out, CHECKPOINT_TEXT_SIZE, "%" PRId64, place);
 	return out;
+}
+
+uint64_t
+checkpoint_position(int64_t place)
+{
+	return MESSAGE_POSITION(place);
 }
 
 enum err

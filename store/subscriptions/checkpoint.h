@@ -25,6 +25,9 @@ struct slice checkpoint_stream(
 char *checkpoint_print(
     char out[CHECKPOINT_TEXT_SIZE], struct slice stream, int64_t place);
 
+/* The number in that text, for a place in $all; 0 for -1. */
+uint64_t checkpoint_position(int64_t place);
+
 /* The first place that is not done.  Needs no origin. */
 enum err checkpoint_find(struct handling *, int64_t *place);
 

@@ -107,7 +107,7 @@ def test_projections_run_on_a_leader(leader, name):
 
 
 def test_rillctl_takes_a_leader_for_the_master(leader):
-    said = rillctl_client.rillctl(leader, "status", "--json").stdout
+    said = rillctl_client.rillctl(leader, "status", "--url", leader.base, "--json").stdout
     assert json.loads(said)["role"] == "master"
 
 

@@ -39,6 +39,7 @@ APART = {
     },
     "fcgi/http": {
         "append_list": "a format of its own",
+        "dashboard_metrics": "KurrentDB's names, which change apart from Rill's",
         "description": "a document of its own",
         "namesakes": "a way to append that only CloudEvents need",
         "projection_doc": "reads JSON with our parser, whose names clash with jansson's",
@@ -54,6 +55,7 @@ APART = {
         "streaming": "all layers use it, by request.h",
     },
     "fcgi/service": {
+        "procfs": "the only code that knows the formats of /proc",
         "deliveries": "a data structure that knows nothing of requests",
     },
     "fcgi/worker": {
