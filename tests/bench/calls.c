@@ -94,7 +94,7 @@ static struct {
 	bool has_tls;
 	long streams;
 	uint64_t count;
-	int64_t end_us, heard_us;
+	int64_t began_us, length_us, end_us, heard_us;
 	unsigned long under_way, at_once, calls, events;
 	struct times answered;
 
@@ -569,12 +569,15 @@ make_calls(void)
 	}
 }
 
+/* The clock starts when all are connected, so handshakes do not count. */
 static void
 start(const struct mode *mode, long connections, long calls)
 {
-	struct connection *c;
-	long i;
+	struct connection **all = calloc((size_t)connections + 1, sizeof(*all));
+	long i, k;
 
+	if (all == NULL)
+		abort();
 	if (strcmp(mode->name, "follow") == 0) {
 		self.writer = dial();
 		connections = calls = 1;
@@ -582,12 +585,16 @@ start(const struct mode *mode, long connections, long calls)
 	self.at_once = (unsigned long)calls;
 	if (mode->goes_on)
 		calls = 1;
-	for (; connections > 0; connections--) {
-		c = dial();
+	for (k = 0; k < connections; k++)
+		all[k] = dial();
+	self.began_us = self.heard_us = times_now_us();
+	self.end_us = self.began_us + self.length_us;
+	for (k = 0; k < connections; k++) {
 		for (i = 0; i < calls; i++)
-			begin(new_call(mode, c));
-		send_news(c);
+			begin(new_call(mode, all[k]));
+		send_news(all[k]);
 	}
+	free(all);
 }
 
 static void
@@ -616,7 +623,6 @@ int
 main(int argc, char **argv)
 {
 	const struct mode *mode = argc == 8 ? find_mode(argv[2]) : NULL;
-	int64_t began_us = times_now_us();
 
 	if (mode == NULL) {
 		fputs("usage: calls PORT[,tls] "
@@ -628,14 +634,13 @@ main(int argc, char **argv)
 	}
 	self.port = (int)strtol(argv[1], NULL, 10);
 	self.has_tls = strstr(argv[1], ",tls") != NULL;
-	self.end_us = began_us + (int64_t)(1e6 * strtod(argv[5], NULL));
-	self.heard_us = began_us;
+	self.length_us = (int64_t)(1e6 * strtod(argv[5], NULL));
 	self.streams = strtol(argv[6], NULL, 10);
 	self.count = strtoul(argv[7], NULL, 10);
 	self.epoll = epoll_create1(0);
-	srandom((unsigned int)began_us);
+	srandom((unsigned int)times_now_us());
 	start(mode, strtol(argv[3], NULL, 10), strtol(argv[4], NULL, 10));
 	make_calls();
-	report(times_now_us() - began_us);
+	report(times_now_us() - self.began_us);
 	return 0;
 }
