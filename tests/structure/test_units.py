@@ -64,6 +64,7 @@ APART = {
     },
     "gateway": {
         "http1_proxy": "connections whose protocol is known",
+        "listen_socket": "binds and inherits sockets, and serves no connection",
         "proxy_header": "needs no connection, and is fuzzed by itself",
         "tls_handshake": "connections that are not encrypted yet",
     },
