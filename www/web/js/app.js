@@ -70,7 +70,7 @@ function lost({ main: where }) {
 }
 
 function sayWho() {
-  const who = document.getElementById("who");
+  const who = /** @type {HTMLElement} */ (document.getElementById("who"));
   if (isInsecure()) {
     fill(who, h("span", { class: "tag warn", title: "Sign-in is off: everyone who can reach this node has all rights." }, "Insecure"));
     return;
