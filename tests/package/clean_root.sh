@@ -446,7 +446,7 @@ try_without_lighttpd() {
     claim "there is no lighttpd" not inside test -e /usr/sbin/lighttpd
     claim "workers listen" inside test -S /run/rill/fcgi.socket
     reboot_machine
-    claim "port 2113 is left to nginx" speaks_grpc 2114
+    claim "the gateway serves gRPC at the usual port" speaks_grpc 2113
     claim "nothing has failed" nothing_failed
 }
 
