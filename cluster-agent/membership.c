@@ -127,6 +127,19 @@ find_predecessor(const struct survey *s, const struct conf_cluster *conf,
 }
 
 static bool
+hears_all_voters(const struct survey *s)
+{
+	const Pb__Cluster *c = survey_self(s)->cluster;
+	size_t i;
+
+	for (i = 0; i < c->n_members; i++)
+		if (c->members[i]->may_vote &&
+		    survey_find(s, c->members[i]->id) == NULL)
+			return false;
+	return true;
+}
+
+static bool
 plan_admission(const struct survey *s, const struct conf_cluster *conf,
     const Pb__NodeStatus *node, struct member_change *change)
 {
@@ -148,8 +161,12 @@ plan_admission(const struct survey *s, const struct conf_cluster *conf,
 	}
 	if (conf->nseeds == 0)
 		return conf_cluster_find(conf, node->listen) != NULL;
-	return !node->votes || count_voters(c, true) < conf->size ||
-	       can_replace_gone(s, conf, node);
+	if (!node->votes || count_voters(c, true) < conf->size ||
+	    can_replace_gone(s, conf, node))
+		return true;
+	/* While a voter is silent, this node may be its replacement. */
+	change->member.may_vote = false;
+	return conf->admits_surplus && hears_all_voters(s);
 }
 
 static bool

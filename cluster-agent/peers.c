@@ -172,7 +172,7 @@ free_peer(struct peer *p)
 static void *
 send_on(void *arg)
 {
-	struct peer *p = arg;
+	struct peer *p = arg, **place;
 	struct peers *ps = p->peers;
 	int64_t rest_ms;
 
@@ -182,7 +182,9 @@ send_on(void *arg)
 		mutex_wait_until(
 		    &ps->mutex, &p->changed, clock_mono_ms() + rest_ms);
 	}
-	*find_place(ps, p->listen) = NULL;
+	place = find_place(ps, p->listen);
+	assert(place != NULL && *place == p);
+	*place = NULL;
 	mutex_unlock(&ps->mutex);
 	free_peer(p);
 	return NULL;

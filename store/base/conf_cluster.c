@@ -108,6 +108,7 @@ static const struct conf_member members[] = {
 	.must = "an IP address and a port, as in \"0.0.0.0:7001\""},
     {FIELD(size), .read = conf_read_unsigned, .min = 1, .max = CONF_MAX_NODES},
     {FIELD(votes), .read = conf_read_bool, .must = "true or false"},
+    {FIELD(admits_surplus), .read = conf_read_bool, .must = "true or false"},
     {FIELD(priority), .read = conf_read_int, .min = INT32_MIN,
 	.max = INT32_MAX},
     {FIELD(secret_file), PATH},

@@ -55,6 +55,7 @@ struct conf_cluster {
 	unsigned heartbeat_ms;                           /* 20 to 10000; 100 */
 	unsigned log_keep_mb; /* 1 to 1048576; 2048 */
 	bool votes;           /* true */
+	bool admits_surplus;  /* nodes beyond size, without a vote; false */
 	int priority;         /* 0 */
 	/* Absolute paths, or NULL.  The first, or the other three, or none. */
 	char *secret_file, *certificate_file, *key_file, *ca_file;

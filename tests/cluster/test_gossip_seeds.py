@@ -117,6 +117,15 @@ def test_a_node_that_does_not_vote_is_admitted_beyond_the_size(make_lab):
     await_stream([reader], "after")
 
 
+def test_a_surplus_node_is_admitted_if_the_master_allows_it(make_lab):
+    *three, surplus = make_lab(count=4).nodes
+    launch(three, admits_surplus=True)
+    await_cluster(three).store_event("before", {})
+    launch([surplus], among=three)
+    await_cluster(three, others=[surplus])
+    await_stream([surplus], "before")
+
+
 def test_clients_are_sent_to_the_ports_that_each_node_advertises(make_lab):
     """The urls have one port, which is not the one that the client has used."""
     nodes = make_lab(count=2, **CALM).nodes
