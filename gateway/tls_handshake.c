@@ -251,8 +251,9 @@ on_check(void *owner, int64_t now)
 static void
 on_stop(void *owner, int64_t elapsed_ms)
 {
-	(void)elapsed_ms;
-	close_handshake(owner);
+	/* A client that has just connected gets the grace period too. */
+	if (elapsed_ms > 0)
+		close_handshake(owner);
 }
 
 static const struct connection_ops ops = {

@@ -71,6 +71,19 @@ def test_calls_under_way_end_before_it_stops(worker, gateway):
     assert gateway.stop() == 0
 
 
+def test_a_client_that_has_just_connected_is_served_while_it_stops(make_gateway):
+    gateway = make_gateway("--http", "http://elsewhere")
+    with gateway.connect() as early:
+        with gateway.connect() as later:  # its answer shows that both were accepted
+            later.sendall(b"GET / HTTP/1.1\r\n\r\n")
+            assert later.recv(5) == b"HTTP/"
+        gateway.process.send_signal(signal.SIGTERM)
+        wait_until(lambda: " info stop:" in gateway.output, 60, "it stops")
+        early.sendall(b"GET / HTTP/1.1\r\n\r\n")
+        assert early.recv(5) == b"HTTP/"
+    assert gateway.stop() == 0
+
+
 def test_calls_that_do_not_end_are_told_that_it_stops(worker, gateway):
     waiting = Waiting(worker)
     with grpc.insecure_channel(gateway.address) as channel:
