@@ -104,6 +104,11 @@ find_volume(const struct plan *p)
 			    used, folders[i]);
 		used = folders[i];
 	}
+	if (used != NULL && used == p->default_data &&
+	    (is_mount_point(first) || is_mount_point(second)))
+		console_warn("WARNING: the store is in %s, not in the volume "
+			     "that is mounted for KurrentDB",
+		    used);
 	for (i = 0; used == NULL && folders[i] != NULL; i++)
 		refuse_chunks(folders[i]);
 	for (i = 0; used == NULL && folders[i] != NULL; i++)

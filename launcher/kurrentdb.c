@@ -41,7 +41,7 @@ apply_certificate(struct plan *p, const struct overrides *o)
 		roots = "/etc/ssl/certs";
 	if (password != NULL)
 		setenv(CONF_TLS_PASSWORD, password, 1);
-	plan_default(p, "tls",
+	plan_require(p, "tls",
 	    json_pack("{ss ss* ss* sb}", "certificate_file", certificate,
 		"key_file", key, "ca_file", roots, "client_certificates",
 		has_users));
@@ -57,7 +57,7 @@ apply_dev(struct plan *p, const struct overrides *o)
 		    "a cluster needs certificates from one authority; set "
 		    "CertificateFile");
 	if (kept != NULL && access(kept, F_OK) == 0)
-		plan_default(
+		plan_require(
 		    p, "tls", json_pack("{ss}", "certificate_file", kept));
 	else if (kept != NULL)
 		console_warn("%s does not exist; the new certificate goes in "
@@ -126,15 +126,16 @@ apply_access(struct plan *p, const struct overrides *o)
 	else if (overrides_get(o, "CertificateFile") != NULL)
 		console_warn("WARNING: TLS is turned off, so the certificate "
 			     "is not used");
-	plan_default(
-	    p, "sign_in", json_string(is_insecure ? "off" : "required"));
+	if (is_insecure)
+		plan_require(p, "sign_in", json_string("off"));
+	plan_default(p, "sign_in", json_string("required"));
 	plan_default(
 	    p, "anonymous_access", json_string(anonymous[streams][endpoints]));
 	plan_default(p, "permissions", json_string("kurrentdb"));
 	plan_default(p, "kurrentdb_accounts", json_true());
 	if (overrides_bool(o, "DisableStatsOnHttp", false) ||
 	    !overrides_bool(o, "StatsOnExt", true))
-		plan_default(p, "stats", json_string("ops"));
+		plan_require(p, "stats", json_string("ops"));
 }
 
 static void
@@ -147,7 +148,7 @@ apply_size(struct plan *p, const struct overrides *o, const char *name,
 		return;
 	if (bytes < 1)
 		overrides_refuse(o, name, "expected a number of bytes");
-	plan_default(p, key, json_integer(bytes));
+	plan_require(p, key, json_integer(bytes));
 }
 
 static void

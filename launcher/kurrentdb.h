@@ -2,8 +2,8 @@
  * kurrentdb - turns KurrentDB's settings into a plan.
  *
  * One such setting gives the node KurrentDB's defaults too.  What is set wins
- * over rill's own options, which an image's entry point passes.  A key that
- * --set or a rill.json has wins over both.
+ * over rill's own options, which an image's entry point passes.  A key from
+ * --set or a rill.json wins over those defaults.
  */
 #ifndef LAUNCHER_KURRENTDB_H
 #define LAUNCHER_KURRENTDB_H

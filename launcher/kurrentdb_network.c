@@ -113,9 +113,11 @@ apply_cluster(struct plan *p, const struct overrides *o, int size)
 	    !overrides_bool(o, "ReadOnlyReplica", false), "priority",
 	    overrides_number(o, "NodePriority", 0));
 
+	if (overrides_bool(o, "UnsafeAllowSurplusNodes", overrides_are_v5(o)))
+		json_object_set_new(cluster, "admits_surplus", json_true());
 	secure_cluster(p, o, cluster);
-	plan_default(p, "cluster", cluster);
-	if (overrides_are_v5(o))
+	plan_require(p, "cluster", cluster);
+	if (overrides_are_v5(o) || overrides_get(o, "IntHttpPort") != NULL)
 		p->gossip_port =
 		    overrides_number(o, "IntHttpPort", V5_GOSSIP_PORT);
 }
@@ -146,13 +148,14 @@ apply_url(struct plan *p, const struct overrides *o, bool is_cluster)
 	int port = overrides_number(o, "AdvertiseNodePortToClientAs",
 	    overrides_number(o, "NodePortAdvertiseAs", 0));
 
-	if (host == NULL && port == 0 && !is_cluster)
+	if (host == NULL && port == 0 &&
+	    (!is_cluster || json_object_get(p->settings, "url") != NULL))
 		return;
 	if (host == NULL)
 		host = is_cluster && network_is_wildcard(p->listen)
 			   ? network_own_address()
 			   : p->local;
-	plan_default(p, "url",
+	plan_require(p, "url",
 	    json_string(plan_url(p, host, port != 0 ? port : p->port)));
 	plan_default(p, "strict_url", json_true());
 }

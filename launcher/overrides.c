@@ -46,20 +46,23 @@ overrides_add(struct overrides *all, struct override o)
 	all->items[all->n++] = o;
 }
 
-/* After a switch, the next word may be rill's DATA. */
+/*
+ * After a switch, the next word may be rill's DATA.  The table does not say
+ * which of the settings that never act are switches, but their names do.
+ */
 static bool
-is_value_of(const char *name, const char *next)
+is_value_of(const struct override *o, const char *next)
 {
-	const struct override o = {.match = setting_table_find(name)};
+	static const char switches[] =
+	    "@(always|disable|enable|fault|optimize|reduce|skip|start|"
+	    "telemetry|unsafe|use|*enabled|*requests|*attempts)*";
 
 	if (next == NULL ||
 	    (next[0] == '-' && (next[1] < '0' || next[1] > '9')))
 		return false;
-	if (is_kind(&o, SETTING_BOOL) || strncasecmp(name, "enable", 6) == 0 ||
-	    strncasecmp(name, "disable", 7) == 0 ||
-	    strncasecmp(name, "start", 5) == 0)
-		return is_bool_word(next);
-	return true;
+	return is_bool_word(next) || (!is_kind(o, SETTING_BOOL) &&
+					 fnmatch(switches, o->name,
+					     FNM_EXTMATCH | FNM_CASEFOLD) != 0);
 }
 
 int
@@ -81,7 +84,7 @@ overrides_add_flag(struct overrides *all, const char *word, const char *next)
 		o.value = word + n + 1;
 	else if (has_sign)
 		o.value = word[n - 1] == '+' ? "true" : "false";
-	else if (is_value_of(o.name, next))
+	else if (is_value_of(&o, next))
 		o.value = next;
 	else if (is_kind(&o, SETTING_TEXT) || is_kind(&o, SETTING_SECRET))
 		console_die("%s needs a value", word);
@@ -146,15 +149,17 @@ overrides_are_v5(const struct overrides *all)
 	static const char *const later[] = {"Insecure", "DisableTls", "Dev",
 	    "CertificateFile", "TrustedRootCertificatesPath",
 	    "DefaultAdminPassword", "AllowAnonymousStreamAccess", NULL};
-	bool has_old_name = false;
+	bool is_old =
+	    overrides_number(all, "ClusterGossipPort", 0) == 2112 ||
+	    strstr(overrides_text(all, "GossipSeed", ""), ":2112") != NULL;
 	size_t i;
 
 	for (i = 0; later[i] != NULL; i++)
 		if (overrides_get(all, later[i]) != NULL)
 			return false;
 	for (i = 0; i < all->n; i++)
-		has_old_name |= all->items[i].match.is_v5;
-	return has_old_name && !overrides_have_source(all, FROM_KURRENTDB);
+		is_old |= all->items[i].match.is_v5;
+	return is_old && !overrides_have_source(all, FROM_KURRENTDB);
 }
 
 /* The later source wins, then the newer name, then the later mention. */
@@ -254,12 +259,28 @@ report_unknown(const struct override *o, bool is_allowed)
 	return is_allowed;
 }
 
-/* KurrentDB does not check inside sections, and version 5 checked nothing. */
+static bool
+is_dangerous_typo(const struct override *o)
+{
+	const char *similar = setting_table_suggest(o->name);
+	const struct setting *row =
+	    similar != NULL ? setting_table_find(similar).row : NULL;
+
+	return row != NULL && row->kind != SETTING_IGNORED;
+}
+
+/* KurrentDB does not check sections, and up to 21 it checked no variables. */
+static bool
+is_tolerated(const struct override *o)
+{
+	return (o->match.is_nested || o->source == FROM_EVENTSTORE) &&
+	       !is_dangerous_typo(o);
+}
+
 void
 overrides_check(const struct overrides *all)
 {
-	bool is_lenient =
-	    overrides_bool(all, "AllowUnknownOptions", overrides_are_v5(all));
+	bool is_lenient = overrides_bool(all, "AllowUnknownOptions", false);
 	bool are_valid = true;
 	const struct override *o;
 
@@ -268,7 +289,7 @@ overrides_check(const struct overrides *all)
 			are_valid &= report_known(all, o);
 		else
 			are_valid &=
-			    report_unknown(o, is_lenient || o->match.is_nested);
+			    report_unknown(o, is_lenient || is_tolerated(o));
 	if (!are_valid)
 		console_die("the node cannot start with these settings");
 }
@@ -282,8 +303,7 @@ overrides_check_strays(const struct overrides *all)
 	for (o = all->items; o < all->items + all->n; o++)
 		if (o->match.row == NULL &&
 		    !report_unknown(
-			o, o->source != FROM_FLAG &&
-			       setting_table_suggest(o->name) == NULL))
+			o, o->source != FROM_FLAG && !is_dangerous_typo(o)))
 			exit(EXIT_FAILURE);
 }
 

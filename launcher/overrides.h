@@ -49,7 +49,8 @@ bool overrides_have_source(const struct overrides *, enum override_source);
 
 /*
  * Whether only Event Store 5 or older could have run with these: they have a
- * name that was dropped since, and none of the later ways to handle TLS.
+ * name that was dropped since, or its port for gossip, 2112, and none of the
+ * later ways to handle TLS.
  */
 bool overrides_are_v5(const struct overrides *);
 

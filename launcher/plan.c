@@ -3,6 +3,7 @@
 #include <ctype.h>
 
 #include "launcher/arena.h"
+#include "launcher/console.h"
 #include "launcher/network.h"
 #include "launcher/plan.h"
 
@@ -12,6 +13,18 @@ plan_default(struct plan *p, const char *key, json_t *value)
 	if (json_object_get(p->settings, key) == NULL)
 		json_object_set(p->settings, key, value);
 	json_decref(value);
+}
+
+void
+plan_require(struct plan *p, const char *key, json_t *value)
+{
+	const json_t *set = json_object_get(p->settings, key);
+
+	if (set != NULL && !json_equal(set, value))
+		console_die("the key \"%s\" contradicts KurrentDB's settings "
+			    "above; remove one or the other",
+		    key);
+	plan_default(p, key, value);
 }
 
 bool

@@ -61,6 +61,9 @@ struct plan {
 /* Set a key of rill.json, unless it is set.  Takes the reference. */
 void plan_default(struct plan *, const char *key, json_t *value);
 
+/* The same, but dies if the key is set to something else. */
+void plan_require(struct plan *, const char *key, json_t *value);
+
 bool plan_has_tls(const struct plan *);
 
 /* Whether a key of rill.json is set to this string. */

@@ -65,6 +65,7 @@ static const struct setting table[] = {
     {SETTING_TEXT, .names = "GossipSeed"},
     {SETTING_SECRET, .names = "ClusterSecret"},
     {SETTING_BOOL, .names = "ReadOnlyReplica"},
+    {SETTING_BOOL, .names = "UnsafeAllowSurplusNodes"},
     {SETTING_NUMBER, .names = "NodePriority"},
     {SETTING_TEXT, .names = "ReplicationIp IntIp"},
     {SETTING_PORT, .names = "ReplicationPort IntTcpPort"},
@@ -120,7 +121,7 @@ static const struct setting table[] = {
     {SETTING_IGNORED,
 	"GossipIntervalMs GossipAllowedDifferenceMs GossipTimeoutMs "
 	"DeadMemberRemovalPeriodSec LeaderElectionTimeoutMs "
-	"UnsafeAllowSurplusNodes PrepareCount CommitCount PrepareTimeoutMs "
+	"PrepareCount CommitCount PrepareTimeoutMs "
 	"CommitTimeoutMs WriteTimeoutMs MaxTruncation "
 	"ReplicationHeartbeatInterval ReplicationHeartbeatTimeout "
 	"IntTcpHeartbeatInterval IntTcpHeartbeatTimeout DisableInternalTcpTls "

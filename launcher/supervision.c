@@ -29,6 +29,8 @@
 
 #define AGENT_SHUT_DOWN 3 /* its exit status after /admin/shutdown */
 
+#define END ((const char *)NULL) /* for child_add() */
+
 enum { GATEWAY, LIGHTTPD, AGENT, PROJECTOR, CHILDREN };
 
 struct supervision {
@@ -50,28 +52,28 @@ describe_gateway(struct child *c, const struct plan *p)
 
 	child_add(c, p->programs.gateway, "--listen",
 	    arena_printf("%s%s", network_join(p->listen, p->port), p->proxies),
-	    "--http", p->web_socket, NULL);
+	    "--http", p->web_socket, END);
 	if (p->gossip_port != 0 && p->gossip_port != p->port)
 		child_add(c, "--listen",
-		    network_join(p->listen, p->gossip_port), NULL);
+		    network_join(p->listen, p->gossip_port), END);
 	/* By default it is optional: two nodes may both have found it free. */
 	if (tcp->address == NULL)
-		child_add(c, "--tcp", "off", NULL);
+		child_add(c, "--tcp", "off", END);
 	else if (*tcp->option != '\0' || *suffix != '\0')
 		child_add(c, "--tcp",
 		    arena_printf(
 			"%s%s", network_join(tcp->address, tcp->port), suffix),
-		    NULL);
+		    END);
 	if (plan_has_tls(p))
-		child_add(c, "--config", p->config, NULL);
+		child_add(c, "--config", p->config, END);
 	if (p->is_insecure)
-		child_add(c, "--insecure", NULL);
+		child_add(c, "--insecure", END);
 	if (p->ping_seconds != 0)
 		child_add(c, "--ping-timeout",
-		    arena_printf("%d", p->ping_seconds), NULL);
-	child_add(c, "--workers", NULL);
+		    arena_printf("%d", p->ping_seconds), END);
+	child_add(c, "--workers", END);
 	for (i = 0; i < p->workers; i++)
-		child_add(c, arena_printf("%s-%d", p->worker_socket, i), NULL);
+		child_add(c, arena_printf("%s-%d", p->worker_socket, i), END);
 }
 
 static void
@@ -89,7 +91,7 @@ describe_projector(struct child *c, const struct plan *p)
 	/* Not the setting url: a public address may not be reachable from here.
 	 */
 	child_add(c, p->programs.nodejs, p->programs.projector, "--config",
-	    p->config, "--url", plan_url(p, p->local, p->port), NULL);
+	    p->config, "--url", plan_url(p, p->local, p->port), END);
 	/* Requests wait for the projector to replace this file by its socket.
 	 */
 	if ((fd = files_open(p->store, "projector.socket")) >= 0)
@@ -375,9 +377,9 @@ supervision_run(const struct plan *p)
 	if (chdir(p->run) != 0)
 		console_die("cannot enter %s: %m", p->run);
 	child_add(
-	    &s.children[AGENT], p->programs.agent, "--config", p->config, NULL);
+	    &s.children[AGENT], p->programs.agent, "--config", p->config, END);
 	child_add(&s.children[LIGHTTPD], p->programs.lighttpd, "-D", "-f",
-	    p->lighttpd_config, NULL);
+	    p->lighttpd_config, END);
 	describe_gateway(&s.children[GATEWAY], p);
 	describe_projector(&s.children[PROJECTOR], p);
 	take_over_signals(&s);

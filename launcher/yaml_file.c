@@ -25,7 +25,7 @@ struct yaml_file {
 };
 
 static const yaml_node_t *
-visit(struct yaml_file *f, int index)
+visit_node(struct yaml_file *f, int index)
 {
 	if (++f->visited > MAX_NODES || f->depth > MAX_DEPTH)
 		console_die(
@@ -60,7 +60,7 @@ join_items(struct yaml_file *f, const yaml_node_t *list)
 	for (; item < list->data.sequence.items.top; item++) {
 		joined =
 		    arena_printf("%s%s%s", joined, *joined != '\0' ? "," : "",
-			scalar_text(f, visit(f, *item)));
+			scalar_text(f, visit_node(f, *item)));
 		if (strlen(joined) > MAX_TEXT)
 			console_die("%s:%zu: the list is longer than %d bytes",
 			    f->path, list->start_mark.line + 1, MAX_TEXT);
@@ -97,9 +97,9 @@ add_mapping(struct yaml_file *f, const char *section, const yaml_node_t *map)
 
 	f->depth++;
 	for (; pair < map->data.mapping.pairs.top; pair++) {
-		name = arena_printf(
-		    "%s%.200s", section, scalar_text(f, visit(f, pair->key)));
-		value = visit(f, pair->value);
+		name = arena_printf("%s%.200s", section,
+		    scalar_text(f, visit_node(f, pair->key)));
+		value = visit_node(f, pair->value);
 		if (value->type == YAML_MAPPING_NODE &&
 		    setting_table_find(name).row == NULL)
 			add_mapping(f, arena_printf("%s:", name), value);

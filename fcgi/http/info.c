@@ -195,6 +195,8 @@ static const struct option {
 	"Whether replicas send gRPC clients to the master as KurrentDB does."),
     OPTION(strict_schemas, FLAG, "http",
 	"Whether records must follow KurrentDB's rules for schemas."),
+    OPTION(kurrentdb_accounts, FLAG, "access",
+	"Whether a new store gets the account ops, and case-sensitive names."),
     OPTION(strict_url, FLAG, "http",
 	"Whether gossip names each node's url, however the client came."),
     {"state_names", "http", "What /info and /gossip call the roles of nodes.",

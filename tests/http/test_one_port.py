@@ -8,15 +8,11 @@ from node import START_SECONDS, Node, wait_until
 
 
 class Insecure(Node):
-    """A node whose gRPC clients may do everything, at an address of choice."""
-
-    def __init__(self, data, *options, **more):
-        super().__init__(data, **more)
-        self.options = options
+    """A node whose gRPC clients may do everything."""
 
     def command(self):
         program, *rest = super().command()
-        return [program, "--insecure", *self.options, *rest]
+        return [program, "--insecure", *rest]
 
 
 @pytest.fixture(scope="module")

@@ -13,7 +13,7 @@ CPPFLAGS = shlex.split(os.environ.get("RILL_CPPFLAGS", ""))
 CTAGS = os.environ.get("RILL_CTAGS", "ctags")
 MANDOC = os.environ.get("RILL_MANDOC", "mandoc")
 
-PROGRAM_FOLDERS = ("store", "fcgi", "cluster-agent", "gateway")
+PROGRAM_FOLDERS = ("store", "fcgi", "cluster-agent", "gateway", "launcher", "tls")
 
 LITERAL = re.compile(r'"(?:\\.|[^"\\\n])*"|\'(?:\\.|[^\'\\\n])*\'')
 COMMENT = re.compile(r"/\*.*?\*/|//[^\n]*", re.S)

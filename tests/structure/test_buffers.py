@@ -10,6 +10,8 @@ NAME = re.compile(r"(\w+)(?:\s*=\s*(?:\{[^}]*\}|[^,{]+))?(?:,\s*|$)")
 
 # What is filled by somebody who returns an error then; or why it is no matter.
 TOLD_OTHERWISE = {
+    ("tls/bundle.c", "bundle_read", "bytes"): "read_open_file()",
+    ("tls/certificates.c", "certificates_load", "line"): "read_open_file()",
     ("cluster-agent/cluster_row.c", "cluster_row_read", "packed"): "tbl_cluster_get()",
     ("cluster-agent/consensus.c", "list_entries", "data"): "raft_log_read()",
     ("cluster-agent/peers.c", "peers_announce", "old"): "it is only for a swap",

@@ -10,7 +10,7 @@ import source
 
 MAKEFILE = source.text("Makefile.am")
 LISTED = set(re.findall(
-    r"\b(?:store|fcgi|cluster-agent|gateway|tests/unit)/[\w./-]+", MAKEFILE + "".join(
+    r"\b(?:store|fcgi|cluster-agent|gateway|launcher|tls|tests/unit)/[\w./-]+", MAKEFILE + "".join(
         source.text(name)
         for name in re.findall(r"^include (\S+)", MAKEFILE, re.M))))
 

@@ -11,6 +11,8 @@ ALLOWED = {
     "cluster-agent": {"cluster-agent", "protocol", "store", "tls"},
     "fcgi": {"fcgi", "protocol", "store"},
     "gateway": {"gateway", "protocol", "store", "tls"},
+    "launcher": {"launcher", "store"},
+    "tls": {"store", "tls"},
 }
 
 

@@ -76,6 +76,14 @@ APART = {
     "gateway/tcp": {
         "transactions": "what no worker has heard of yet, with limits of its own",
     },
+    "launcher": {
+        "greeting": "only prints",
+        "kurrentdb_network": "the settings for addresses and clusters",
+        "programs": "the only code that knows where Rill is installed",
+        "setting_table": "a table",
+        "temporary_folder": "the only code of rill that deletes folders",
+        "yaml_file": "the only code that sees libyaml",
+    },
     "store/base": {
         "dialect": "writes an expression again, and knows nothing of matching",
         "unicode_blocks": "a table",
@@ -105,7 +113,7 @@ APART = {
 }
 
 # What a program's main() begins is in a library, where tests can call it.
-MAINS = {"cluster-agent/main", "fcgi/worker/main", "gateway/main"}
+MAINS = {"cluster-agent/main", "fcgi/worker/main", "gateway/main", "launcher/main"}
 
 
 def lines(path):

@@ -301,8 +301,11 @@ an_unknown_key_is_refused_with_the_known_ones(void **state)
 	    "max_event_bytes, max_body_bytes, max_append_bytes, "
 	    "max_input_mb, durability, scavenge_hours, "
 	    "backup_log_mb, backup_folder, password_cost, "
-	    "trusted_auth, trusted_proxies, sign_in, permissions, "
-	    "stats, strict_leader, strict_schemas, tcp_port, secure_tcp_port, "
+	    "trusted_auth, trusted_proxies, sign_in, anonymous_access, "
+	    "permissions, "
+	    "stats, strict_leader, strict_schemas, kurrentdb_accounts, "
+	    "strict_url, state_names, dashboard_metrics, tcp_port, "
+	    "secure_tcp_port, tls, "
 	    "cluster";
 	static const char *const names[] = {
 	    "clusters", "Threads", "thread", "threads ", ""};
@@ -494,8 +497,10 @@ what_editors_add_is_read_over(void **state)
 	    "max_event_bytes, max_body_bytes, max_append_bytes, "
 	    "max_input_mb, durability, scavenge_hours, "
 	    "backup_log_mb, backup_folder, password_cost, trusted_auth, "
-	    "trusted_proxies, sign_in, permissions, "
-	    "stats, strict_leader, strict_schemas, tcp_port, secure_tcp_port, "
+	    "trusted_proxies, sign_in, anonymous_access, permissions, "
+	    "stats, strict_leader, strict_schemas, kurrentdb_accounts, "
+	    "strict_url, state_names, dashboard_metrics, tcp_port, "
+	    "secure_tcp_port, tls, "
 	    "cluster");
 }
 
