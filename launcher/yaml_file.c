@@ -20,6 +20,7 @@ struct yaml_file {
 	struct overrides *overrides;
 	enum override_source source;
 	const char *path;
+	const char *hint; /* at a likely cause of a syntax error */
 	yaml_document_t document;
 	int visited, depth;
 };
@@ -120,8 +121,8 @@ add_document(struct yaml_file *f, yaml_parser_t *parser)
 		if (parser->error == YAML_READER_ERROR)
 			console_die("%s: byte %zu: %s; save the file as UTF-8",
 			    f->path, parser->problem_offset, parser->problem);
-		console_die("%s:%zu: invalid YAML: %s", f->path,
-		    parser->problem_mark.line + 1, parser->problem);
+		console_die("%s:%zu: invalid YAML: %s%s", f->path,
+		    parser->problem_mark.line + 1, parser->problem, f->hint);
 	}
 	root = yaml_document_get_root_node(&f->document);
 	has_root = root != NULL;
@@ -136,6 +137,16 @@ add_document(struct yaml_file *f, yaml_parser_t *parser)
 	return has_root;
 }
 
+static const char *
+find_hint(const char *text)
+{
+	if (strstr(text, "\n\t") != NULL)
+		return "; indent with spaces, not tabs";
+	if (strstr(text, "\xc2\xa0") != NULL)
+		return "; the file has a non-breaking space";
+	return strstr(text, "```") != NULL ? "; remove Markdown's ```" : "";
+}
+
 static void
 add_file(struct overrides *all, const char *path, enum override_source source)
 {
@@ -143,6 +154,7 @@ add_file(struct overrides *all, const char *path, enum override_source source)
 	struct slice text = arena_read_file(path);
 	yaml_parser_t parser;
 
+	f.hint = find_hint(text.p);
 	if (encoding_of(text) > ENCODING_UTF16_BE)
 		console_die("%s: %s", path, encoding_why(encoding_of(text)));
 	if (!yaml_parser_initialize(&parser))

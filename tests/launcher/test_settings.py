@@ -148,7 +148,7 @@ def test_the_file_has_lists_and_sections(what_if, tmp_path, encoding):
     ("Dev: true\nDb: a: b\n", ":2: invalid YAML"), ("Dev=true\n", ":1: expected lines"),
     ("Dev: true\nDb: {a: b}\n", ":2: expected text"), ("a: &a {b: *a}\n", "nests them too deeply"),
     ("Dev: true\nInsecur: false\n", ":2: Insecur; did you mean Insecure"),
-    ("#" * 300_000, "is larger than")], ids=lambda text: text[:12])
+    ("a:\n\tb: 1\n", "not tabs"), ("#" * 300_000, "is larger than")], ids=lambda text: text[:12])
 def test_a_bad_file_is_refused_with_its_line(what_if, tmp_path, text, cause):
     (tmp_path / "conf").write_text(text)
     assert cause in what_if("--config", tmp_path / "conf").refusal
