@@ -146,7 +146,7 @@ launcher_rill_LDADD = store/librill.a $(JANSSON_LIBS) $(NETTLE_LIBS) $(OPENSSL_L
 	$(SYSTEMD_LIBS) $(UUID_LIBS) $(YAML_LIBS)
 EXTRA_launcher_rill_DEPENDENCIES = launcher/srcdir
 launcher/srcdir: Makefile
-	$(AM_V_GEN)$(MKDIR_P) $(@D) && printf %s '$(abs_top_srcdir)' >$@
+	$(AM_V_GEN)$(MKDIR_P) $(@D) && printf %s "$$(realpath $(top_srcdir))" >$@
 launcher/paths.inc: Makefile
 	$(AM_V_GEN)$(MKDIR_P) $(@D) && printf '#define RILL_%s "%s"\n' \
 	    SBINDIR '$(sbindir)' LIBEXECDIR '$(rillexecdir)' DATADIR '$(pkgdatadir)' \

@@ -1,5 +1,6 @@
 """A container without an engine: a service's command as process 1 of new namespaces."""
 
+import contextlib
 import collections
 import dataclasses
 import os
@@ -120,6 +121,7 @@ class Container:
     def remove(self):
         if self.process and self.process.poll() is None:
             for outer in children(self.process.pid) or [self.process.pid]:
-                os.kill(outer, signal.SIGKILL)
+                with contextlib.suppress(ProcessLookupError):  # it has just exited
+                    os.kill(outer, signal.SIGKILL)
             self.process.wait()
         self.network.release()
