@@ -30,6 +30,7 @@ class Streams:
 
     def __init__(self, node):
         self.node = node
+        self.lost_reads = 0
         self.events = {f"cut-{i}": [] for i in range(STREAMS)}
 
     def post(self, path, events):
@@ -60,11 +61,20 @@ class Streams:
             self.post(f"/streams/{name}", batch)
             events += batch
 
+    def read(self, name):
+        """A read can block on a lock that the killed process held.  To recover, the
+        agent kills that worker, and lighttpd returns 500: once for each such kill."""
+        while True:
+            answer = self.node.request("GET", f"/streams/{name}?embed=body",
+                                       headers={"Accept": ATOM_JSON})
+            if answer.status != 500:
+                return answer
+            self.lost_reads += 1
+            assert self.node.output.count("did not detach from the store") >= self.lost_reads
+
     def check(self):
         for name, events in self.events.items():
-            answer = self.node.request(
-                "GET", f"/streams/{name}?embed=body",
-                headers={"Accept": ATOM_JSON})
+            answer = self.read(name)
             assert answer.status == 200, answer.body
             shown = [(e["eventNumber"], e["eventId"], json.loads(e["data"]))
                      for e in reversed(answer.json()["entries"])]
