@@ -430,15 +430,16 @@ users_change_password(
 }
 
 /*
- * The first event of a stream that must never have been there.  Its id is
- * always the same, so whoever comes second finds it done.
+ * The first event of a stream that must never have been there.  By default
+ * its id is always the same, so whoever comes second finds it done.
  */
 static enum err
 write_first(struct store *st, struct own_event *own)
 {
 	own->expected = EXPECT_NO_STREAM;
 	own->must_live = true;
-	guid_from_name(&own->id, own->stream);
+	if (guid_is_zero(&own->id))
+		guid_from_name(&own->id, own->stream);
 	return own_event_write(st, own);
 }
 
@@ -487,10 +488,13 @@ write_first_account(const struct users *u, const struct first_account *first,
 	    .data = slice_str(ACCOUNT_METADATA),
 	    .is_json = true};
 
+	/* With the usual id, an import would take it for "changeit". */
+	if (password != NULL)
+		guid_random(&created.id);
 	if (e == ERR_OK && (e = write_first(u->store, &acl)) == ERR_OK)
 		e = write_first(u->store, &created);
 	buf_fini(&account);
-	return e;
+	return e == ERR_WRONG_VERSION ? ERR_OK : e; /* another was first */
 }
 
 /* The list of logins comes last, since it marks the store as begun. */

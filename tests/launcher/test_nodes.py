@@ -13,7 +13,7 @@ import tcp
 from calls import Client, event, events_of
 from events import basic
 from kept import is_alive
-from node import START_SECONDS, children, wait_until
+from node import START_SECONDS, children, rillctl, wait_until
 from skips import machine_cannot
 from users import call, command_path, create, knows
 
@@ -103,6 +103,16 @@ def test_an_older_store_gets_ops_only_with_a_password(launch, node_factory):
     assert call(node, "GET", "/users/ops").status == 404 and node.stop() == 0
     node = launch("--disable-tls", KURRENTDB_DB=old.data, KURRENTDB_DEFAULT_OPS_PASSWORD="given")
     assert knows(node, "ops", "given")
+
+
+def test_given_passwords_move_to_another_node(launch, db, tmp_path):
+    old = launch("--disable-tls", "--workers=2", f"--db={tmp_path}/old",
+                 KURRENTDB_DEFAULT_ADMIN_PASSWORD="one", KURRENTDB_DEFAULT_OPS_PASSWORD="two")
+    new = launch("--disable-tls", db)
+    status, said = rillctl(tmp_path / "db/rill/run/rill.json", "migrate", "--verify",
+                           f"esdb://admin:one@{old.host}:{old.port}?tls=false")
+    assert status == 0, said
+    assert knows(new, "admin", "one") and knows(new, "ops", "two")
 
 
 def test_the_printed_dev_certificate_is_trusted_and_lasts(launch, db):

@@ -18,9 +18,9 @@ static const char *const own[] = {CTL_CHOICE_MARKS, "$projections-",
     "$persistentsubscription", "$stats-", "$scavenges", "$epoch-information",
     "$mem-"};
 
-/* Streams that a new store has. */
+/* Streams that a new store may have. */
 static const char *const made[] = {
-    "$users", "$user-admin", "$users-password-notifications"};
+    "$users", "$user-admin", "$user-ops", "$users-password-notifications"};
 
 static struct slice
 base_of(struct slice stream)
