@@ -116,6 +116,7 @@ class Run:
         silences = 0
         for step in steps:
             self.set_clock(step.number)
+            node.await_timeouts(step)
             self.steps.append(step)
             self.perform(step, act if step.number % ROUND else begin_round)
             node.settle(step)

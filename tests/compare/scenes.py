@@ -2,14 +2,18 @@
 
 import collections
 import contextlib
+import datetime
 import os
 import signal
+import urllib.parse
 
 from calls import Client, read_request
 from events import ADMIN, JSON, get, path, started
 from kept import is_alive
 from node import START_SECONDS, Node, program_of, wait_until
 from values import MAX_BODY_BYTES, MAX_EVENT_BYTES, TRUSTED
+
+START_MS, STEP_NS = 1767225600_000, 765432100  # as in pin.c
 
 
 class PinnedNode(Node):
@@ -53,6 +57,20 @@ class PinnedNode(Node):
             self.await_document("/projections/any",
                                 lambda found: all(map(self.is_idle, found["projections"])))
         self.catch_up()
+
+    def await_timeouts(self, step):
+        """The agent takes overdue messages back once a real second, whatever the step."""
+        def is_on_time(group):
+            oldest, timeout = group.get("oldestInFlight"), group["config"]["messageTimeoutMilliseconds"]
+            if not oldest or timeout <= 0:
+                return True
+            since = datetime.datetime.fromisoformat(oldest["since"]).timestamp()
+            return round(since * 1000) + max(timeout, 1000) > START_MS + step.number * STEP_NS // 10**6
+
+        listed = get(self, "/subscriptions", headers=ADMIN)
+        for group in listed.json() if listed.status == 200 else []:
+            if group["totalInFlightMessages"]:
+                self.await_document(urllib.parse.urlsplit(group["links"][0]["href"]).path, is_on_time)
 
     def is_idle(self, projection):
         """One that was enabled after a fault is "Running" before it has tried again."""
