@@ -17,6 +17,7 @@
 #include "store/ctl/migrate/asking.h"
 #include "store/ctl/migrate/choice.h"
 #include "store/ctl/migrate/closing.h"
+#include "store/ctl/migrate/context.h"
 #include "store/ctl/migrate/greeting.h"
 #include "store/ctl/migrate/mark.h"
 #include "store/ctl/migrate/moved.h"
@@ -40,9 +41,8 @@ struct migration {
 	const struct ctl_args *args;
 	struct ctl_address address;
 	struct ctl_choice choice;
-	struct ctl_http *http;
+	struct ctl_context context;
 	struct ctl_source *source;
-	struct store *store;     /* NULL: nothing is written */
 	struct ctl_moved *moved; /* NULL: nothing is compared */
 	struct ctl_mark mark;
 	struct import_batch *batch; /* waits to be written */
@@ -143,7 +143,7 @@ write_batch(struct migration *m)
 
 	if (import_batch_count(m->batch) == 0)
 		return ERR_OK;
-	e = import_write(m->store, m->batch, &m->counts, why);
+	e = import_write(m->context.store, m->batch, &m->counts, why);
 	if (e == ERR_OK) {
 		tell_of_refusals(m);
 	} else {
@@ -192,7 +192,7 @@ take_event(struct migration *m, struct ctl_part_event *ev)
 	}
 	m->hidden += ev->lacks_data;
 	ev->is_changed = !l.is_next && is_changed(m, &l, &text);
-	if (m->store == NULL) {
+	if (m->context.store == NULL) {
 		m->counts.written++;
 		free(text);
 		return ERR_OK;
@@ -220,7 +220,7 @@ move_mark(struct migration *m, const char *place)
 	enum err e;
 
 	memcpy(m->mark.place, place, sizeof(m->mark.place));
-	if (m->store == NULL)
+	if (m->context.store == NULL)
 		return ERR_OK;
 	before = import_batch_count(m->batch);
 	if ((e = ctl_mark_add(&m->mark, m->batch)) != ERR_OK)
@@ -247,8 +247,8 @@ take_page(struct migration *m, struct ctl_part *page)
 {
 	enum err e = ERR_OK;
 
-	if (m->store != NULL && m->args->nstreams == 0)
-		e = ctl_moved_projections_take(m->store, page);
+	if (m->context.store != NULL && m->args->nstreams == 0)
+		e = ctl_moved_projections_take(m->context.store, page);
 	m->left += ctl_choice_take_out(&m->choice, page);
 	if (e == ERR_OK && (e = ctl_source_fill(m->source)) == ERR_OK)
 		e = take_events(m, page);
@@ -296,7 +296,7 @@ static void
 tell_if_open(struct migration *m)
 {
 	if (!m->is_open_told)
-		ctl_closing_tell(m->http, m->store);
+		ctl_closing_tell(m->context.http, m->context.store);
 	m->is_open_told = true;
 }
 
@@ -312,7 +312,7 @@ catches_up(struct migration *m, const struct ctl_part *page)
 	m->has_old_page = !m->is_stopping && page->n > 0;
 	if (!m->is_stopping) {
 		ctl_source_poll(m->source, false);
-		m->end = ctl_source_find_end(m->source, m->http);
+		m->end = ctl_source_find_end(m->source, m->context.http);
 		m->is_stopping = true;
 	}
 	if (m->end == 0)
@@ -337,7 +337,7 @@ goes_on(struct migration *m, const struct ctl_part *page, bool follows)
 	if (follows || page->n == 0)
 		return follows;
 	if (m->end == 0 && all > 0 && way >= all &&
-	    (end = ctl_source_find_end(m->source, m->http)) > all)
+	    (end = ctl_source_find_end(m->source, m->context.http)) > all)
 		m->end = end;
 	return m->end == 0 || way < m->end;
 }
@@ -345,16 +345,16 @@ goes_on(struct migration *m, const struct ctl_part *page, bool follows)
 static enum err
 copy_events(struct migration *m)
 {
-	bool follows = m->args->follow && m->store != NULL;
+	bool follows = m->args->follow && m->context.store != NULL;
 	struct ctl_part *page;
 	enum err e;
 
-	if (m->store != NULL)
-		ctl_mark_tell(&m->mark, m->store);
-	if (m->args->verify && m->store != NULL)
-		m->moved =
-		    ctl_moved_new(m->http, m->store, &m->choice, m->mark.place);
-	m->source = ctl_source_open(m->http, m->mark.place, follows);
+	if (m->context.store != NULL)
+		ctl_mark_tell(&m->mark, m->context.store);
+	if (m->args->verify && m->context.store != NULL)
+		m->moved = ctl_moved_new(m->context.http, m->context.store,
+		    &m->choice, m->mark.place);
+	m->source = ctl_source_open(m->context.http, m->mark.place, follows);
 	m->batch = import_batch_new(true);
 	m->begun_ms = clock_mono_ms();
 	do {
@@ -371,7 +371,7 @@ copy_events(struct migration *m)
 		e = ERR_OK;
 	else if (e == ERR_OK)
 		tell_if_open(m);
-	if (e == ERR_OK && m->store != NULL && !m->is_cut)
+	if (e == ERR_OK && m->context.store != NULL && !m->is_cut)
 		e = take_emptied(m);
 	ctl_progress_end(&m->progress);
 	ctl_source_close(&m->source);
@@ -393,7 +393,7 @@ print_counts(const struct migration *m)
 
 	printf("%" PRIu64 " events %s, %" PRIu64 " already present\n",
 	    m->counts.written,
-	    m->store == NULL ? "would be written" : "written",
+	    m->context.store == NULL ? "would be written" : "written",
 	    m->counts.skipped);
 	print_count(m->left,
 	    "events skipped: internal to the source server, or not selected");
@@ -402,7 +402,8 @@ print_counts(const struct migration *m)
 	print_count(m->hidden, "events were copied without their data, which "
 			       "is hidden or gone on the source");
 	print_count(m->refused, "events could not be copied: see above");
-	if (m->store != NULL && run_read_end(m->store, &end) == ERR_OK)
+	if (m->context.store != NULL &&
+	    run_read_end(m->context.store, &end) == ERR_OK)
 		printf("the next position here is %" PRIu64 "\n", end);
 }
 
@@ -435,10 +436,11 @@ static enum err
 open_store(struct migration *m)
 {
 	char why[IMPORT_WHY_SIZE] = "";
-	enum err e = ctl_store_open(&m->store, m->args->conf);
+	enum err e = ctl_store_open(&m->context.store, m->args->conf);
 
-	if (e == ERR_OK && (e = import_begin(m->store, why)) == ERR_OK)
-		e = ctl_mark_read(&m->mark, m->store, &m->address, m->args);
+	if (e == ERR_OK && (e = import_begin(m->context.store, why)) == ERR_OK)
+		e = ctl_mark_read(
+		    &m->mark, m->context.store, &m->address, m->args);
 	if (e != ERR_OK)
 		ctl_text_fail(0, "%s", why[0] != '\0' ? why : err_text(e));
 	return e;
@@ -447,7 +449,8 @@ open_store(struct migration *m)
 static enum err
 print_reader(struct migration *m)
 {
-	struct ctl_readers r = {.http = m->http, .store = m->store};
+	struct ctl_readers r = {
+	    .http = m->context.http, .store = m->context.store};
 	enum err e = ctl_readers_find(&r, m->args->reader, &m->number);
 
 	if (e == ERR_OK)
@@ -459,15 +462,16 @@ print_reader(struct migration *m)
 static enum err
 move_rest(struct migration *m)
 {
-	struct ctl_readers groups = {.http = m->http, .store = m->store};
+	struct ctl_readers groups = {
+	    .http = m->context.http, .store = m->context.store};
 
 	if (m->args->nstreams == 0)
-		ctl_moved_projections_end(m->store, m->http);
+		ctl_moved_projections_end(m->context.store, m->context.http);
 	if (!m->args->with_groups) {
-		ctl_moved_groups_count(m->http);
+		ctl_moved_groups_count(m->context.http);
 		return ERR_OK;
 	}
-	if (m->store == NULL)
+	if (m->context.store == NULL)
 		return ERR_OK;
 	return ctl_moved_groups_make(&groups, &m->refused);
 }
@@ -479,12 +483,13 @@ migrate(struct migration *m)
 
 	if (m->args->reader != NULL)
 		return print_reader(m);
-	m->closes_lists = m->args->closed && ctl_asking_is_shut(m->http);
-	if (m->args->closed && m->store != NULL)
-		e = ctl_closing_write(m->store);
+	m->closes_lists =
+	    m->args->closed && ctl_asking_is_shut(m->context.http);
+	if (m->args->closed && m->context.store != NULL)
+		e = ctl_closing_write(m->context.store);
 	/* A store that takes only some streams keeps its own accounts. */
-	if (e == ERR_OK && m->args->nstreams == 0 && m->store != NULL)
-		e = ctl_closing_keep_case(m->http, m->store);
+	if (e == ERR_OK && m->args->nstreams == 0 && m->context.store != NULL)
+		e = ctl_closing_keep_case(m->context.http, m->context.store);
 	if (e != ERR_OK)
 		return e;
 	e = copy_events(m);
@@ -517,13 +522,13 @@ run_migration(struct migration *m)
 		e = open_store(m);
 	if (e == ERR_OK)
 		e = ctl_greeting_open(
-		    &m->http, &m->address, choose_patience(m));
+		    &m->context.http, &m->address, choose_patience(m));
 	if (e == ERR_OK)
 		e = migrate(m);
-	ctl_http_close(&m->http);
+	ctl_http_close(&m->context.http);
 	ctl_moved_free(&m->moved);
-	if (m->store != NULL)
-		store_close(&m->store);
+	if (m->context.store != NULL)
+		store_close(&m->context.store);
 	if (m->is_cut || (e == ERR_UNAVAILABLE && ctl_progress_is_to_stop()))
 		return ctl_text_fail(EX_TEMPFAIL,
 		    "interrupted; the next run will resume from here");
