@@ -4,8 +4,8 @@
  *   key     position v, see varint.h
  *   value   stream id v | number v, see event.h
  *
- * Positions follow the order of commits.  They are given without gaps;
- * those of events that scavenging removed are not there any more.
+ * Positions follow the order of commits.  Scavenging and empty appends leave
+ * gaps, and after a move (tbl_move.h) most positions have no event.
  */
 #ifndef STORE_BDB_TBL_ALL_H
 #define STORE_BDB_TBL_ALL_H

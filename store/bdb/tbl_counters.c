@@ -5,6 +5,7 @@
 #include "store/bdb/tbl.h"
 #include "store/bdb/tbl_cluster.h"
 #include "store/bdb/tbl_counters.h"
+#include "store/bdb/tbl_move.h"
 
 #define KEY         "next"
 #define SKIPPED_KEY "skipped"
@@ -13,7 +14,8 @@
 #define AT_POSITION  4
 #define AT_STREAM_ID 12
 #define AT_REMOVED   20
-#define SIZE         28
+#define AT_FLOOR     28
+#define SIZE         36
 
 static enum err
 read_row(struct txn *tx, struct counters *c, bool for_update)
@@ -28,11 +30,13 @@ read_row(struct txn *tx, struct counters *c, bool for_update)
 		return ERR_OK;
 	if (e != ERR_OK)
 		return e;
-	if (v.n != SIZE || be_get32(raw + AT_LAYOUT) != COUNTERS_LAYOUT)
+	if ((v.n != AT_FLOOR && v.n != SIZE) ||
+	    be_get32(raw + AT_LAYOUT) != COUNTERS_LAYOUT)
 		return ERR_CORRUPT;
 	c->position = be_get64(raw + AT_POSITION);
 	c->stream_id = be_get64(raw + AT_STREAM_ID);
 	c->removed = be_get64(raw + AT_REMOVED);
+	c->floor = v.n == SIZE ? be_get64(raw + AT_FLOOR) : 0;
 	return ERR_OK;
 }
 
@@ -57,8 +61,9 @@ tbl_counters_put(struct txn *tx, const struct counters *c)
 	be_put64(raw + AT_POSITION, c->position);
 	be_put64(raw + AT_STREAM_ID, c->stream_id);
 	be_put64(raw + AT_REMOVED, c->removed);
-	return tbl_put(
-	    tx, TABLE_COUNTERS, slice_str(KEY), slice(raw, sizeof(raw)));
+	be_put64(raw + AT_FLOOR, c->floor);
+	return tbl_put(tx, TABLE_COUNTERS, slice_str(KEY),
+	    slice(raw, c->floor != 0 ? SIZE : AT_FLOOR));
 }
 
 enum err
@@ -82,6 +87,8 @@ tbl_counters_put_skipped(struct txn *tx, uint64_t n)
 {
 	unsigned char raw[sizeof(n)];
 
+	if (n == 0)
+		return tbl_delete(tx, TABLE_COUNTERS, slice_str(SKIPPED_KEY));
 	be_put64(raw, n);
 	return tbl_put(tx, TABLE_COUNTERS, slice_str(SKIPPED_KEY),
 	    slice(raw, sizeof(raw)));
@@ -91,6 +98,7 @@ enum err
 tbl_counters_count(struct txn *tx, uint64_t *n)
 {
 	struct log_point applied;
+	struct move move;
 	uint64_t skipped;
 	enum err e;
 
@@ -102,7 +110,9 @@ tbl_counters_count(struct txn *tx, uint64_t *n)
 	    (e = tbl_counters_get_skipped(tx, &skipped)) == ERR_OK &&
 	    skipped > 0)
 		--*n;
-	return e;
+	if (e == ERR_OK && (e = tbl_move_get(tx, &move)) == ERR_OK)
+		--*n;
+	return e == ERR_NO_EVENT ? ERR_OK : e;
 }
 
 enum err

@@ -7,8 +7,14 @@
  * processes, and scavenging, queue here instead of deadlocking.  In a
  * cluster the table also has the rows of tbl_cluster.h.
  *
- * Once an empty append has taken up a position, there is also the row with the
- * key "skipped", and the value: such positions 8.
+ * Once positions have been skipped, by an empty append or a move, there is also
+ * the row with the key "skipped", and the value: such positions 8.  A move can
+ * take positions back (rows.h), so that number counts modulo 2^64.
+ *
+ * From a move (tbl_move.h) until an application's first append, the row "next"
+ * ends with: floor 8.  That append jumps to the floor, which is above every
+ * position that the source may have given to a reader.  Until then the move can
+ * resume below it.
  */
 #ifndef STORE_BDB_TBL_COUNTERS_H
 #define STORE_BDB_TBL_COUNTERS_H
@@ -23,6 +29,7 @@ struct counters {
 	uint64_t position;
 	uint64_t stream_id;
 	uint64_t removed; /* events that scavenging has removed, in all */
+	uint64_t floor;   /* 0: none */
 };
 
 /*
@@ -44,7 +51,7 @@ enum err tbl_counters_get_for_update(struct txn *, struct counters *);
 enum err tbl_counters_get_skipped(struct txn *, uint64_t *n);
 enum err tbl_counters_put_skipped(struct txn *, uint64_t n);
 
-/* How many rows the table has, beside that one and those of tbl_cluster.h. */
+/* How many rows the table has, not counting the optional ones. */
 enum err tbl_counters_count(struct txn *, uint64_t *n);
 
 /*

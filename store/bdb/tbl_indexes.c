@@ -89,11 +89,29 @@ tbl_indexes_key_name(const struct index_key *k, struct slice *name)
 }
 
 void
+index_block_begin(struct index_block *b, uint64_t number)
+{
+	b->number = number;
+	b->n = 0;
+	b->len = 0;
+}
+
+void
+index_block_pad(struct index_block *b, unsigned int n)
+{
+	const struct index_entry hole = {.position = b->last};
+
+	while (b->n < n)
+		index_block_add(b, &hole);
+}
+
+void
 index_block_add(struct index_block *b, const struct index_entry *e)
 {
 	unsigned char *p = b->raw + b->len;
 
-	assert(b->n < INDEX_BLOCK && (b->n == 0 || e->position > b->last));
+	assert(b->n < INDEX_BLOCK &&
+	       (b->n == 0 || e->position + index_entry_is_hole(e) > b->last));
 	p = varint_put(p, b->n == 0 ? e->position : e->position - b->last);
 	p = varint_put(p, e->stream_id);
 	p = varint_put(p, (uint64_t)e->number);
@@ -138,7 +156,8 @@ check_block(struct index_block *b)
 	b->last = 0;
 	for (b->n = 0; b->n < INDEX_BLOCK && rest.n > 0; b->n++) {
 		if (!take_entry(&rest, b->last, &e) ||
-		    (b->n > 0 && e.position == b->last))
+		    (b->n > 0 && e.position == b->last &&
+			!index_entry_is_hole(&e)))
 			return ERR_CORRUPT;
 		b->last = e.position;
 	}
@@ -173,6 +192,47 @@ read_key(struct slice raw, struct index_key *k, uint64_t *number)
 	return tbl_number_read(slice_from(raw, k->n), number);
 }
 
+/* What the cursor stands on; its value is read to the block. */
+static enum err
+take_block(
+    const struct tbl_cursor *c, struct index_key *k, struct index_block *b)
+{
+	enum err e = read_key(tbl_cursor_key(c), k, &b->number);
+
+	b->len = c->value.size;
+	return e == ERR_OK ? check_block(b) : e;
+}
+
+/* Make up a block of holes, if the number lies in such a gap. */
+static enum err
+find_gap(struct txn *tx, const struct index_key *k, uint64_t number,
+    struct index_block *b)
+{
+	struct index_entry entries[INDEX_BLOCK];
+	unsigned char key[KEY_MOST];
+	struct index_key before;
+	struct tbl_cursor c;
+	enum err e;
+
+	c.value = tbl_dbt(b->raw, sizeof(b->raw));
+	e = tbl_cursor_begin(&c, tx, TABLE_INDEXES, make_key(key, k, number));
+	if (e == ERR_OK &&
+	    !slice_begins(tbl_cursor_key(&c), slice(k->raw, k->n)))
+		e = ERR_NO_EVENT;
+	if (e == ERR_OK && (e = tbl_cursor_get(&c, DB_PREV)) == ERR_OK)
+		e = take_block(&c, &before, b);
+	tbl_cursor_close(&c);
+	if (e != ERR_OK)
+		return e;
+	index_block_read(b, entries);
+	if (index_key_order(&before, k) != 0 ||
+	    !index_entry_is_hole(&entries[b->n - 1]))
+		return ERR_NO_EVENT;
+	index_block_begin(b, number);
+	index_block_pad(b, INDEX_BLOCK);
+	return ERR_OK;
+}
+
 enum err
 tbl_indexes_get(struct txn *tx, const struct index_key *k, uint64_t number,
     struct index_block *b)
@@ -181,6 +241,8 @@ tbl_indexes_get(struct txn *tx, const struct index_key *k, uint64_t number,
 	unsigned char key[KEY_MOST];
 	enum err e = tbl_get(tx, TABLE_INDEXES, make_key(key, k, number), &v);
 
+	if (e == ERR_NO_EVENT && number > 0)
+		return find_gap(tx, k, number, b);
 	if (e != ERR_OK)
 		return e;
 	b->number = number;
@@ -196,6 +258,14 @@ tbl_indexes_put(
 
 	return tbl_put(tx, TABLE_INDEXES, make_key(key, k, b->number),
 	    slice(b->raw, b->len));
+}
+
+enum err
+tbl_indexes_delete(struct txn *tx, const struct index_key *k, uint64_t number)
+{
+	unsigned char key[KEY_MOST];
+
+	return tbl_delete(tx, TABLE_INDEXES, make_key(key, k, number));
 }
 
 static struct slice
@@ -233,17 +303,6 @@ tbl_indexes_put_mark(
 		return tbl_mark_put(tx, TABLE_INDEXES, position);
 	return tbl_put(tx, TABLE_INDEXES, make_mark_key(key, rule),
 	    tbl_number(raw, position));
-}
-
-/* What the cursor stands on; its value is read to the block. */
-static enum err
-take_block(
-    const struct tbl_cursor *c, struct index_key *k, struct index_block *b)
-{
-	enum err e = read_key(tbl_cursor_key(c), k, &b->number);
-
-	b->len = c->value.size;
-	return e == ERR_OK ? check_block(b) : e;
 }
 
 /* No block has the greatest number, so the last one stands before it. */

@@ -11,6 +11,10 @@
  * Blocks are full but for the last, which grows in place: so an append changes
  * one row of each of its indexes, and most entries cost 4 to 6 bytes.
  *
+ * After a move (tbl_move.h) a number may have no entry.  Such a hole has the
+ * stream id 0, and may repeat the position before it.  After a block that ends
+ * with a hole, blocks that would hold nothing else are not stored.
+ *
  * The table came after layout 2: see tbl_mark.h.  Its mark is that of the
  * default rules.  Under another rule (index_rule.h) the keys begin with
  *
@@ -57,7 +61,20 @@ struct index_block {
 	unsigned char raw[INDEX_BLOCK_BYTES];
 };
 
+static inline bool
+index_entry_is_hole(const struct index_entry *entry)
+{
+	return entry->stream_id == 0;
+}
+
 void index_key_make(struct index_key *, const struct index_name *);
+
+/* As slice_order(). */
+static inline int
+index_key_order(const struct index_key *a, const struct index_key *b)
+{
+	return slice_order(slice(a->raw, a->n), slice(b->raw, b->n));
+}
 
 /* False: the key is damaged, or a later version has written it. */
 bool tbl_indexes_key_has_kind(const struct index_key *);
@@ -68,6 +85,12 @@ bool tbl_indexes_key_has_rule(
 
 /* What the index is of, which points into the key.  False: it was too long. */
 bool tbl_indexes_key_name(const struct index_key *, struct slice *name);
+
+/* Empty it and give it a number.  It keeps its last position, for holes. */
+void index_block_begin(struct index_block *, uint64_t number);
+
+/* Add holes until it has n entries. */
+void index_block_pad(struct index_block *, unsigned int n);
 
 /* It has room, and the entry comes behind its last one. */
 void index_block_add(struct index_block *, const struct index_entry *);
@@ -87,6 +110,8 @@ enum err tbl_indexes_get(struct txn *, const struct index_key *,
 
 enum err tbl_indexes_put(
     struct txn *, const struct index_key *, const struct index_block *);
+enum err tbl_indexes_delete(
+    struct txn *, const struct index_key *, uint64_t number);
 
 /* The mark of a rule, as tbl_mark.h says. */
 enum err tbl_indexes_get_mark(
@@ -103,8 +128,9 @@ enum err tbl_indexes_next(
 
 /*
  * Walk the blocks of all indexes in the order of keys, from behind that of key
- * and number on; all if key is empty.  What is returned other than ERR_OK ends
- * the walk and is returned.  ERR_CORRUPT: a row is damaged.
+ * and number on; all if key is empty, and from its first block if number is
+ * UINT64_MAX.  What is returned other than ERR_OK ends the walk and is
+ * returned.  ERR_CORRUPT: a row is damaged.
  */
 typedef enum err tbl_indexes_each_f(
     void *arg, const struct index_key *, const struct index_block *);

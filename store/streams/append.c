@@ -29,7 +29,7 @@ put_event(struct work *w, struct new_event *ne, int64_t number)
 	    .created = w->batch->now++,
 	    .may_be_double = w->a->as_kurrentdb};
 
-	w->a->position = rs->next.position;
+	w->a->position = rows_next_position(rs, w->stream.name);
 	return rows_add(rs, &w->stream, &re);
 }
 
@@ -208,11 +208,16 @@ write_events(struct work *w)
 {
 	struct append *a = w->a;
 	bool renews = awaits_renewal(described_stream(w));
-	enum err e;
+	enum err e = ERR_OK;
 
 	a->first = w->stream.record.last + 1;
-	e = a->n > 0 ? put_events(w)
-		     : rows_skip_position(w->batch->rows, &a->position);
+	if (a->n > 0) {
+		e = put_events(w);
+	} else {
+		a->position =
+		    rows_next_position(w->batch->rows, w->stream.name);
+		rows_seek(w->batch->rows, a->position + 1);
+	}
 	a->last = a->current = w->stream.record.last;
 	return e == ERR_OK && renews ? renew_stream(w) : e;
 }
@@ -220,7 +225,7 @@ write_events(struct work *w)
 static enum err
 write_soft_deletion(struct work *w)
 {
-	w->a->position = w->batch->rows->next.position;
+	w->a->position = rows_next_position(w->batch->rows, w->stream.name);
 	return hide_events(w->batch, (struct hiding){.stream = &w->stream,
 					 .from = SETTINGS_SOFT_DELETED,
 					 .id = w->a->deletion,

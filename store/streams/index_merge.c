@@ -39,7 +39,7 @@ seek(struct txn *tx, struct lane *l, uint64_t position)
 		return e;
 	high = l->block.number;
 	index_block_read(&l->block, l->entries);
-	if (l->entries[0].position <= position)
+	if (l->entries[0].position < position)
 		low = high;
 	while (low < high && e == ERR_OK) {
 		middle = low + (high - low) / 2;
@@ -88,10 +88,25 @@ step_back(struct txn *tx, struct lane *l)
 	return e;
 }
 
+/* Holes share a position, and there may be millions in a row. */
+static enum err
+pass_holes(struct txn *tx, struct lane *l, bool is_back)
+{
+	enum err e = seek(tx, l, l->entries[l->i].position + !is_back);
+
+	if (e != ERR_OK || l->i == l->block.n)
+		return e == ERR_OK ? ERR_NO_EVENT : e;
+	return is_back && index_entry_is_hole(&l->entries[l->i])
+		   ? step_back(tx, l)
+		   : ERR_OK;
+}
+
 /* Not finding an entry is the end of the lane. */
 static enum err
-settle(struct lane *l, enum err e)
+settle(struct txn *tx, struct lane *l, bool is_back, enum err e)
 {
+	while (e == ERR_OK && index_entry_is_hole(&l->entries[l->i]))
+		e = pass_holes(tx, l, is_back);
 	l->is_over = e == ERR_NO_EVENT;
 	return l->is_over ? ERR_OK : e;
 }
@@ -105,7 +120,7 @@ begin_lane(struct txn *tx, struct lane *l, const struct index_merge_rows *out)
 		e = step_back(tx, l);
 	else if (e == ERR_OK && l->i == l->block.n)
 		e = ERR_NO_EVENT;
-	return settle(l, e);
+	return settle(tx, l, out->is_back, e);
 }
 
 struct merge {
@@ -142,8 +157,8 @@ pass(const struct merge *m, uint64_t position)
 
 	for (l = m->lanes; l < m->lanes + m->n && e == ERR_OK; l++)
 		if (!l->is_over && l->entries[l->i].position == position)
-			e = settle(
-			    l, (m->is_back ? step_back : step_on)(m->tx, l));
+			e = settle(m->tx, l, m->is_back,
+			    (m->is_back ? step_back : step_on)(m->tx, l));
 	return e;
 }
 

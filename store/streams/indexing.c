@@ -167,9 +167,7 @@ add_entry(struct indexing *ix, struct head *h, const struct index_entry *entry)
 	if (h->block.n == INDEX_BLOCK) {
 		if (h->is_dirty)
 			e = tbl_indexes_put(ix->tx, &h->key, &h->block);
-		h->block.number++;
-		h->block.n = 0;
-		h->block.len = 0;
+		index_block_begin(&h->block, h->block.number + 1);
 	}
 	index_block_add(&h->block, entry);
 	if (!h->is_dirty) {
@@ -290,6 +288,21 @@ write_heads(struct indexing *ix)
 	return e;
 }
 
+bool
+indexing_is_complete(const struct indexing *ix)
+{
+	return ix->is_on && !ix->is_stale;
+}
+
+enum err
+indexing_flush(struct indexing *ix)
+{
+	enum err e = write_heads(ix);
+
+	forget(ix);
+	return e;
+}
+
 enum err
 indexing_end(struct indexing *ix, uint64_t position)
 {
@@ -312,7 +325,7 @@ indexing_confirm(struct indexing *ix)
 {
 	if (ix->nheads > MOST_HEADS)
 		forget(ix);
-	ix->is_confirmed = ix->is_on && !ix->is_stale;
+	ix->is_confirmed = indexing_is_complete(ix);
 }
 
 /* An event that is damaged is left out: verifying tells of it. */

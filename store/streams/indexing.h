@@ -45,6 +45,12 @@ enum err indexing_end(struct indexing *, uint64_t position);
 enum err indexing_last(struct indexing *, const struct index_name *,
     int64_t expected, int64_t *last);
 
+/* Whether the indexes of all rules have every event so far. */
+bool indexing_is_complete(const struct indexing *);
+
+/* Write and forget the newest blocks, so that the caller may change them. */
+enum err indexing_flush(struct indexing *);
+
 /* The transaction is committed: what is remembered holds. */
 void indexing_confirm(struct indexing *);
 

@@ -20,6 +20,7 @@ rows_begin(struct rows *rs, struct txn *tx)
 
 	assert(tx->kind != TXN_READ);
 	rs->tx = tx;
+	rs->skipped = 0;
 	if ((e = tbl_counters_get_for_update(tx, &rs->next)) != ERR_OK ||
 	    rs->indexing == NULL)
 		return e;
@@ -29,9 +30,14 @@ rows_begin(struct rows *rs, struct txn *tx)
 enum err
 rows_end(struct rows *rs)
 {
+	uint64_t before;
 	enum err e = ERR_OK;
 
-	if (rs->indexing != NULL)
+	if (rs->skipped != 0 &&
+	    (e = tbl_counters_get_skipped(rs->tx, &before)) == ERR_OK)
+		e = tbl_counters_put_skipped(rs->tx, before + rs->skipped);
+	rs->skipped = 0;
+	if (e == ERR_OK && rs->indexing != NULL)
 		e = indexing_end(rs->indexing, rs->next.position);
 	return e == ERR_OK ? tbl_counters_put(rs->tx, &rs->next) : e;
 }
@@ -145,7 +151,7 @@ rows_add(struct rows *rs, struct target *t, const struct rows_event *re)
 {
 	struct stream_record *r = &t->record;
 	struct all_row row = {
-	    .position = rs->next.position, .number = re->number};
+	    .position = rows_next_position(rs, t->name), .number = re->number};
 	bool is_indexed = rs->indexing != NULL;
 	struct event ev;
 	enum err e = ERR_OK;
@@ -175,14 +181,23 @@ rows_add(struct rows *rs, struct target *t, const struct rows_event *re)
 	return ERR_OK;
 }
 
-enum err
-rows_skip_position(struct rows *rs, uint64_t *position)
+void
+rows_seek(struct rows *rs, uint64_t position)
 {
-	uint64_t skipped;
-	enum err e = tbl_counters_get_skipped(rs->tx, &skipped);
+	rs->skipped += position - rs->next.position;
+	rs->next.position = position;
+}
 
-	*position = rs->next.position++;
-	return e == ERR_OK ? tbl_counters_put_skipped(rs->tx, skipped + 1) : e;
+uint64_t
+rows_next_position(struct rows *rs, struct slice stream)
+{
+	if (rs->next.floor != 0 && !rs->is_preserving &&
+	    index_entry_may_be_of(stream)) {
+		if (rs->next.floor > rs->next.position)
+			rows_seek(rs, rs->next.floor);
+		rs->next.floor = 0;
+	}
+	return rs->next.position;
 }
 
 static enum err
@@ -226,7 +241,10 @@ pass_over(struct rows *rs, struct target *t, int64_t next)
 
 	t->record.last = next - 1;
 	t->record.forgotten += n;
-	rs->next.position += n;
+	if (rs->is_preserving)
+		rs->skipped -= n; /* they lie between the source's events */
+	else
+		rs->next.position += n;
 	rs->next.removed += n;
 }
 

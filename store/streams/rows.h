@@ -28,6 +28,8 @@ struct indexing;
 struct rows {
 	struct txn *tx;
 	struct counters next; /* as rows_end() will write them */
+	uint64_t skipped;     /* positions, by this transaction; modulo 2^64 */
+	bool is_preserving;   /* events stay below the counters' floor */
 	/*
 	 * The caller's, who calls indexing_confirm() after the commit.  NULL:
 	 * the indexes are left behind if events are added.
@@ -69,8 +71,14 @@ struct rows_event {
 };
 enum err rows_add(struct rows *, struct target *, const struct rows_event *);
 
-/* Give out the next position, which no event will have. */
-enum err rows_skip_position(struct rows *, uint64_t *position);
+/*
+ * Make this the next position.  No event may have it or a later one, and the
+ * transaction must not end below where it began.
+ */
+void rows_seek(struct rows *, uint64_t position);
+
+/* The position of a stream's next event: see the floor in tbl_counters.h. */
+uint64_t rows_next_position(struct rows *, struct slice stream);
 
 /*
  * Write the ids of n events that will be added next.  If the stream knows one

@@ -1,6 +1,7 @@
 #include "config.h"
 
 #include "store/bdb/tbl_all.h"
+#include "store/bdb/tbl_move.h"
 #include "store/bdb/tbl_streams.h"
 #include "store/events/filter.h"
 #include "store/events/page.h"
@@ -214,6 +215,20 @@ choose_indexes(struct walk *w)
 	return ERR_OK;
 }
 
+/* Where the source of a move left events out of its indexes, filters scan. */
+static enum err
+avoid_unindexed(struct walk *w, const struct source_walk *a)
+{
+	struct move move;
+	enum err e = tbl_move_get(w->view.tx, &move);
+
+	if ((a->is_back ? 0 : (uint64_t)a->next) < move.unindexed_end) {
+		w->indexes.n = 0;
+		w->with_supplement = false;
+	}
+	return e == ERR_NO_EVENT ? ERR_OK : e;
+}
+
 /* The next rows of the walk, which goes on at this place. */
 static enum err
 read_rows(struct walk *w, const struct source_walk *a, size_t *n)
@@ -345,6 +360,8 @@ read_chosen(
 	int64_t begin = a->next;
 	enum err e = choose_indexes(&w);
 
+	if (e == ERR_OK && w.indexes.n > 0)
+		e = avoid_unindexed(&w, a);
 	if (e == ERR_OK)
 		e = index_links_new(tx, s, &w.links);
 	while (e == ERR_OK && source_walk_is_within(s, a) &&

@@ -422,12 +422,12 @@ show_entry(struct walk *w, int64_t number, const struct index_entry *entry)
 	struct found f = {.via_stream = slice("", 0)};
 	enum err e = ERR_NO_EVENT;
 
-	if (index_entry_is_notice(entry))
+	if (index_entry_is_notice(entry) || index_entry_is_hole(entry))
 		w->view.passed++;
 	else
 		e = find_event(w, entry, &f);
 	if (e == ERR_NO_EVENT && w->source->keeps_links &&
-	    !filter_chooses(w->source->filter))
+	    !index_entry_is_hole(entry) && !filter_chooses(w->source->filter))
 		e = find_unread(w, entry, &f);
 	if (e != ERR_OK)
 		return e == ERR_NO_EVENT ? ERR_OK : e;

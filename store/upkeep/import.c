@@ -85,10 +85,13 @@ import_write(struct store *st, struct import_batch *b,
 	const char *fault;
 	struct role *role = store_role(st);
 	enum err e;
+	int i = 0;
 
 	if (!role_is_master(role, NULL) && role_has_peers(role))
 		return fail_writing(st, ERR_NOT_MASTER, why);
-	e = import_batch_write(b, st, &now, &fault);
+	do
+		e = import_batch_write(b, st, &now, &fault);
+	while (e == ERR_BEHIND && may_wait(i++, "the indexes are complete"));
 	if (e == ERR_OK)
 		role_raise_acked(role, now.end);
 	wakeup_bump_all(store_wakeup(st));
@@ -97,6 +100,7 @@ import_write(struct store *st, struct import_batch *b,
 	counts->written += now.written;
 	counts->skipped += now.skipped;
 	counts->missing += now.missing;
+	counts->displaced += now.displaced;
 	if (fault == NULL)
 		return ERR_OK;
 	snprintf(why, IMPORT_WHY_SIZE, "%s", fault);

@@ -34,10 +34,11 @@ struct import_batch;
 struct store;
 
 struct import_counts {
-	uint64_t written; /* events */
-	uint64_t skipped; /* lines whose event was there already */
-	uint64_t missing; /* numbers between events, which no line has */
-	uint64_t end;     /* the position behind the last event */
+	uint64_t written;   /* events */
+	uint64_t skipped;   /* lines whose event was there already */
+	uint64_t missing;   /* numbers between events, which no line has */
+	uint64_t displaced; /* applications' events that lost their position */
+	uint64_t end;       /* the position behind the last event */
 };
 
 /* Called after each batch that was written. */

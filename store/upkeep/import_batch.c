@@ -19,19 +19,23 @@
 #include "store/node/wakeup.h"
 #include "store/settings/stream_settings.h"
 #include "store/streams/document.h"
+#include "store/streams/index_numbering.h"
 #include "store/streams/indexing.h"
 #include "store/streams/namesake.h"
 #include "store/streams/rows.h"
 #include "store/streams/target.h"
 #include "store/upkeep/event_line.h"
+#include "store/upkeep/first_events.h"
 #include "store/upkeep/import.h"
 #include "store/upkeep/import_batch.h"
+#include "store/upkeep/preserving.h"
 
 /*
  * Positions have 48 bits in role.c, and a gap in the numbers of a stream takes
  * up as many positions.
  */
 #define MOST_POSITIONS (UINT64_C(1) << 47)
+#define NO_POSITION    UINT64_MAX
 
 /* What a transaction writes: others who write wait meanwhile. */
 #define FULL_EVENTS 2048
@@ -45,6 +49,7 @@ struct item {
 	bool is_apart;         /* see event_line.h */
 	int64_t given, number; /* each try of the transaction finds number */
 	int64_t created;
+	uint64_t position;   /* the source's, or NO_POSITION */
 	struct new_event ne; /* without a record if is_next */
 	bool has_namesake;   /* the account that it made: see namesake.h */
 	char *refusal;       /* why it was left out; NULL: it was not */
@@ -55,6 +60,8 @@ struct import_batch {
 	size_t n, size;
 	size_t bytes;
 	bool leaves_out; /* what contradicts the store */
+	bool preserves;
+	struct preserving preserving;
 
 	/* The state of the transaction; each try begins anew. */
 	struct wakeup *wakeup;
@@ -91,6 +98,7 @@ import_batch_free(struct import_batch **bp)
 		new_event_fini(&b->items[i].ne);
 	}
 	free(b->items);
+	preserving_fini(&b->preserving);
 	page_free(&b->page);
 	indexing_free(&b->rows.indexing);
 	free(b);
@@ -114,6 +122,7 @@ import_batch_add(struct import_batch *b, const struct event_line *l,
 	    .is_next = l->is_next,
 	    .is_apart = l->is_apart,
 	    .given = l->event.number,
+	    .position = l->has_position ? l->event.position : NO_POSITION,
 	    .created = l->event.created};
 	if (!l->is_next)
 		e = new_event_init(&it->ne, &l->event);
@@ -123,6 +132,20 @@ import_batch_add(struct import_batch *b, const struct event_line *l,
 	b->bytes += it->stream.n + it->ne.record_len;
 	b->n++;
 	return ERR_OK;
+}
+
+void
+import_batch_preserve(struct import_batch *b, const struct import_move *move)
+{
+	b->preserves = true;
+	b->preserving.wanted = *move;
+}
+
+enum err
+import_batch_add_link(struct import_batch *b, const struct index_link *link)
+{
+	b->bytes += sizeof(*link) + link->stream.n;
+	return preserving_add_link(&b->preserving, link);
 }
 
 size_t
@@ -250,6 +273,10 @@ add_event(struct import_batch *b, struct item *it, bool is_double)
 	if ((e = look_for_namesake(b, it)) != ERR_OK)
 		return e;
 	b->counts.written++;
+	if (b->preserves && it->position != NO_POSITION &&
+	    !preserving_seek(
+		&b->preserving, &b->rows, it->stream, it->position))
+		b->counts.displaced += index_entry_may_be_of(it->stream);
 	return rows_add(&b->rows, &b->target, &re);
 }
 
@@ -378,6 +405,9 @@ place_event(struct import_batch *b, struct item *it)
 
 	if (r->is_deleted)
 		return refuse_item(b, it, "is hard-deleted in this store.");
+	if (b->preserves && it->position != NO_POSITION &&
+	    it->position > MOST_POSITIONS)
+		return refuse_item(b, it, "has a position that is too large.");
 	if (!is_tomb && !document_is_usable(it->stream, &it->ne))
 		return refuse_document(b, it);
 	e = look_for_double(b, it, &is_double);
@@ -455,6 +485,9 @@ place_item(struct import_batch *b, struct item *it)
 		return place_last(b, it);
 	if (it->is_next)
 		return place_next(b, it);
+	if (b->preserves && !is_tomb && r->last != EVENT_NUMBER_NONE &&
+	    first_events_are_in(it->stream))
+		return place_last(b, it);
 	if (is_tomb ? r->is_deleted : it->number <= r->last)
 		return skip_or_refuse(b, it);
 	return place_event(b, it);
@@ -473,6 +506,24 @@ apply_or_leave_out(struct import_batch *b, struct item *it)
 	return e;
 }
 
+/* The first position of a batch that brings an administrator. */
+static uint64_t
+position_to_vacate(const struct import_batch *b)
+{
+	uint64_t first = NO_POSITION;
+	const struct item *it;
+	size_t i;
+
+	for (i = 0; i < b->n; i++) {
+		it = &b->items[i];
+		if (it->position < first)
+			first = it->position;
+		if (!it->is_next && slice_is(it->stream, "$user-admin"))
+			return first;
+	}
+	return NO_POSITION;
+}
+
 static enum err
 write_items(struct txn *tx, void *arg)
 {
@@ -485,10 +536,15 @@ write_items(struct txn *tx, void *arg)
 	b->bad = NULL;
 	if ((e = rows_begin(&b->rows, tx)) != ERR_OK)
 		return e;
+	if (b->preserves)
+		e = preserving_begin(
+		    &b->preserving, &b->rows, position_to_vacate(b));
 	for (i = 0; i < b->n && e == ERR_OK && b->bad == NULL; i++)
 		e = apply_or_leave_out(b, &b->items[i]);
 	if (e == ERR_OK)
 		e = save_stream(b);
+	if (e == ERR_OK && b->preserves)
+		e = preserving_end(&b->preserving, &b->rows);
 	for (i = 0; i < b->n && e == ERR_OK; i++)
 		wakeup_announce(
 		    b->wakeup, b->items[i].stream, b->rows.next.position);

@@ -13,6 +13,8 @@
 
 struct event_line;
 struct import_batch;
+struct import_move;
+struct index_link;
 struct store;
 
 /* A line that contradicts the store is left out, or ends what is written. */
@@ -28,6 +30,21 @@ void import_batch_free(struct import_batch **);
 enum err import_batch_add(struct import_batch *, const struct event_line *,
     uint64_t line, bool yields);
 
+/*
+ * Have lines keep their positions, if they have any: see preserving.h.  It may
+ * be called again, and the last call counts.  Such a batch is worth writing
+ * even without lines.
+ */
+void import_batch_preserve(struct import_batch *, const struct import_move *);
+
+/*
+ * Add a copy of a link, which counts if the batch preserves.  It is applied
+ * after the batch's events: see index_numbering.h.  ERR_NO_MEMORY.
+ */
+enum err import_batch_add_link(
+    struct import_batch *, const struct index_link *);
+
+/* Of lines. */
 size_t import_batch_count(const struct import_batch *);
 
 /* Whether it has as much as a transaction should write. */
@@ -36,7 +53,7 @@ bool import_batch_is_full(const struct import_batch *);
 /*
  * Write the events that the store does not have yet, up to the first line that
  * contradicts it: *fault is a sentence that says which, and how; NULL: none
- * does.  Returns the errors of txn.h.
+ * does.  Returns the errors of txn.h, and ERR_BEHIND as preserving_begin().
  */
 enum err import_batch_write(struct import_batch *, struct store *,
     struct import_counts *, const char **fault);

@@ -9,6 +9,7 @@
 #include "store/bdb/tbl_counters.h"
 #include "store/bdb/tbl_events.h"
 #include "store/bdb/tbl_indexes.h"
+#include "store/bdb/tbl_move.h"
 #include "store/bdb/tbl_streams.h"
 #include "store/events/page.h"
 #include "store/streams/index_entry.h"
@@ -29,6 +30,7 @@ struct check {
 	struct index_rules rules;
 	uint64_t end; /* the greatest of their marks */
 	uint64_t removed;
+	struct move move;
 	struct sum wanted[INDEX_MOST_RULES], found[INDEX_MOST_RULES];
 
 	/* Events. */
@@ -40,6 +42,7 @@ struct check {
 	struct index_key key;
 	uint64_t number;
 	unsigned int n; /* of the last block's entries */
+	bool ends_with_hole;
 	size_t looked_at;
 };
 
@@ -71,6 +74,8 @@ find_end(struct txn *tx, void *arg)
 
 	if ((e = tbl_counters_get(tx, &counters)) != ERR_OK)
 		return e;
+	if ((e = tbl_move_get(tx, &c->move)) != ERR_OK && e != ERR_NO_EVENT)
+		return e;
 	if ((e = index_settings_read(tx, &c->rules)) == ERR_UNAVAILABLE)
 		e = ERR_OK; /* the agent has not made the table yet */
 	c->end = 0;
@@ -88,6 +93,23 @@ find_end(struct txn *tx, void *arg)
 	return e;
 }
 
+/*
+ * In a move, the source decides which links and notices have entries, and the
+ * events do not show that.  is_direct: the entry names the event at its
+ * position.
+ */
+static bool
+is_checked(
+    const struct check *c, const struct index_entry *entry, bool is_direct)
+{
+	if (index_entry_is_hole(entry) ||
+	    entry->position < c->move.irregular_end)
+		return false;
+	return (entry->position >= c->move.end &&
+		   entry->position >= c->move.displaced_end) ||
+	       (is_direct && !index_entry_is_notice(entry));
+}
+
 static enum err
 want_entries(struct check *c, const struct indexing_event *ie)
 {
@@ -99,10 +121,12 @@ want_entries(struct check *c, const struct indexing_event *ie)
 		if (ie->event->position >= c->rules.marks[i])
 			continue;
 		e = index_entry_find(c->tx, &c->rules.rules[i], ie, &p);
-		if (e == ERR_OK)
-			add_to_sum(&c->wanted[i], &p.key, &p.entry);
-		else if (e != ERR_NO_EVENT)
+		if (e != ERR_OK && e != ERR_NO_EVENT)
 			return e;
+		if (e == ERR_OK && is_checked(c, &p.entry,
+				       p.entry.stream_id == ie->stream_id &&
+					   p.entry.number == ie->event->number))
+			add_to_sum(&c->wanted[i], &p.key, &p.entry);
 	}
 	return ERR_OK;
 }
@@ -159,7 +183,8 @@ check_order(struct check *c, const struct index_key *k, uint64_t number)
 	bool goes_on =
 	    slice_eq(slice(c->key.raw, c->key.n), slice(k->raw, k->n));
 
-	if (goes_on ? c->n != INDEX_BLOCK || number != c->number + 1
+	if (goes_on ? c->n != INDEX_BLOCK ||
+			  (number != c->number + 1 && !c->ends_with_hole)
 		    : number != 0)
 		verify_fault(c->v,
 		    "An index of kind %d is missing entries before its block "
@@ -186,7 +211,9 @@ count_entry(
 	    entry->position >= c->end)
 		return ERR_OK;
 	e = tbl_all_get(c->tx, entry->position, &row);
-	if (e == ERR_OK)
+	if (e == ERR_OK && is_checked(c, entry,
+			       entry->stream_id == row.stream_id &&
+				   entry->number == row.number))
 		add_to_sum(&c->found[i], k, entry);
 	return e == ERR_NO_EVENT ? ERR_OK : e;
 }
@@ -211,6 +238,7 @@ look_at_block(void *arg, const struct index_key *k, const struct index_block *b)
 	c->key = *k;
 	c->number = b->number;
 	c->n = b->n;
+	c->ends_with_hole = index_entry_is_hole(&entries[b->n - 1]);
 	return ++c->looked_at < BLOCKS_AT_ONCE ? ERR_OK : ERR_TOO_LARGE;
 }
 
