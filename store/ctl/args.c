@@ -80,6 +80,8 @@ const struct ctl_option ctl_args_options[] = {
 	"also copy consumer groups, with their progress"},
     {"closed", NULL, FLAG(closed), TAKES_CHOICE,
 	"require an account for streams without an access list"},
+    {"skip-oversized", NULL, FLAG(skip_oversized), TAKES_CHOICE,
+	"leave out events over max_event_bytes instead of stopping"},
     {"reader", "STREAM/N", TEXT(reader), TAKES_CHOICE,
 	"copy nothing; translate an event number on the source,\n"
 	"such as '$ce-order/1234' or '$all/56789', to this node's"},

@@ -66,7 +66,7 @@ struct ctl_args {
 	int64_t expect;      /* -2: any version */
 	int64_t from, count; /* -1: not given */
 	bool full, json, bytes, backwards, follow, verify, dry_run;
-	bool with_groups, closed, help, version;
+	bool with_groups, closed, skip_oversized, help, version;
 	bool hard, all, emit, track, once, disabled, with_streams, no_vote;
 	bool is_completing; /* be quick, and ask for no password */
 };

@@ -12,6 +12,7 @@
 #define DRAW_EVERY_MS 200
 #define BAR           30
 #define LINE_EVERY_MS 60000
+#define LOG_EVERY_MS  5000
 #define LOOK_AGAIN_MS 50
 
 static atomic_bool takes_long, is_to_stop;
@@ -34,8 +35,16 @@ ctl_progress_show(
 {
 	int64_t now = clock_mono_ms();
 
-	if (now < p->next_ms || isatty(STDERR_FILENO) != 1)
+	if (now < p->next_ms)
 		return;
+	if (isatty(STDERR_FILENO) != 1) {
+		if (takes_long && p->next_ms != 0 && done + 1 < all)
+			ctl_text_fail(0, "%d%%, %llu %s",
+			    (int)((double)done / (double)all * 100),
+			    (unsigned long long)count, p->what);
+		p->next_ms = now + LOG_EVERY_MS;
+		return;
+	}
 	p->next_ms = now + DRAW_EVERY_MS;
 	p->is_drawn = true;
 	fputc('\r', stderr);

@@ -31,7 +31,8 @@ void ctl_progress_end(struct ctl_progress *);
  * For a command that may take days.  From now on Ctrl-C and SIGTERM ask for an
  * end in good order, and only the next one ends the program at once.  Where
  * there is no terminal ctl_progress_say() prints a line; one a minute is
- * enough, whoever waits.
+ * enough, whoever waits.  ctl_progress_show() then prints one every few
+ * seconds.
  */
 void ctl_progress_take_long(void);
 bool ctl_progress_takes_long(void);

@@ -140,7 +140,7 @@ const struct ctl_command ctl_syntax_commands[] = {
 	LOCAL | TAKES_STREAM, ctl_export, NULL},
     {"import", NULL, "[FILE]", "load the events of an export", LOCAL,
 	ctl_import, NULL},
-    {"migrate", NULL, "ADDRESS", "copy from Event Store, KurrentDB or Rill",
+    {"migrate", NULL, "SOURCE", "copy from Event Store, KurrentDB or Rill",
 	LOCAL | TAKES_LOGIN | TAKES_STREAM | TAKES_CHOICE | TAKES_FOLLOW,
 	ctl_migrate, NULL},
     {.name = NULL},

@@ -1,5 +1,6 @@
 #include "config.h"
 
+#include <fnmatch.h>
 #include <strings.h>
 
 #include "store/base/alloc.h"
@@ -8,19 +9,26 @@
 #include "store/base/json_string.h"
 #include "store/ctl/args.h"
 #include "store/ctl/migrate/choice.h"
+#include "store/ctl/migrate/ledger.h"
 #include "store/ctl/migrate/part.h"
 #include "store/ctl/text.h"
 #include "store/events/index_name.h"
 #include "store/events/name.h"
 
-/* How the names of streams begin that a server keeps for itself. */
-static const char *const own[] = {CTL_CHOICE_MARKS, "$projections-",
-    "$persistentsubscription", "$stats-", "$scavenges", "$epoch-information",
-    "$mem-"};
-
-/* Streams that a new store may have. */
-static const char *const made[] = {
-    "$users", "$user-admin", "$user-ops", "$users-password-notifications"};
+/* The streams that a server keeps for itself, as patterns for fnmatch(). */
+static const struct {
+	const char *pattern, *reason;
+} internal[] = {
+    {CTL_CHOICE_MARKS "*", "the source's own migrations ($migration-)"},
+    {"$projections-*", "bookkeeping of projections ($projections-)"},
+    {"$persistentsubscription*",
+	"bookkeeping of groups ($persistentsubscription)"},
+    {"$stats-*:[0-9]*", "statistics ($stats-)"},
+    {"$scavenges", "the history of scavenges ($scavenges)"},
+    {"$scavenges-*-*-*-*-*", "the history of scavenges ($scavenges)"},
+    {"$epoch-information", "elections ($epoch-information)"},
+    {"$mem-*", "the state of a node ($mem-)"},
+};
 
 static struct slice
 base_of(struct slice stream)
@@ -91,17 +99,28 @@ ctl_choice_read(struct ctl_choice *c, const struct ctl_args *args)
 	return true;
 }
 
-static bool
-is_own(struct slice base)
+/* What the server keeps in this stream; NULL if it is not the server's. */
+static const char *
+internal_use(struct slice base)
 {
-	size_t i, n;
+	char name[STREAM_MAX_META_NAME + 1];
+	size_t i;
 
-	for (i = 0; i < sizeof(own) / sizeof(own[0]); i++) {
-		n = strlen(own[i]);
-		if (base.n >= n && strncasecmp(base.p, own[i], n) == 0)
-			return true;
-	}
-	return false;
+	if (!name_is_system(base) || base.n >= sizeof(name))
+		return NULL;
+	memcpy(name, base.p, base.n);
+	name[base.n] = '\0';
+	for (i = 0; i < sizeof(internal) / sizeof(internal[0]); i++)
+		if (fnmatch(internal[i].pattern, name, FNM_CASEFOLD) == 0)
+			return internal[i].reason;
+	return NULL;
+}
+
+bool
+ctl_choice_looks_internal(struct slice stream)
+{
+	return slice_starts(stream, "$stats-") ||
+	       slice_starts(stream, "$scavenges");
 }
 
 /* What Event Store gives to each index: everybody may read it, as here. */
@@ -142,29 +161,59 @@ is_rule(struct slice stream)
 	       slice_is(stream, "$users") || slice_is(stream, "$settings");
 }
 
-static bool
-takes(const struct ctl_choice *c, struct slice stream, const struct event *ev)
+bool
+ctl_choice_selects(const struct ctl_choice *c, struct slice stream)
 {
-	struct slice base = base_of(stream);
+	return c->filter.streams.n == 0 ||
+	       filter_takes(&c->filter.streams, base_of(stream));
+}
 
-	if (is_own(base) || is_indexed(stream, ev))
-		return false;
-	if (c->filter.streams.n > 0 && !filter_takes(&c->filter.streams, base))
-		return false;
-	return ev->created >= c->filter.since || is_rule(stream);
+/* NULL: the event is copied. */
+static const char *
+why_omitted(
+    const struct ctl_choice *c, struct slice stream, const struct event *ev)
+{
+	const char *use;
+
+	if (is_indexed(stream, ev))
+		return "links in $ce-, $et- and the like, which indexes "
+		       "replace";
+	if (!ctl_choice_selects(c, stream))
+		return "not selected by --stream";
+	if ((use = internal_use(base_of(stream))) != NULL)
+		return use;
+	if (ev->created < c->filter.since && !is_rule(stream))
+		return "older than --since";
+	return NULL;
+}
+
+/* A user may have written to an internal stream: such a stream is named. */
+static struct slice
+name_for_ledger(const struct event_line *l)
+{
+	return slice_starts(l->event.type, "$") ||
+		       internal_use(l->stream) == NULL
+		   ? slice("", 0)
+		   : l->stream;
 }
 
 uint64_t
-ctl_choice_take_out(const struct ctl_choice *c, struct ctl_part *page)
+ctl_choice_take_out(const struct ctl_choice *c, struct ctl_part *page,
+    struct ctl_ledger *ledger)
 {
 	struct ctl_part_event *ev;
+	const char *why;
 	uint64_t out = 0;
 	size_t i;
 
 	for (i = 0; i < page->n; i++) {
 		ev = &page->events[i];
-		if (takes(c, ev->line.stream, &ev->line.event))
+		why = why_omitted(c, ev->line.stream, &ev->line.event);
+		if (why == NULL)
 			continue;
+		if (ledger != NULL)
+			ctl_ledger_add(ledger, why, name_for_ledger(&ev->line));
+		ev->omitted = ev->line.stream;
 		ctl_part_take_out(ev);
 		out++;
 	}
@@ -183,17 +232,6 @@ ctl_choice_shares(struct slice stream)
 	return ctl_choice_yields(stream) ||
 	       slice_starts(stream, "$projection-") ||
 	       slice_starts(stream, "$projected-");
-}
-
-bool
-ctl_choice_appends(struct slice stream)
-{
-	size_t i;
-
-	for (i = 0; i < sizeof(made) / sizeof(made[0]); i++)
-		if (slice_is(base_of(stream), made[i]))
-			return true;
-	return false;
 }
 
 bool

@@ -16,6 +16,7 @@
 #include "store/events/filter.h"
 
 struct ctl_args;
+struct ctl_ledger;
 struct ctl_part;
 struct event_line;
 
@@ -35,15 +36,17 @@ bool ctl_choice_read(struct ctl_choice *, const struct ctl_args *);
 
 /*
  * Take the events out of a page that are not to come over; returns how many.
- * Access rights, accounts and other metadata are, however old they are.
+ * Access rights, accounts and other metadata are, however old they are.  The
+ * ledger, unless NULL, gets the reasons.
  */
-uint64_t ctl_choice_take_out(const struct ctl_choice *, struct ctl_part *);
+uint64_t ctl_choice_take_out(
+    const struct ctl_choice *, struct ctl_part *, struct ctl_ledger *);
 
-/*
- * Whether each store makes such a stream by itself, so that events from
- * elsewhere go behind those that it has, whatever number they had.
- */
-bool ctl_choice_appends(struct slice stream);
+/* Whether --stream admits this stream, or the one that it describes. */
+bool ctl_choice_selects(const struct ctl_choice *, struct slice stream);
+
+/* Whether a stream that is copied is named like those that never are. */
+bool ctl_choice_looks_internal(struct slice stream);
 
 /*
  * Whether this node may write to the stream by itself while events from

@@ -153,7 +153,7 @@ ctl_closing_keep_case(struct ctl_http *http, struct store *st)
 	enum err e = run_read(st, find_case_setting, NULL);
 
 	if (e == ERR_NO_STREAM) {
-		if (!ctl_asking_is_kurrentdb(http))
+		if (http != NULL && !ctl_asking_is_kurrentdb(http))
 			return ERR_OK;
 		if ((e = own_event_write(st, &own)) == ERR_OK)
 			puts("logins and names in ACLs are now case-sensitive, "
@@ -180,12 +180,13 @@ ctl_closing_tell(const struct ctl_http *http, struct store *st)
 {
 	bool is_open = true;
 
-	if (ctl_asking_is_shut(http) &&
+	if ((http == NULL || ctl_asking_is_shut(http)) &&
 	    (st == NULL ||
 		run_read(st, look_whether_open, &is_open) == ERR_OK) &&
 	    is_open)
-		puts("the source server requires an account, but here anyone "
-		     "can read and write\n"
-		     "streams that have no access list: use --closed to keep "
-		     "them protected");
+		printf("the source server %s an account, but here anyone can "
+		       "read and write\n"
+		       "streams that have no access list: use --closed to keep "
+		       "them protected\n",
+		    http == NULL ? "may have required" : "requires");
 }

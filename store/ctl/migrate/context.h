@@ -6,7 +6,8 @@
 
 #include <stdbool.h>
 
-struct ctl_http;
+#include "store/ctl/migrate/source.h"
+
 struct store;
 
 struct ctl_context {
@@ -16,5 +17,19 @@ struct ctl_context {
 	bool is_preserving;    /* positions and index numbers stay the same */
 	bool is_rill;          /* the source is another Rill */
 };
+
+#pragma GCC diagnostic ignored "-Wredundant-decls"
+struct ctl_source *ctl_source_open_folder(const char *, const char *, bool)
+    __attribute__((weak));
+
+/* Read the source from a place on; see source.h. */
+static inline struct ctl_source *
+ctl_context_open(const struct ctl_context *c, const char *place, bool waits,
+    bool checks_sums)
+{
+	return c->folder != NULL
+		   ? ctl_source_open_folder(c->folder, place, checks_sums)
+		   : ctl_source_open(c->http, place, waits);
+}
 
 #endif

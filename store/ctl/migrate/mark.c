@@ -9,10 +9,12 @@
 #include "store/base/json.h"
 #include "store/base/json_string.h"
 #include "store/base/log.h"
+#include "store/bdb/tbl_move.h"
 #include "store/bdb/tbl_streams.h"
 #include "store/ctl/address.h"
 #include "store/ctl/args.h"
 #include "store/ctl/migrate/choice.h"
+#include "store/ctl/migrate/context.h"
 #include "store/ctl/migrate/mark.h"
 #include "store/ctl/migrate/source.h"
 #include "store/node/run.h"
@@ -78,6 +80,21 @@ name_stream(const char *url, const struct ctl_args *args)
 	return xasprintf(CTL_CHOICE_MARKS "%s", id);
 }
 
+/* A body for run_read(). */
+static enum err
+read_from_move(struct txn *tx, void *mark)
+{
+	struct ctl_mark *m = mark;
+	struct move move;
+	enum err e = tbl_move_get(tx, &move);
+
+	if (e == ERR_OK && strcmp(move.source, m->stream) == 0) {
+		m->is_there = m->is_in_move = true;
+		memcpy(m->place, move.place, sizeof(m->place));
+	}
+	return e == ERR_NO_EVENT ? ERR_OK : e;
+}
+
 /* Take the mark of this URL if it is the first, or has come farther. */
 static enum err
 take_better(struct ctl_mark *m, struct store *st, const char *url,
@@ -86,6 +103,8 @@ take_better(struct ctl_mark *m, struct store *st, const char *url,
 	struct ctl_mark found = {.stream = name_stream(url, args)};
 	enum err e = read_place(&found, st);
 
+	if (e == ERR_OK && !found.is_there)
+		e = run_read(st, read_from_move, &found);
 	if (m->stream != NULL &&
 	    ctl_source_way(found.place) <= ctl_source_way(m->place)) {
 		free(found.stream);
@@ -97,9 +116,9 @@ take_better(struct ctl_mark *m, struct store *st, const char *url,
 }
 
 /* By HTTP the URL counts as it was typed, so each way to type it is tried. */
-enum err
-ctl_mark_read(struct ctl_mark *m, struct store *st, const struct ctl_address *a,
-    const struct ctl_args *args)
+static enum err
+read_by_address(struct ctl_mark *m, struct store *st,
+    const struct ctl_address *a, const struct ctl_args *args)
 {
 	const char *const schemes[] = {a->has_tls ? "https://" : "http://",
 	    a->has_tls ? "http://" : "https://", ""};
@@ -108,7 +127,6 @@ ctl_mark_read(struct ctl_mark *m, struct store *st, const struct ctl_address *a,
 	char *url;
 	size_t i;
 
-	*m = (struct ctl_mark){0};
 	if (a->url != NULL)
 		return take_better(m, st, a->url, args);
 	for (i = 0; i < a->n * ways && e == ERR_OK; i++) {
@@ -132,26 +150,57 @@ quote_if_mark(void *quoted, struct slice name, const struct stream_record *r)
 }
 
 static enum err
-find_any(struct txn *tx, void *quoted)
+find_earlier(struct txn *tx, void *mark)
 {
+	struct ctl_mark *m = mark;
 	struct tbl_streams_walk walk = {.after = slice_str(CTL_CHOICE_MARKS),
 	    .each = quote_if_mark,
-	    .arg = quoted};
+	    .arg = m->earlier};
+	struct move move;
+	enum err e = tbl_streams_each(tx, &walk);
 
-	return tbl_streams_each(tx, &walk);
+	m->was_renumbered = e == ERR_TAKEN;
+	if ((e == ERR_OK || e == ERR_NO_STREAM) &&
+	    (e = tbl_move_get(tx, &move)) == ERR_OK) {
+		m->has_same_numbers = move.renumbered == 0;
+		quote_if_mark(m->earlier, slice_str(move.source), NULL);
+	}
+	return e == ERR_TAKEN || e == ERR_NO_EVENT ? ERR_OK : e;
+}
+
+enum err
+ctl_mark_read(struct ctl_mark *m, const struct ctl_context *c,
+    const struct ctl_address *a, const struct ctl_args *args)
+{
+	char *selection = name_stream("", args);
+	enum err e;
+
+	*m = (struct ctl_mark){0};
+	e = c->folder != NULL ? take_better(m, c->store, c->folder, args)
+			      : read_by_address(m, c->store, a, args);
+	guid_from_name(&m->selection, slice_str(selection));
+	free(selection);
+	return e == ERR_OK ? run_read(c->store, find_earlier, m) : e;
 }
 
 void
-ctl_mark_tell(const struct ctl_mark *m, struct store *st)
+ctl_mark_describe(const struct ctl_mark *m, struct move *move)
 {
-	char quoted[LOG_QUOTE_SIZE];
+	move->end = m->end;
+	move->selection = m->selection;
+	snprintf(move->place, sizeof(move->place), "%s", m->place);
+	snprintf(move->source, sizeof(move->source), "%s", m->stream);
+}
 
-	if (!m->is_there && run_read(st, find_any, quoted) == ERR_TAKEN)
+void
+ctl_mark_tell(const struct ctl_mark *m)
+{
+	if (!m->is_there && m->earlier[0] != '\0')
 		printf("an earlier run read %s; this run has a different host, "
 		       "port or selection of events,\n"
 		       "so it reads from the start and skips events that are "
 		       "already here\n",
-		    quoted);
+		    m->earlier);
 }
 
 /* Have a batch write an event behind the stream's last one. */
@@ -177,9 +226,9 @@ ctl_mark_add(struct ctl_mark *m, struct import_batch *b)
 	char *data = xasprintf("{\"place\":\"%s\"}", m->place);
 	enum err e = ERR_OK;
 
-	if (!m->is_there)
+	if (!m->is_there || !m->was_renumbered)
 		e = add_event(b, meta, "$metadata", MARK_METADATA);
-	m->is_there = true;
+	m->is_there = m->was_renumbered = true;
 	if (e == ERR_OK)
 		e = add_event(b, m->stream, "$moved", data);
 	free(data);

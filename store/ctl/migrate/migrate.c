@@ -1,383 +1,33 @@
 #include "config.h"
 
+#include <errno.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <sys/stat.h>
 #include <sysexits.h>
 #include <unistd.h>
 
-#include "store/base/clock.h"
 #include "store/base/conf.h"
-#include "store/base/log.h"
-#include "store/ctl/address.h"
 #include "store/ctl/args.h"
 #include "store/ctl/commands.h"
 #include "store/ctl/http.h"
 #include "store/ctl/login.h"
 #include "store/ctl/migrate/asking.h"
-#include "store/ctl/migrate/choice.h"
 #include "store/ctl/migrate/closing.h"
-#include "store/ctl/migrate/context.h"
 #include "store/ctl/migrate/greeting.h"
-#include "store/ctl/migrate/mark.h"
+#include "store/ctl/migrate/migration.h"
 #include "store/ctl/migrate/moved.h"
 #include "store/ctl/migrate/moved_groups.h"
 #include "store/ctl/migrate/moved_projections.h"
 #include "store/ctl/migrate/readers.h"
 #include "store/ctl/migrate/source.h"
-#include "store/ctl/progress.h"
 #include "store/ctl/store.h"
 #include "store/ctl/text.h"
-#include "store/events/name.h"
 #include "store/node/run.h"
 #include "store/node/store.h"
-#include "store/upkeep/import.h"
-#include "store/upkeep/import_batch.h"
 
-#define TOLD_MOST  100   /* events that are named one by one */
 #define RESTART_MS 10000 /* for which a server is waited for at first */
-
-struct migration {
-	const struct ctl_args *args;
-	struct ctl_address address;
-	struct ctl_choice choice;
-	struct ctl_context context;
-	struct ctl_source *source;
-	struct ctl_moved *moved; /* NULL: nothing is compared */
-	struct ctl_mark mark;
-	struct import_batch *batch; /* waits to be written */
-
-	struct ctl_progress progress;
-	char rate[60]; /* in the bar */
-	int64_t begun_ms;
-	uint64_t read;
-	struct import_counts counts;
-	uint64_t left;    /* the other server's own */
-	uint64_t hidden;  /* came without data */
-	uint64_t refused; /* did not come */
-	uint64_t differ;  /* streams, found by --verify */
-	int64_t number;   /* found by --reader */
-	uint64_t told;
-	bool is_open_told;
-	bool closes_lists; /* that name everybody: there they had accounts */
-	uint64_t end;      /* of its way; 0: where events end */
-	bool is_stopping;  /* it has followed, and goes to that end */
-	bool has_old_page; /* the next was fetched before it was told to stop */
-	bool is_cut;       /* it was interrupted before the end */
-};
-
-/* Whether to name one more event that does not come as it was. */
-static bool
-may_tell(struct migration *m)
-{
-	if (++m->told > TOLD_MOST)
-		return false;
-	ctl_progress_end(&m->progress);
-	return true;
-}
-
-static void
-refuse_event(struct migration *m, const struct event_line *l, const char *why)
-{
-	char quoted[LOG_QUOTE_SIZE];
-
-	m->refused++;
-	if (may_tell(m))
-		ctl_text_fail(0, "event %" PRId64 " of %s was not copied: %s",
-		    l->event.number, log_quote(quoted, l->stream), why);
-}
-
-static void
-show_progress(struct migration *m)
-{
-	int64_t ms = clock_mono_ms() - m->begun_ms;
-
-	snprintf(m->rate, sizeof(m->rate), "events, %" PRIu64 "/s",
-	    ms > 0 ? m->read * 1000 / (uint64_t)ms : 0);
-	m->progress.what = m->rate;
-	ctl_progress_show(&m->progress, ctl_source_way(m->mark.place),
-	    ctl_source_all(m->source), m->read);
-}
-
-/* The line gets a list that closes, instead of one that cannot be used. */
-static bool
-close_if_unclear(struct migration *m, struct event_line *l)
-{
-	char quoted[LOG_QUOTE_SIZE];
-	struct buf why = {0};
-	bool fits = ctl_closing_fits(l, &why);
-
-	buf_add_char(&why, '\0');
-	if (!fits && may_tell(m))
-		ctl_text_fail(0,
-		    "event %" PRId64
-		    " of %s gets an access list that allows only $admins: %s",
-		    l->event.number, log_quote(quoted, l->stream),
-		    buf_failed(&why) ? "" : why.p);
-	if (!fits)
-		ctl_closing_replace(l);
-	buf_fini(&why);
-	return !fits;
-}
-
-/* Tell which events of the batch contradict the store. */
-static void
-tell_of_refusals(struct migration *m)
-{
-	const char *why;
-	size_t i;
-
-	for (i = 0; i < import_batch_count(m->batch); i++)
-		if ((why = import_batch_refusal(m->batch, i)) != NULL) {
-			m->refused++;
-			if (may_tell(m))
-				ctl_text_fail(0, "not copied: %s", why);
-		}
-}
-
-static enum err
-write_batch(struct migration *m)
-{
-	char why[IMPORT_WHY_SIZE];
-	enum err e;
-
-	if (import_batch_count(m->batch) == 0)
-		return ERR_OK;
-	e = import_write(m->context.store, m->batch, &m->counts, why);
-	if (e == ERR_OK) {
-		tell_of_refusals(m);
-	} else {
-		/* It ends the migration, so it is told however much was. */
-		ctl_progress_end(&m->progress);
-		ctl_text_fail(0, "%s", why);
-	}
-	import_batch_free(&m->batch);
-	m->batch = import_batch_new(true);
-	return e;
-}
-
-/*
- * Whether the line gets other data, which text may hold: so that nothing opens,
- * and no projection runs before all is here.
- */
-static bool
-is_changed(struct migration *m, struct event_line *l, char **text)
-{
-	if (close_if_unclear(m, l))
-		return true;
-	if (m->args->closed && slice_is(l->stream, "$settings"))
-		*text = ctl_closing_add(l->event.data);
-	else if (m->closes_lists && name_is_meta(l->stream))
-		*text = ctl_choice_close_list(l);
-	else
-		*text = ctl_moved_projections_disable(l);
-	if (*text != NULL)
-		l->event.data = slice_str(*text);
-	return *text != NULL;
-}
-
-static enum err
-take_event(struct migration *m, struct ctl_part_event *ev)
-{
-	struct event_line l = ev->line;
-	char *text = NULL;
-	const char *why;
-	bool yields;
-	enum err e;
-
-	if (!ctl_choice_fits(&m->choice, l.stream, &l.event, &why)) {
-		refuse_event(m, &l, why);
-		ctl_part_take_out(ev);
-		return ERR_OK;
-	}
-	m->hidden += ev->lacks_data;
-	ev->is_changed = !l.is_next && is_changed(m, &l, &text);
-	if (m->context.store == NULL) {
-		m->counts.written++;
-		free(text);
-		return ERR_OK;
-	}
-	if (l.event.number != EVENT_NUMBER_TOMB && !l.is_next &&
-	    ctl_choice_appends(l.stream))
-		l.event.number = EVENT_NUMBER_NONE;
-	/* An account that was made here first is another; --closed came first.
-	 */
-	yields = ctl_choice_yields(l.stream) &&
-		 (l.event.number > 0 || text != NULL ||
-		     (m->args->closed && !name_is_account(l.stream)));
-	e = import_batch_add(m->batch, &l, 0, yields);
-	free(text);
-	if (e == ERR_OK && import_batch_is_full(m->batch))
-		e = write_batch(m);
-	return e;
-}
-
-/* The place goes into the store with the last events before it. */
-static enum err
-move_mark(struct migration *m, const char *place)
-{
-	size_t before;
-	enum err e;
-
-	memcpy(m->mark.place, place, sizeof(m->mark.place));
-	if (m->context.store == NULL)
-		return ERR_OK;
-	before = import_batch_count(m->batch);
-	if ((e = ctl_mark_add(&m->mark, m->batch)) != ERR_OK)
-		return e;
-	m->counts.written -= import_batch_count(m->batch) - before;
-	return write_batch(m);
-}
-
-/* Take the events that are to come. */
-static enum err
-take_events(struct migration *m, struct ctl_part *part)
-{
-	size_t i;
-	enum err e = ERR_OK;
-
-	for (i = 0; i < part->n && e == ERR_OK; i++)
-		if (part->events[i].line.stream.n > 0)
-			e = take_event(m, &part->events[i]);
-	return e;
-}
-
-static enum err
-take_page(struct migration *m, struct ctl_part *page)
-{
-	enum err e = ERR_OK;
-
-	if (m->context.store != NULL && m->args->nstreams == 0)
-		e = ctl_moved_projections_take(m->context.store, page);
-	m->left += ctl_choice_take_out(&m->choice, page);
-	if (e == ERR_OK && (e = ctl_source_fill(m->source)) == ERR_OK)
-		e = take_events(m, page);
-	if (e == ERR_OK && page->n > 0 && page->next[0] != '\0')
-		e = move_mark(m, page->next);
-	if (e == ERR_OK && m->moved != NULL && (e = write_batch(m)) == ERR_OK)
-		e = ctl_moved_compare(m->moved, page);
-	m->read += page->n;
-	show_progress(m);
-	return e;
-}
-
-/* Have streams without events go on with their numbers. */
-static enum err
-take_emptied(struct migration *m)
-{
-	struct ctl_part *part;
-	enum err e;
-
-	do {
-		if ((e = ctl_source_emptied(m->source, &part)) != ERR_OK)
-			return e;
-		m->left += ctl_choice_take_out(&m->choice, part);
-		e = take_events(m, part);
-	} while (e == ERR_OK && part->n > 0);
-	return e == ERR_OK ? write_batch(m) : e;
-}
-
-/* Compare more of what earlier runs have copied, while others go on there. */
-static enum err
-look_back(struct migration *m)
-{
-	enum err e = ERR_OK;
-
-	if (m->moved != NULL) {
-		e = ctl_moved_look_back(m->moved);
-		ctl_source_poll(
-		    m->source, ctl_moved_is_whole(m->moved) && !m->is_stopping);
-	}
-	return e;
-}
-
-/* Once all is here, $settings too. */
-static void
-tell_if_open(struct migration *m)
-{
-	if (!m->is_open_told)
-		ctl_closing_tell(m->context.http, m->context.store);
-	m->is_open_told = true;
-}
-
-/*
- * Whether there is more once it is told to stop following.  The page in hand
- * and the next may be older than the last write before that, even if empty.
- */
-static bool
-catches_up(struct migration *m, const struct ctl_part *page)
-{
-	bool is_old = !m->is_stopping || m->has_old_page;
-
-	m->has_old_page = !m->is_stopping && page->n > 0;
-	if (!m->is_stopping) {
-		ctl_source_poll(m->source, false);
-		m->end = ctl_source_find_end(m->source, m->context.http);
-		m->is_stopping = true;
-	}
-	if (m->end == 0)
-		return page->n > 0;
-	return (page->n > 0 || is_old) &&
-	       ctl_source_way(m->mark.place) < m->end;
-}
-
-/*
- * Whether there is more for this run.  An empty page is the end, but while
- * others write there none may ever come: then it goes to where they were when
- * it had caught up, or was told to stop.
- */
-static bool
-goes_on(struct migration *m, const struct ctl_part *page, bool follows)
-{
-	uint64_t way = ctl_source_way(m->mark.place), end,
-		 all = ctl_source_all(m->source);
-
-	if (ctl_progress_is_to_stop())
-		return follows && catches_up(m, page);
-	if (follows || page->n == 0)
-		return follows;
-	if (m->end == 0 && all > 0 && way >= all &&
-	    (end = ctl_source_find_end(m->source, m->context.http)) > all)
-		m->end = end;
-	return m->end == 0 || way < m->end;
-}
-
-static enum err
-copy_events(struct migration *m)
-{
-	bool follows = m->args->follow && m->context.store != NULL;
-	struct ctl_part *page;
-	enum err e;
-
-	if (m->context.store != NULL)
-		ctl_mark_tell(&m->mark, m->context.store);
-	if (m->args->verify && m->context.store != NULL)
-		m->moved = ctl_moved_new(m->context.http, m->context.store,
-		    &m->choice, m->mark.place);
-	m->source = ctl_source_open(m->context.http, m->mark.place, follows);
-	m->batch = import_batch_new(true);
-	m->begun_ms = clock_mono_ms();
-	do {
-		e = ctl_source_next(m->source, &page);
-		if (e == ERR_OK)
-			e = take_page(m, page);
-		if (e == ERR_OK && follows)
-			e = look_back(m);
-		if (e == ERR_OK && page->n == 0)
-			tell_if_open(m);
-	} while (e == ERR_OK && goes_on(m, page, follows));
-	m->is_cut = ctl_progress_is_to_stop() && (!follows || e != ERR_OK);
-	if (m->is_cut)
-		e = ERR_OK;
-	else if (e == ERR_OK)
-		tell_if_open(m);
-	if (e == ERR_OK && m->context.store != NULL && !m->is_cut)
-		e = take_emptied(m);
-	ctl_progress_end(&m->progress);
-	ctl_source_close(&m->source);
-	import_batch_free(&m->batch);
-	return e;
-}
 
 static void
 print_count(uint64_t n, const char *what)
@@ -402,6 +52,16 @@ print_counts(const struct migration *m)
 	print_count(m->hidden, "events were copied without their data, which "
 			       "is hidden or gone on the source");
 	print_count(m->refused, "events could not be copied: see above");
+	ctl_ledger_print(&m->omitted, "left out:");
+	ctl_ledger_print(
+	    &m->lookalikes, "copied, although named like internal streams:");
+	if (m->context.is_preserving && m->counts.displaced == 0 &&
+	    m->counts.written > 0)
+		puts("positions in $all and numbers in indexes are the "
+		     "source's");
+	print_count(m->counts.displaced,
+	    "events have a later position than on the source: a reader "
+	    "that\nstopped among them may see some again");
 	if (m->context.store != NULL &&
 	    run_read_end(m->context.store, &end) == ERR_OK)
 		printf("the next position here is %" PRIu64 "\n", end);
@@ -439,8 +99,7 @@ open_store(struct migration *m)
 	enum err e = ctl_store_open(&m->context.store, m->args->conf);
 
 	if (e == ERR_OK && (e = import_begin(m->context.store, why)) == ERR_OK)
-		e = ctl_mark_read(
-		    &m->mark, m->context.store, &m->address, m->args);
+		e = ctl_mark_read(&m->mark, &m->context, &m->address, m->args);
 	if (e != ERR_OK)
 		ctl_text_fail(0, "%s", why[0] != '\0' ? why : err_text(e));
 	return e;
@@ -451,7 +110,9 @@ print_reader(struct migration *m)
 {
 	struct ctl_readers r = {
 	    .http = m->context.http, .store = m->context.store};
-	enum err e = ctl_readers_find(&r, m->args->reader, &m->number);
+	enum err e = m->mark.has_same_numbers
+			 ? ctl_readers_parse(m->args->reader, &m->number)
+			 : ctl_readers_find(&r, m->args->reader, &m->number);
 
 	if (e == ERR_OK)
 		printf("%" PRId64 "\n", m->number);
@@ -465,6 +126,8 @@ move_rest(struct migration *m)
 	struct ctl_readers groups = {
 	    .http = m->context.http, .store = m->context.store};
 
+	if (m->context.folder != NULL)
+		return ERR_OK;
 	if (m->args->nstreams == 0)
 		ctl_moved_projections_end(m->context.store, m->context.http);
 	if (!m->args->with_groups) {
@@ -476,6 +139,27 @@ move_rest(struct migration *m)
 	return ctl_moved_groups_make(&groups, &m->refused);
 }
 
+/* Tell the user what will not fit, and what will be renumbered. */
+static enum err
+check_source(struct migration *m)
+{
+	struct ctl_source *source =
+	    ctl_context_open(&m->context, m->mark.place, m->args->follow, true);
+	enum err e;
+
+	ctl_mark_tell(&m->mark);
+	m->context.is_rill = ctl_source_is_rill(source);
+	e = ctl_preflight_run(&m->preflight, &m->choice, source);
+	ctl_source_close(&source);
+	if (e != ERR_OK)
+		return e;
+	ctl_ledger_print(&m->preflight.misfits, "will not fit:");
+	if (m->preflight.oversized == 0 || m->args->skip_oversized)
+		return ctl_migration_plan(m);
+	ctl_preflight_advise(m->preflight.largest);
+	return ERR_INVALID;
+}
+
 static enum err
 migrate(struct migration *m)
 {
@@ -483,8 +167,11 @@ migrate(struct migration *m)
 
 	if (m->args->reader != NULL)
 		return print_reader(m);
+	if (m->context.store != NULL && (e = check_source(m)) != ERR_OK)
+		return e;
 	m->closes_lists =
-	    m->args->closed && ctl_asking_is_shut(m->context.http);
+	    m->args->closed &&
+	    (m->context.folder != NULL || ctl_asking_is_shut(m->context.http));
 	if (m->args->closed && m->context.store != NULL)
 		e = ctl_closing_write(m->context.store);
 	/* A store that takes only some streams keeps its own accounts. */
@@ -492,10 +179,11 @@ migrate(struct migration *m)
 		e = ctl_closing_keep_case(m->context.http, m->context.store);
 	if (e != ERR_OK)
 		return e;
-	e = copy_events(m);
+	e = ctl_migration_copy(m);
 	print_counts(m);
 	if (e == ERR_OK && !m->is_cut)
 		e = move_rest(m);
+	m->is_complete = e == ERR_OK && !m->is_cut;
 	if (e == ERR_OK && !m->is_cut && m->moved != NULL)
 		e = print_comparison(m);
 	return e;
@@ -520,7 +208,7 @@ run_migration(struct migration *m)
 
 	if (!m->args->dry_run)
 		e = open_store(m);
-	if (e == ERR_OK)
+	if (e == ERR_OK && m->context.folder == NULL)
 		e = ctl_greeting_open(
 		    &m->context.http, &m->address, choose_patience(m));
 	if (e == ERR_OK)
@@ -535,6 +223,24 @@ run_migration(struct migration *m)
 	return e == ERR_OK && m->refused > 0 ? EX_DATAERR : ctl_http_exit(e);
 }
 
+/* A word that names no folder is an address, unless it can only be a path. */
+static bool
+read_source(struct migration *m, char *word)
+{
+	struct stat st;
+
+	if (word[0] != '/' && word[0] != '.' &&
+	    (stat(word, &st) != 0 || !S_ISDIR(st.st_mode)))
+		return ctl_address_read(&m->address, word);
+	if (realpath(word, m->folder) == NULL)
+		return ctl_text_fail(false, "%s: %s", word, strerror(errno));
+	m->context.folder = m->folder;
+	if (m->args->follow)
+		return ctl_text_fail(false,
+		    "--follow needs the address of a server, not a folder");
+	return true;
+}
+
 /* An exit status; unless it is EX_OK standard error says why. */
 static int
 read_arguments(struct migration *m)
@@ -542,7 +248,7 @@ read_arguments(struct migration *m)
 	const struct ctl_args *args = m->args;
 
 	/* First, since a password may stand there for others to see. */
-	if (!ctl_address_read(&m->address, args->words[0]))
+	if (!read_source(m, args->words[0]))
 		return EX_DATAERR;
 	if (args->dry_run && args->reader != NULL)
 		return EX_USAGE;
@@ -550,7 +256,10 @@ read_arguments(struct migration *m)
 		return EX_DATAERR;
 	if (!args->dry_run && !ctl_store_has_agent(args->conf))
 		return EX_UNAVAILABLE;
-	return ctl_login_complete(&m->address, args) ? EX_OK : EX_DATAERR;
+	return m->context.folder != NULL ||
+		       ctl_login_complete(&m->address, args)
+		   ? EX_OK
+		   : EX_DATAERR;
 }
 
 static void
@@ -562,10 +271,14 @@ print_json(int fd, const struct migration *m, int status)
 		    ",\"alreadyPresent\":%" PRIu64 ",\"skipped\":%" PRIu64
 		    ",\"missing\":%" PRIu64 ",\"withoutData\":%" PRIu64
 		    ",\"refused\":%" PRIu64 ",\"differingStreams\":%" PRIu64
-		    "}\n",
+		    ",\"complete\":%s,\"preserved\":%s,\"displaced\":%" PRIu64
+		    ",\"bytes\":%" PRIu64 ",\"largestEvent\":%" PRIu64 "}\n",
 		    status == EX_OK ? "true" : "false", m->counts.written,
 		    m->counts.skipped, m->left, m->counts.missing, m->hidden,
-		    m->refused, m->differ);
+		    m->refused, m->differ, m->is_complete ? "true" : "false",
+		    m->context.is_preserving ? "true" : "false",
+		    m->counts.displaced, m->preflight.bytes,
+		    m->preflight.largest);
 	else if (status == EX_OK)
 		dprintf(fd, "{\"number\":%" PRId64 "}\n", m->number);
 }
@@ -594,10 +307,14 @@ ctl_migrate(const struct ctl_args *args)
 	int status = read_arguments(&m);
 
 	if (status == EX_OK) {
+		setvbuf(stdout, NULL, _IOLBF, 0);
 		ctl_progress_take_long();
 		import_heed(ctl_progress_is_to_stop);
 		status = args->json ? run_for_script(&m) : run_migration(&m);
 	}
+	ctl_ledger_fini(&m.preflight.misfits);
+	ctl_ledger_fini(&m.omitted);
+	ctl_ledger_fini(&m.lookalikes);
 	free(m.mark.stream);
 	ctl_address_fini(&m.address);
 	return status;

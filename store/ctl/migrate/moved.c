@@ -9,11 +9,16 @@
 #include "store/ctl/migrate/choice.h"
 #include "store/ctl/migrate/closing.h"
 #include "store/ctl/migrate/compare.h"
+#include "store/ctl/migrate/context.h"
+#include "store/ctl/migrate/ledger.h"
+#include "store/ctl/migrate/links.h"
 #include "store/ctl/migrate/moved.h"
 #include "store/ctl/migrate/source.h"
 #include "store/ctl/text.h"
+#include "store/events/message.h"
 #include "store/events/page.h"
 #include "store/node/run.h"
+#include "store/upkeep/first_events.h"
 
 struct ctl_moved {
 	struct store *store;
@@ -21,6 +26,9 @@ struct ctl_moved {
 	uint64_t until; /* how long the way there was where this run began */
 	struct ctl_compare compare;
 	struct page *page;
+	bool is_preserving;
+	struct ctl_links links;
+	struct ctl_ledger renumbered;
 
 	/* What earlier runs have copied; NULL: it has all been read. */
 	struct ctl_source *past;
@@ -30,17 +38,19 @@ struct ctl_moved {
 };
 
 struct ctl_moved *
-ctl_moved_new(const struct ctl_http *http, struct store *st,
+ctl_moved_new(const struct ctl_context *context,
     const struct ctl_choice *choice, const char *until)
 {
 	struct ctl_moved *m = xcalloc(1, sizeof(*m));
 
-	m->store = st;
+	m->store = context->store;
+	m->is_preserving = context->is_preserving;
+	m->links.choice = choice;
 	m->choice = choice;
 	m->until = ctl_source_way(until);
 	m->page = page_new();
 	if (until[0] != '\0')
-		m->past = ctl_source_open(http, "", false);
+		m->past = ctl_context_open(context, "", false, true);
 	return m;
 }
 
@@ -52,6 +62,7 @@ ctl_moved_free(struct ctl_moved **mp)
 	if (m == NULL)
 		return;
 	ctl_compare_fini(&m->compare);
+	ctl_ledger_fini(&m->renumbered);
 	page_free(&m->page);
 	ctl_source_close(&m->past);
 	free(m);
@@ -83,6 +94,19 @@ is_damaged(const struct ctl_part_event *there, const struct event *here)
 		   ctl_part_is_damaged(here->metadata));
 }
 
+/* The summary has already counted the events that were displaced. */
+static bool
+has_position(const struct ctl_moved *m, const struct ctl_part_event *there,
+    const struct event *here)
+{
+	const uint64_t commit = MESSAGE_POSITION(here->position);
+
+	return !m->is_preserving || commit == there->at.commit ||
+	       name_is_system(there->line.stream) ||
+	       (commit > there->at.commit &&
+		   here->position < m->links.move.displaced_end);
+}
+
 /* Compare with the event of the same number here. */
 static enum err
 judge_event(
@@ -98,7 +122,8 @@ judge_event(
 		return e == ERR_NO_EVENT ? ERR_OK : e;
 	if (slice_eq(here.type, there->type) && has_data(ev, here.data) &&
 	    slice_eq(here.metadata, there->metadata))
-		ev->verdict = CTL_SAME;
+		ev->verdict =
+		    has_position(m, ev, &here) ? CTL_SAME : CTL_RENUMBERED;
 	else
 		ev->verdict = is_damaged(ev, &here) ? CTL_DAMAGED : CTL_ANOTHER;
 	return ERR_OK;
@@ -130,20 +155,49 @@ find_verdict(struct txn *tx, struct ctl_moved *m, struct ctl_part_event *ev)
 static bool
 is_compared(const struct ctl_part_event *ev)
 {
-	return ev->line.stream.n > 0 && !ctl_choice_appends(ev->line.stream);
+	return ev->line.stream.n > 0 && !first_events_are_in(ev->line.stream);
+}
+
+static enum err
+judge_link(struct txn *tx, const struct ctl_moved *m, struct ctl_part_event *ev)
+{
+	enum err e = ERR_OK;
+
+	if (m->is_preserving && ev->omitted.n > 0 &&
+	    (!m->is_past || ev->at.commit <= m->until))
+		e = ctl_links_check(tx, &m->links, ev);
+	ev->verdict = e == ERR_OK ? CTL_SAME : CTL_RENUMBERED;
+	return e == ERR_NO_EVENT ? ERR_OK : e;
 }
 
 static enum err
 judge_all(struct txn *tx, void *arg)
 {
 	struct ctl_moved *m = arg;
-	enum err e = ERR_OK;
+	struct ctl_part_event *ev;
+	enum err e = ctl_links_refresh(tx, &m->links);
 	size_t i;
 
-	for (i = 0; i < m->part->n && e == ERR_OK; i++)
-		if (is_compared(&m->part->events[i]))
-			e = find_verdict(tx, m, &m->part->events[i]);
+	for (i = 0; i < m->part->n && e == ERR_OK; i++) {
+		ev = &m->part->events[i];
+		e = is_compared(ev) ? find_verdict(tx, m, ev)
+				    : judge_link(tx, m, ev);
+	}
 	return e;
+}
+
+static void
+note_verdict(struct ctl_moved *m, const struct ctl_part_event *ev)
+{
+	if (is_compared(ev))
+		ctl_compare_note(&m->compare, ev, m->is_past);
+	if (ev->verdict != CTL_RENUMBERED)
+		return;
+	if (ev->omitted.n > 0)
+		ctl_ledger_add(&m->renumbered, "another number", ev->omitted);
+	else
+		ctl_ledger_add(
+		    &m->renumbered, "another position", slice_str("$all"));
 }
 
 static enum err
@@ -165,9 +219,7 @@ ctl_moved_compare(struct ctl_moved *m, struct ctl_part *part)
 	m->part = part;
 	e = tell_if_unreadable(run_read(m->store, judge_all, m));
 	for (i = 0; i < part->n && e == ERR_OK; i++)
-		if (is_compared(&part->events[i]))
-			ctl_compare_note(
-			    &m->compare, &part->events[i], m->is_past);
+		note_verdict(m, &part->events[i]);
 	return e;
 }
 
@@ -223,7 +275,7 @@ ctl_moved_look_back(struct ctl_moved *m)
 		return ERR_OK;
 	if ((e = ctl_source_next(m->past, &page)) != ERR_OK)
 		return e;
-	ctl_choice_take_out(m->choice, page);
+	ctl_choice_take_out(m->choice, page, NULL);
 	m->is_past = true;
 	if ((e = ctl_source_fill(m->past)) == ERR_OK) {
 		judge_changed(m, page);
@@ -238,6 +290,11 @@ ctl_moved_look_back(struct ctl_moved *m)
 enum err
 ctl_moved_print(struct ctl_moved *m, uint64_t *differ)
 {
-	return tell_if_unreadable(
-	    ctl_compare_print(&m->compare, m->store, m->past != NULL, differ));
+	enum err e =
+	    ctl_compare_print(&m->compare, m->store, m->past != NULL, differ);
+
+	ctl_ledger_print(
+	    &m->renumbered, "numbers that differ from the source's:");
+	*differ += m->renumbered.nlines;
+	return tell_if_unreadable(e);
 }

@@ -14,23 +14,23 @@
 #include "store/base/err.h"
 
 struct ctl_choice;
-struct ctl_http;
+struct ctl_context;
 struct ctl_moved;
 struct ctl_part;
-struct store;
 
 /*
- * http leads to the other server; until is where this run began there, "": at
+ * until is where this run began in the source, "": at
  * the beginning.  All of it stays the caller's.
  */
-struct ctl_moved *ctl_moved_new(const struct ctl_http *http, struct store *,
-    const struct ctl_choice *, const char *until);
+struct ctl_moved *ctl_moved_new(
+    const struct ctl_context *, const struct ctl_choice *, const char *until);
 void ctl_moved_free(struct ctl_moved **);
 
 /*
  * Compare a page that has its data with what is here; events of streams without
- * a name are passed over.  Returns what run_read() does; the user has been told
- * why.
+ * a name are passed over.  If the move preserves them, positions and the
+ * numbers of links are compared too.  Returns what run_read() does; the user
+ * has been told why.
  */
 enum err ctl_moved_compare(struct ctl_moved *, struct ctl_part *);
 

@@ -27,7 +27,8 @@ enum ctl_verdict {
 	CTL_SAME,
 	CTL_MISSING,
 	CTL_ANOTHER,
-	CTL_DAMAGED /* the same, without bytes that AtomPub does not have */
+	CTL_RENUMBERED, /* it has another position; a link, another number */
+	CTL_DAMAGED     /* the same, without bytes that AtomPub does not have */
 };
 
 /* In $all, as gRPC has it.  The events of a transaction share their commit. */
@@ -45,6 +46,7 @@ ctl_position_is_before(struct ctl_position a, struct ctl_position b)
 struct ctl_part_event {
 	struct event_line line;
 	struct ctl_position at; /* zero: AtomPub does not tell */
+	struct slice omitted;   /* its stream, if choice.h has taken it out */
 	bool lacks_data; /* not all of it came along: it must be asked for */
 	bool is_changed; /* it has other data here, on purpose */
 	enum ctl_verdict verdict;   /* of ctl_moved_compare() */

@@ -41,8 +41,7 @@ read_place(struct search *s, const char *place)
 		return false;
 	s->at = strtoll(slash + 1, &end, 10);
 	s->place = slice(place, (size_t)(slash - place));
-	return *end == '\0' && index_name_parse(s->place, &s->index) &&
-	       !index_lists_streams(s->index.kind);
+	return *end == '\0' && index_name_parse(s->place, &s->index);
 }
 
 /*
@@ -138,9 +137,15 @@ ctl_readers_find(
 	struct index_rule rule;
 	enum err e;
 
+	if (r->http == NULL) {
+		ctl_text_fail(0,
+		    "this store does not have the folder's numbers; to "
+		    "translate one, start the old server and give its address");
+		return ERR_INVALID;
+	}
 	if (slice_starts(slice_str(place), ALL))
 		return find_in_all(r, place + strlen(ALL), number);
-	if (!read_place(&s, place)) {
+	if (!read_place(&s, place) || index_lists_streams(s.index.kind)) {
 		ctl_text_fail(0, "--reader takes a stream of links and a "
 				 "number, such as '$ce-order/1234'");
 		return ERR_INVALID;
@@ -155,4 +160,27 @@ ctl_readers_find(
 	*number = s.number;
 	buf_fini(&s.target);
 	return e;
+}
+
+enum err
+ctl_readers_parse(const char *place, int64_t *number)
+{
+	struct ctl_position position;
+	struct search s;
+
+	if (slice_starts(slice_str(place), ALL) &&
+	    ctl_positions_read(&position, place + strlen(ALL))) {
+		/* Within a transaction, go back to before its first event. */
+		*number = (int64_t)position.commit -
+			  (position.prepare < position.commit);
+	} else if (read_place(&s, place)) {
+		*number = s.at;
+	} else {
+		ctl_text_fail(
+		    0, "--reader takes a stream of links and a number, such as "
+		       "'$ce-order/1234', or a position in $all as '$all/1234' "
+		       "or '$all/C:1234/P:1200'");
+		return ERR_INVALID;
+	}
+	return ERR_OK;
 }

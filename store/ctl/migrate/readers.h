@@ -26,4 +26,10 @@ struct ctl_readers {
 enum err ctl_readers_find(
     const struct ctl_readers *, const char *place, int64_t *number);
 
+/*
+ * The same where numbers were preserved: the place's own number.  ERR_INVALID:
+ * it is malformed, and the user has been told.
+ */
+enum err ctl_readers_parse(const char *place, int64_t *number);
+
 #endif

@@ -166,6 +166,12 @@ ctl_source_emptied(struct ctl_source *s, struct ctl_part **part)
 	return e;
 }
 
+bool
+ctl_source_is_rill(const struct ctl_source *s)
+{
+	return s->is_rill;
+}
+
 void
 ctl_source_poll(struct ctl_source *s, bool polls)
 {

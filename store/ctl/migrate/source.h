@@ -45,6 +45,8 @@ enum err ctl_source_next(struct ctl_source *, struct ctl_part **page);
  */
 enum err ctl_source_fill(struct ctl_source *);
 
+bool ctl_source_is_rill(const struct ctl_source *);
+
 /* With waits: whether a page without events is to come late, as at first. */
 void ctl_source_poll(struct ctl_source *, bool polls);
 

@@ -1,0 +1,428 @@
+/*
+ * copying - the source's events, page by page into batches.
+ */
+#include "config.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "store/base/clock.h"
+#include "store/base/conf.h"
+#include "store/base/log.h"
+#include "store/ctl/args.h"
+#include "store/ctl/migrate/closing.h"
+#include "store/ctl/migrate/migration.h"
+#include "store/ctl/migrate/moved.h"
+#include "store/ctl/migrate/moved_projections.h"
+#include "store/ctl/migrate/source.h"
+#include "store/ctl/text.h"
+#include "store/events/name.h"
+#include "store/node/run.h"
+#include "store/streams/index_settings.h"
+#include "store/upkeep/first_events.h"
+#include "store/upkeep/import_batch.h"
+#include "store/upkeep/preserving.h"
+
+#define TOLD_MOST 100 /* events that are named one by one */
+
+/*
+ * KurrentDB's log goes on after its last visible event, and a reader may hold a
+ * position there.  New events start a whole chunk further on.
+ */
+#define END_MARGIN (UINT64_C(256) << 20)
+
+/* Whether to name one more event that does not come as it was. */
+static bool
+may_tell(struct migration *m)
+{
+	if (++m->told > TOLD_MOST)
+		return false;
+	ctl_progress_end(&m->progress);
+	return true;
+}
+
+static void
+refuse_event(struct migration *m, const struct event_line *l, const char *why)
+{
+	char quoted[LOG_QUOTE_SIZE];
+
+	m->refused++;
+	ctl_ledger_add(&m->omitted, why, l->stream);
+	if (may_tell(m))
+		ctl_text_fail(0, "event %" PRId64 " of %s was not copied: %s",
+		    l->event.number, log_quote(quoted, l->stream), why);
+}
+
+static void
+show_progress(struct migration *m)
+{
+	int64_t ms = clock_mono_ms() - m->begun_ms;
+
+	snprintf(m->rate, sizeof(m->rate), "events, %" PRIu64 "/s",
+	    ms > 0 ? m->read * 1000 / (uint64_t)ms : 0);
+	m->progress.what = m->rate;
+	ctl_progress_show(&m->progress, ctl_source_way(m->mark.place),
+	    ctl_source_all(m->source), m->read);
+}
+
+/* The line gets a list that closes, instead of one that cannot be used. */
+static bool
+close_if_unclear(struct migration *m, struct event_line *l)
+{
+	char quoted[LOG_QUOTE_SIZE];
+	struct buf why = {0};
+	bool fits = ctl_closing_fits(l, &why);
+
+	buf_add_char(&why, '\0');
+	if (!fits && may_tell(m))
+		ctl_text_fail(0,
+		    "event %" PRId64
+		    " of %s gets an access list that allows only $admins: %s",
+		    l->event.number, log_quote(quoted, l->stream),
+		    buf_failed(&why) ? "" : why.p);
+	if (!fits)
+		ctl_closing_replace(l);
+	buf_fini(&why);
+	return !fits;
+}
+
+/* Tell which events of the batch contradict the store. */
+static void
+tell_of_refusals(struct migration *m)
+{
+	const char *why;
+	size_t i;
+
+	for (i = 0; i < import_batch_count(m->batch); i++)
+		if ((why = import_batch_refusal(m->batch, i)) != NULL) {
+			m->refused++;
+			if (may_tell(m))
+				ctl_text_fail(0, "not copied: %s", why);
+		}
+}
+
+/* Have the batch preserve numbers, and record how far the move has come. */
+static void
+describe_move(struct migration *m)
+{
+	struct import_move move = {.floor = m->mark.end};
+
+	if (m->context.folder != NULL &&
+	    ctl_source_all(m->source) > move.floor + END_MARGIN)
+		move.floor = ctl_source_all(m->source);
+	if (!m->context.is_rill)
+		move.floor += END_MARGIN;
+	ctl_mark_describe(&m->mark, &move.move);
+	import_batch_preserve(m->batch, &move);
+}
+
+static enum err
+write_batch(struct migration *m)
+{
+	char why[IMPORT_WHY_SIZE];
+	enum err e;
+
+	if (import_batch_count(m->batch) == 0 && !m->has_unwritten)
+		return ERR_OK;
+	m->has_unwritten = false;
+	if (m->mark.is_in_move)
+		describe_move(m);
+	e = import_write(m->context.store, m->batch, &m->counts, why);
+	if (e == ERR_OK) {
+		tell_of_refusals(m);
+	} else {
+		/* It ends the migration, so it is told however much was. */
+		ctl_progress_end(&m->progress);
+		ctl_text_fail(0, "%s", why);
+	}
+	import_batch_free(&m->batch);
+	m->batch = import_batch_new(true);
+	return e;
+}
+
+/*
+ * Whether the line gets other data, which text may hold: so that nothing opens,
+ * and no projection runs before all is here.
+ */
+static bool
+is_changed(struct migration *m, struct event_line *l, char **text)
+{
+	if (close_if_unclear(m, l))
+		return true;
+	if (m->args->closed && slice_is(l->stream, "$settings"))
+		*text = ctl_closing_add(l->event.data);
+	else if (m->closes_lists && name_is_meta(l->stream))
+		*text = ctl_choice_close_list(l);
+	else
+		*text = ctl_moved_projections_disable(l);
+	if (*text != NULL)
+		l->event.data = slice_str(*text);
+	return *text != NULL;
+}
+
+/* It was written after the preflight, or AtomPub did not show its size. */
+static enum err
+stop_at_oversized(
+    struct migration *m, const struct event_line *l, const char *why)
+{
+	m->told = 0;
+	m->preflight.largest = l->event.data.n + l->event.metadata.n;
+	refuse_event(m, l, why);
+	ctl_preflight_advise(m->preflight.largest);
+	return ERR_INVALID;
+}
+
+static enum err
+take_event(struct migration *m, struct ctl_part_event *ev)
+{
+	struct event_line l = ev->line;
+	const size_t size = l.event.data.n + l.event.metadata.n;
+	char *text = NULL;
+	const char *why;
+	bool yields;
+	enum err e;
+
+	if (!ctl_choice_fits(&m->choice, l.stream, &l.event, &why)) {
+		if (size > m->choice.max_event_bytes &&
+		    m->context.store != NULL && !m->args->skip_oversized)
+			return stop_at_oversized(m, &l, why);
+		refuse_event(m, &l, why);
+		ctl_part_take_out(ev);
+		return ERR_OK;
+	}
+	if (ctl_choice_looks_internal(l.stream))
+		ctl_ledger_add(
+		    &m->lookalikes, "not written by the server", l.stream);
+	l.has_position = ev->at.commit > 0 && !l.is_next;
+	l.event.position = ev->at.commit - l.has_position;
+	m->hidden += ev->lacks_data;
+	ev->is_changed = !l.is_next && is_changed(m, &l, &text);
+	if (m->context.store == NULL) {
+		m->counts.written++;
+		free(text);
+		return ERR_OK;
+	}
+	if (l.event.number != EVENT_NUMBER_TOMB && !l.is_next &&
+	    first_events_are_in(l.stream))
+		l.event.number = EVENT_NUMBER_NONE;
+	/* An account that was made here first is another; --closed came first.
+	 */
+	yields = ctl_choice_yields(l.stream) &&
+		 (l.event.number > 0 || text != NULL ||
+		     (m->args->closed && !name_is_account(l.stream)));
+	e = import_batch_add(m->batch, &l, 0, yields);
+	free(text);
+	return e;
+}
+
+/* The place goes into the store with the last events before it. */
+static enum err
+move_mark(struct migration *m, const char *place)
+{
+	size_t before;
+	enum err e;
+
+	memcpy(m->mark.place, place, sizeof(m->mark.place));
+	if (m->context.store == NULL)
+		return ERR_OK;
+	m->has_unwritten = true;
+	/* A folder's next page comes at once, and large batches are faster. */
+	if (m->mark.is_in_move)
+		return m->context.folder != NULL ? ERR_OK : write_batch(m);
+	before = import_batch_count(m->batch);
+	if ((e = ctl_mark_add(&m->mark, m->batch)) != ERR_OK)
+		return e;
+	m->counts.written -= import_batch_count(m->batch) - before;
+	return write_batch(m);
+}
+
+static enum err
+refresh_links(struct migration *m)
+{
+	enum err e = run_read(m->context.store, ctl_links_refresh, &m->links);
+
+	if (e != ERR_OK)
+		ctl_text_fail(0, "the store cannot be read: %s", err_text(e));
+	return e;
+}
+
+/* Later links follow a rule that the event sets, so that is written first. */
+static enum err
+pass_event(struct migration *m, const struct ctl_part_event *ev)
+{
+	bool sets_rule = slice_is(ev->line.event.type, INDEX_SETTINGS_TYPE) &&
+			 index_settings_are_in(
+			     ev->omitted.n > 0 ? ev->omitted : ev->line.stream);
+	enum err e = ERR_OK;
+
+	if (m->context.is_preserving && ev->omitted.n > 0)
+		e = ctl_links_add(&m->links, ev, m->batch);
+	if (ev->at.commit > m->mark.end &&
+	    ev->at.commit < EVENT_POSITION_END / 2)
+		m->mark.end = ev->at.commit;
+	m->has_unwritten = true;
+	if (e == ERR_OK && (sets_rule || import_batch_is_full(m->batch)))
+		e = write_batch(m);
+	return e == ERR_OK && sets_rule ? refresh_links(m) : e;
+}
+
+static enum err
+take_events(struct migration *m, struct ctl_part *part)
+{
+	size_t i;
+	enum err e = ERR_OK;
+
+	for (i = 0; i < part->n && e == ERR_OK; i++) {
+		if (part->events[i].line.stream.n > 0)
+			e = take_event(m, &part->events[i]);
+		if (e == ERR_OK && m->context.store != NULL)
+			e = pass_event(m, &part->events[i]);
+	}
+	return e;
+}
+
+static enum err
+take_page(struct migration *m, struct ctl_part *page)
+{
+	enum err e = ERR_OK;
+
+	if (m->context.store != NULL && m->args->nstreams == 0)
+		e = ctl_moved_projections_take(m->context.store, page);
+	m->left += ctl_choice_take_out(&m->choice, page, &m->omitted);
+	if (m->context.store == NULL)
+		ctl_preflight_note(&m->preflight, &m->choice, page);
+	if (e == ERR_OK && (e = ctl_source_fill(m->source)) == ERR_OK)
+		e = take_events(m, page);
+	if (e == ERR_OK && page->n > 0 && page->next[0] != '\0')
+		e = move_mark(m, page->next);
+	if (e == ERR_OK && m->moved != NULL && (e = write_batch(m)) == ERR_OK)
+		e = ctl_moved_compare(m->moved, page);
+	m->read += page->n;
+	show_progress(m);
+	return e;
+}
+
+/* Have streams without events go on with their numbers. */
+static enum err
+take_emptied(struct migration *m)
+{
+	struct ctl_part *part;
+	enum err e;
+
+	do {
+		if ((e = ctl_source_emptied(m->source, &part)) != ERR_OK)
+			return e;
+		m->left += ctl_choice_take_out(&m->choice, part, &m->omitted);
+		e = take_events(m, part);
+	} while (e == ERR_OK && part->n > 0);
+	return e == ERR_OK ? write_batch(m) : e;
+}
+
+/* Compare more of what earlier runs have copied, while others go on there. */
+static enum err
+look_back(struct migration *m)
+{
+	enum err e = ERR_OK;
+
+	if (m->moved != NULL) {
+		e = ctl_moved_look_back(m->moved);
+		ctl_source_poll(
+		    m->source, ctl_moved_is_whole(m->moved) && !m->is_stopping);
+	}
+	return e;
+}
+
+/* Once all is here, $settings too. */
+static void
+tell_if_open(struct migration *m)
+{
+	if (!m->is_open_told && m->args->conf->sign_in != CONF_SIGN_IN_REQUIRED)
+		ctl_closing_tell(m->context.http, m->context.store);
+	m->is_open_told = true;
+}
+
+/*
+ * Whether there is more once it is told to stop following.  The page in hand
+ * and the next may be older than the last write before that, even if empty.
+ */
+static bool
+catches_up(struct migration *m, const struct ctl_part *page)
+{
+	bool is_old = !m->is_stopping || m->has_old_page;
+
+	m->has_old_page = !m->is_stopping && page->n > 0;
+	if (!m->is_stopping) {
+		ctl_source_poll(m->source, false);
+		m->end = ctl_source_find_end(m->source, m->context.http);
+		m->is_stopping = true;
+	}
+	if (m->end == 0)
+		return page->n > 0;
+	return (page->n > 0 || is_old) &&
+	       ctl_source_way(m->mark.place) < m->end;
+}
+
+/*
+ * Whether there is more for this run.  An empty page is the end, but while
+ * others write there none may ever come: then it goes to where they were when
+ * it had caught up, or was told to stop.
+ */
+static bool
+goes_on(struct migration *m, const struct ctl_part *page, bool follows)
+{
+	uint64_t way = ctl_source_way(m->mark.place), end,
+		 all = ctl_source_all(m->source);
+
+	if (ctl_progress_is_to_stop())
+		return follows && catches_up(m, page);
+	if (follows || page->n == 0 || m->context.folder != NULL)
+		return follows || page->n > 0;
+	if (m->end == 0 && all > 0 && way >= all &&
+	    (end = ctl_source_find_end(m->source, m->context.http)) > all)
+		m->end = end;
+	return m->end == 0 || way < m->end;
+}
+
+enum err
+ctl_migration_copy(struct migration *m)
+{
+	bool follows = m->args->follow && m->context.store != NULL;
+	struct ctl_part *page;
+	enum err e;
+
+	m->links.choice = &m->choice;
+	if (m->context.store != NULL && (e = refresh_links(m)) != ERR_OK)
+		return e;
+	if (m->args->verify && m->context.store != NULL)
+		m->moved =
+		    ctl_moved_new(&m->context, &m->choice, m->mark.place);
+	m->source = ctl_context_open(
+	    &m->context, m->mark.place, follows, m->context.store == NULL);
+	m->context.is_rill = ctl_source_is_rill(m->source);
+	m->batch = import_batch_new(true);
+	m->begun_ms = clock_mono_ms();
+	do {
+		e = ctl_source_next(m->source, &page);
+		if (e == ERR_OK)
+			e = take_page(m, page);
+		if (e == ERR_OK && follows)
+			e = look_back(m);
+		if (e == ERR_OK && page->n == 0 &&
+		    (e = write_batch(m)) == ERR_OK)
+			tell_if_open(m);
+	} while (e == ERR_OK && goes_on(m, page, follows));
+	if (e == ERR_OK)
+		e = write_batch(m);
+	m->is_cut = ctl_progress_is_to_stop() && (!follows || e != ERR_OK);
+	if (m->is_cut)
+		e = ERR_OK;
+	else if (e == ERR_OK)
+		tell_if_open(m);
+	if (e == ERR_OK && m->context.store != NULL && !m->is_cut)
+		e = take_emptied(m);
+	ctl_progress_end(&m->progress);
+	ctl_source_close(&m->source);
+	import_batch_free(&m->batch);
+	return e;
+}

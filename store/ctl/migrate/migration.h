@@ -1,0 +1,70 @@
+/*
+ * migration - one run of rillctl migrate, and its steps.
+ *
+ * Each step tells the user why it fails.
+ */
+#ifndef STORE_CTL_MIGRATE_MIGRATION_H
+#define STORE_CTL_MIGRATE_MIGRATION_H
+
+#include <limits.h>
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "store/ctl/address.h"
+#include "store/ctl/migrate/choice.h"
+#include "store/ctl/migrate/context.h"
+#include "store/ctl/migrate/ledger.h"
+#include "store/ctl/migrate/links.h"
+#include "store/ctl/migrate/mark.h"
+#include "store/ctl/migrate/preflight.h"
+#include "store/ctl/progress.h"
+#include "store/upkeep/import.h"
+
+struct migration {
+	const struct ctl_args *args;
+	struct ctl_address address;
+	char folder[PATH_MAX];
+	struct ctl_choice choice;
+	struct ctl_context context;
+	struct ctl_source *source;
+	struct ctl_moved *moved; /* NULL: nothing is compared */
+	struct ctl_mark mark;
+	struct ctl_preflight preflight;
+	struct ctl_links links;
+	struct import_batch *batch; /* waits to be written */
+
+	struct ctl_progress progress;
+	char rate[60]; /* in the bar */
+	int64_t begun_ms;
+	uint64_t read;
+	struct import_counts counts;
+	uint64_t left;    /* the other server's own */
+	uint64_t hidden;  /* came without data */
+	uint64_t refused; /* did not come */
+	uint64_t differ;  /* streams, found by --verify */
+	int64_t number;   /* found by --reader */
+	struct ctl_ledger omitted, lookalikes;
+	uint64_t told;
+	bool is_open_told;
+	bool closes_lists; /* that name everybody: there they had accounts */
+	uint64_t end;      /* of its way; 0: where events end */
+	bool is_stopping;  /* it has followed, and goes to that end */
+	bool has_old_page; /* the next was fetched before it was told to stop */
+	bool is_complete;
+	bool has_unwritten; /* the batch, or the mark */
+	bool is_cut;        /* it was interrupted before the end */
+};
+
+/*
+ * After the preflight: decide whether this run preserves numbers, and tell the
+ * user what it will renumber.  Returns what run_read() does.
+ */
+enum err ctl_migration_plan(struct migration *);
+
+/*
+ * Copy the events after the mark, or count them in a dry run.  ERR_INVALID: one
+ * is too large.  Else as ctl_source_next() and import_write().
+ */
+enum err ctl_migration_copy(struct migration *);
+
+#endif

@@ -1,0 +1,147 @@
+/*
+ * planning - whether a run preserves positions and index numbers.
+ */
+#include "config.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+
+#include "store/bdb/tbl_counters.h"
+#include "store/bdb/tbl_event_ids.h"
+#include "store/bdb/tbl_events.h"
+#include "store/bdb/tbl_streams.h"
+#include "store/ctl/args.h"
+#include "store/ctl/http.h"
+#include "store/ctl/migrate/migration.h"
+#include "store/ctl/text.h"
+#include "store/events/message.h"
+#include "store/node/run.h"
+#include "store/streams/index_entry.h"
+#include "store/upkeep/first_events.h"
+
+#define RENUMBERED                                                            \
+	"Positions in $all, and numbers in $ce-, $et-, $bc-, $category- and " \
+	"$streams,\nwill be renumbered.  Numbers in other streams stay.  "    \
+	"Translate each reader's\ncheckpoint with --reader"
+
+/* What the store is like before the run. */
+struct target_state {
+	const struct migration *migration;
+	struct counters counters;
+	struct move move;
+	bool is_empty;   /* of applications' streams */
+	bool is_new;     /* it has only its first events */
+	bool has_sample; /* the preflight's, at the source's position */
+};
+
+/* A tbl_streams_each_f. */
+static enum err
+require_system(void *unused, struct slice name, const struct stream_record *r)
+{
+	(void)unused;
+	(void)r;
+	return index_entry_may_be_of(name) ? ERR_TAKEN : ERR_OK;
+}
+
+static enum err
+find_sample(struct txn *tx, struct target_state *t)
+{
+	const struct ctl_preflight *p = &t->migration->preflight;
+	uint64_t position = p->sample.commit - 1;
+	struct stream_record r;
+	int64_t number = 0;
+	enum err e = ERR_NO_STREAM;
+
+	if (p->sample.stream[0] != '\0')
+		e = tbl_streams_get(tx, slice_str(p->sample.stream), &r);
+	if (e == ERR_OK)
+		e = tbl_event_ids_get(tx, r.id, &p->sample.id, &number);
+	if (e == ERR_OK && number >= r.first)
+		e = tbl_events_position(tx, r.id, number, &position);
+	t->has_sample =
+	    e == ERR_OK && MESSAGE_POSITION(position) == p->sample.commit;
+	return e == ERR_NO_STREAM || e == ERR_NO_EVENT ? ERR_OK : e;
+}
+
+static enum err
+inspect_target(struct txn *tx, void *arg)
+{
+	const struct tbl_streams_walk walk = {.each = require_system};
+	struct target_state *t = arg;
+	enum err e;
+
+	if ((e = tbl_streams_each(tx, &walk)) != ERR_OK && e != ERR_TAKEN)
+		return e;
+	t->is_empty = e == ERR_OK;
+	if ((e = first_events_are_alone(tx)) != ERR_OK && e != ERR_TAKEN)
+		return e;
+	t->is_new = e == ERR_OK;
+	if ((e = tbl_move_get(tx, &t->move)) != ERR_OK && e != ERR_NO_EVENT)
+		return e;
+	e = tbl_counters_get(tx, &t->counters);
+	return e == ERR_OK ? find_sample(tx, t) : e;
+}
+
+/* The same log may come under another name: first a folder, then its server. */
+static bool
+continues_move(const struct target_state *t)
+{
+	const struct ctl_mark *mark = &t->migration->mark;
+
+	return mark->is_in_move ||
+	       (t->has_sample &&
+		   guid_cmp(&mark->selection, &t->move.selection) == 0);
+}
+
+/* Another Rill leaves no room for the events that this node writes itself. */
+static void
+warn_of_shift(const struct migration *m, const struct target_state *t)
+{
+	uint64_t next = t->counters.position + m->args->closed;
+
+	if (t->move.end > 0
+		? !m->mark.is_there || t->counters.position <= t->move.end
+		: t->is_new && !m->args->closed && m->args->nstreams == 0)
+		return;
+	if (m->preflight.first_commit > 0 && m->preflight.first_commit <= next)
+		printf(
+		    "This node's own events take up positions of the source, "
+		    "so "
+		    "events will be\nrenumbered in $all by up to %" PRIu64
+		    ".  Readers may see that many again, but will miss none.\n",
+		    next + 1 - m->preflight.first_commit);
+}
+
+enum err
+ctl_migration_plan(struct migration *m)
+{
+	struct ctl_context *c = &m->context;
+	struct target_state t = {.migration = m};
+	bool has_more =
+	    m->preflight.sample.stream[0] != '\0' || m->args->follow;
+	bool has_positions =
+	    c->folder != NULL || c->is_rill || ctl_http_is_grpc(c->http);
+	enum err e = run_read(c->store, inspect_target, &t);
+
+	if (e != ERR_OK) {
+		ctl_text_fail(0, "the store cannot be read: %s", err_text(e));
+		return e;
+	}
+	m->mark.is_in_move = has_positions && !m->mark.was_renumbered &&
+			     (t.is_empty || continues_move(&t));
+	c->is_preserving = m->mark.is_in_move && t.move.renumbered == 0 &&
+			   (t.is_empty || t.counters.floor != 0 || !has_more);
+	if (!has_more)
+		return ERR_OK;
+	if (c->is_preserving)
+		warn_of_shift(m, &t);
+	else if (!has_positions)
+		puts("AtomPub does not show positions.\n" RENUMBERED
+		     ", or migrate from the data folder or over gRPC.");
+	else
+		printf("%s\n" RENUMBERED ", or migrate into an empty store.\n",
+		    m->mark.is_in_move ? "This store has taken appends since "
+					 "the last run.  For new events:"
+				       : "This store is not empty.");
+	return ERR_OK;
+}
