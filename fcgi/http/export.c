@@ -64,12 +64,15 @@ add_next(struct request *r, const char *path, struct slice rest)
 static unsigned int
 known_flags(struct request *r)
 {
-	unsigned int known = ~(EVENT_LINK_COUNTS | EVENT_SENT_AS);
+	unsigned int known =
+	    ~(EVENT_LINK_COUNTS | EVENT_SENT_AS | EVENT_IGNORED);
 
 	if (slice_is(request_query(r, "links"), "marked"))
 		known |= EVENT_LINK_COUNTS;
 	if (slice_is(request_query(r, "content"), "marked"))
 		known |= EVENT_SENT_AS;
+	if (slice_is(request_query(r, "ignored"), "marked"))
+		known |= EVENT_IGNORED;
 	return known;
 }
 

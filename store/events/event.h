@@ -52,6 +52,9 @@ struct buf;
 #define EVENT_SENT_AS_BYTES 16u
 #define EVENT_SENT_AS       (EVENT_SENT_AS_JSON | EVENT_SENT_AS_BYTES)
 
+/* Metadata that sets nothing: the server that it came from ignored it. */
+#define EVENT_IGNORED 32u
+
 struct event {
 	int64_t number;
 	uint64_t position;

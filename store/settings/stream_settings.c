@@ -120,7 +120,7 @@ settings_read(
 	bool fits;
 
 	*s = (struct settings){0};
-	if (e->data.n == 0)
+	if (e->data.n == 0 || (e->flags & EVENT_IGNORED) != 0)
 		return true;
 	if (!json_parse(&document, e->data, fault)) {
 		fault->why = json_cause(e->data, fault);

@@ -32,11 +32,11 @@ struct settings {
 };
 
 /*
- * Read a metadata event; one without data says nothing.  False: it cannot be
- * used, since it is no JSON object or a member that is read here has a value
- * that it cannot have; *s is empty, and *fault says where in the data, and why.
- * A null, or a number that is too low to mean anything, such as a $maxCount of
- * 0, counts as not given.  acl points into the event.
+ * Read a metadata event; one without data, or with EVENT_IGNORED, says nothing.
+ * False: it cannot be used, since it is no JSON object or a member that is read
+ * here has a value that it cannot have; *s is empty, and *fault says where in
+ * the data, and why. A null, or a number that is too low to mean anything, such
+ * as a $maxCount of 0, counts as not given.  acl points into the event.
  */
 bool settings_read(
     struct settings *, const struct event *, struct json_fault *fault);

@@ -47,7 +47,7 @@ struct hiding {
 
 /*
  * Read the newest metadata, into the page's memory.  *doc is empty if there is
- * none, or if it is no JSON.
+ * none, or if it is no JSON or is ignored.
  */
 static enum err
 last_document(struct txn *tx, const struct target *meta, struct page *pg,
@@ -60,7 +60,8 @@ last_document(struct txn *tx, const struct target *meta, struct page *pg,
 	if (meta->record.last == EVENT_NUMBER_NONE)
 		return ERR_OK;
 	e = tbl_events_get(tx, pg, meta->record.id, &ev);
-	if (e == ERR_OK && event_is_json(&ev))
+	if (e == ERR_OK && event_is_json(&ev) &&
+	    (ev.flags & EVENT_IGNORED) == 0)
 		*doc = ev.data;
 	return e == ERR_NO_EVENT ? ERR_OK : e;
 }

@@ -119,6 +119,8 @@ print_event(struct buf *b, const struct event *ev)
 		    event_content_type_is_json(ev) ? "true" : "false");
 	if ((ev->flags & EVENT_LINK_COUNTS) != 0)
 		buf_add_str(b, ",\"inCategory\":true");
+	if ((ev->flags & EVENT_IGNORED) != 0)
+		buf_add_str(b, ",\"ignored\":true");
 	print_bytes(b, "metadata", ev->metadata);
 	print_bytes(b, "data", ev->data);
 }
@@ -172,7 +174,8 @@ enum {
 	SEEN_DATA = 512,
 	SEEN_NEXT = 1024,
 	SEEN_IN_CATEGORY = 2048,
-	SEEN_SENT_AS = 4096
+	SEEN_SENT_AS = 4096,
+	SEEN_IGNORED = 8192
 };
 
 #define NEEDED         (SEEN_STREAM | SEEN_NUMBER | SEEN_ID | SEEN_TYPE)
@@ -324,6 +327,8 @@ static const struct member members[] = {
 	"\"sentAsJson\" must be true or false"},
     {"inCategory", SEEN_IN_CATEGORY, read_in_category, PLACE(is_apart), 0,
 	"\"inCategory\" must be true or false"},
+    {"ignored", SEEN_IGNORED, read_flag, PLACE(event.flags), EVENT_IGNORED,
+	"\"ignored\" must be true or false"},
     {"metadata", SEEN_METADATA, read_value, PLACE(event.metadata),
 	EVENT_METADATA_IS_JSON, ""},
     {"metadataText", SEEN_METADATA, read_text, PLACE(event.metadata), 0,

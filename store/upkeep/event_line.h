@@ -16,6 +16,7 @@
  *                     there if the data and the flags suggest the other
  *   "inCategory"      true, of an event that has EVENT_LINK_COUNTS, such as a
  *                     link with an entry in its category; else it is not there
+ *   "ignored"         true, of metadata that has EVENT_IGNORED; likewise
  *   "metadata"        not there if it has no bytes
  *   "data"            likewise
  *

@@ -4,7 +4,10 @@
 #include <stdint.h>
 
 #include "store/base/json.h"
+#include "store/base/lenient_json.h"
 #include "store/settings/stream_settings.h"
+#include "store/upkeep/event_line.h"
+#include "store/upkeep/odd_metadata.h"
 
 #define TRUNCATE_BEFORE 7
 
@@ -84,6 +87,36 @@ check_truncated(struct slice document, const struct settings *before)
 	buf_fini(&again);
 }
 
+/* Members come out as JSON, and every JSON object can be read. */
+static void
+check_lenient(struct slice document)
+{
+	struct lenient_json r;
+	struct json_value v;
+
+	for (lenient_json_init(&r, document); lenient_json_next(&r);) {
+		assert(json_parse(&v, buf_slice(&r.name), NULL));
+		assert(json_parse(&v, buf_slice(&r.value), NULL));
+	}
+	if (json_parse(&v, document, NULL) && v.kind == JSON_OBJECT)
+		assert(r.status == LENIENT_JSON_OK);
+	lenient_json_fini(&r);
+}
+
+/* What was adapted once needs nothing more. */
+static void
+check_adapted(const char *stream, struct slice document)
+{
+	struct event_line l = {.stream = slice_str(stream),
+	    .event = {.data = document, .metadata = slice("", 0)}};
+	struct buf memory = {0};
+
+	event_set_flags(&l.event, true);
+	odd_metadata_adapt(&l, &memory);
+	assert(odd_metadata_adapt(&l, &memory) == NULL);
+	buf_fini(&memory);
+}
+
 int
 LLVMFuzzerTestOneInput(const uint8_t *data, size_t n)
 {
@@ -94,5 +127,8 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t n)
 	assert(can_be_used || is_empty(&s));
 	check_settings(&s, document);
 	check_truncated(document, can_be_used ? &s : NULL);
+	check_lenient(document);
+	check_adapted("$$order-1", document);
+	check_adapted("$settings", document);
 	return 0;
 }

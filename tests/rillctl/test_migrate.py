@@ -473,7 +473,7 @@ def test_what_cannot_come_is_no_difference(node, old):
                    bytes=base64.b64encode(data).decode())
     said = migrate(node, old, "--verify", status=65)
     assert 'event 0 of "large" was not copied' in said
-    assert 'event 1 of "$$closed" gets an access list' in said
+    assert 'event 1 of "$$closed" has no effect' in said
     assert ", 0 differ" in said
     assert ", 0 differ" in migrate(node, old, "--verify")
 

@@ -55,6 +55,17 @@ refuse_event(struct migration *m, const struct event_line *l, const char *why)
 }
 
 static void
+print_note(struct migration *m, const struct ctl_part_event *ev)
+{
+	char quoted[LOG_QUOTE_SIZE];
+
+	if (ev->note != NULL && may_tell(m))
+		ctl_text_fail(0, "event %" PRId64 " of %s %s",
+		    ev->line.event.number, log_quote(quoted, ev->line.stream),
+		    ev->note);
+}
+
+static void
 show_progress(struct migration *m)
 {
 	int64_t ms = clock_mono_ms() - m->begun_ms;
@@ -197,6 +208,7 @@ take_event(struct migration *m, struct ctl_part_event *ev)
 	l.has_position = ev->at.commit > 0 && !l.is_next;
 	l.event.position = ev->at.commit - l.has_position;
 	m->hidden += ev->lacks_data;
+	print_note(m, ev);
 	ev->is_changed = !l.is_next && is_changed(m, &l, &text);
 	if (m->context.store == NULL) {
 		m->counts.written++;

@@ -8,6 +8,7 @@
 #include "store/base/clock.h"
 #include "store/base/json.h"
 #include "store/base/json_string.h"
+#include "store/upkeep/odd_metadata.h"
 #include "store/ctl/migrate/part.h"
 #include "store/events/message.h"
 #include "store/events/name.h"
@@ -28,6 +29,7 @@ ctl_part_fini(struct ctl_part *p)
 	for (i = 0; i < p->n; i++) {
 		buf_fini(&p->events[i].memory);
 		buf_fini(&p->events[i].fetched);
+		buf_fini(&p->events[i].rewritten);
 	}
 	free(p->events);
 	buf_fini(&p->memory);
@@ -154,6 +156,7 @@ ctl_part_adapt(struct ctl_part_event *event, bool is_called_json)
 {
 	modernize(event);
 	event_set_flags(&event->line.event, is_called_json);
+	event->note = odd_metadata_adapt(&event->line, &event->rewritten);
 }
 
 static const char *

@@ -51,6 +51,8 @@ struct ctl_part_event {
 	bool is_changed; /* it has other data here, on purpose */
 	enum ctl_verdict verdict;   /* of ctl_moved_compare() */
 	struct buf memory, fetched; /* what the line may point to */
+	struct buf rewritten;       /* likewise */
+	const char *note; /* for the user: see odd_metadata.h; or NULL */
 };
 
 struct ctl_part {

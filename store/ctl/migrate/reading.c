@@ -141,7 +141,7 @@ read_event(struct ctl_part *part, const Pb__RecordedEvent *m,
 		return true;
 	}
 	ev->flags = m->flags & (EVENT_DATA_IS_JSON | EVENT_METADATA_IS_JSON |
-				   EVENT_SENT_AS);
+				   EVENT_SENT_AS | EVENT_IGNORED);
 	out->line.is_apart = (m->flags & EVENT_LINK_COUNTS) == 0;
 	return true;
 }

@@ -12,6 +12,7 @@
 
 #include "store/base/alloc.h"
 #include "store/ctl/http.h"
+#include "store/upkeep/odd_metadata.h"
 #include "store/ctl/migrate/source.h"
 #include "store/ctl/migrate/source_kind.h"
 #include "store/streams/link.h"
@@ -78,12 +79,14 @@ is_exact(const struct event *ev)
 
 /* The event keeps its content type. */
 static void
-replace_data(struct event *ev, const struct buf *data)
+replace_data(struct ctl_part_event *event, const struct buf *data)
 {
+	struct event *ev = &event->line.event;
 	bool is_json = event_content_type_is_json(ev);
 
 	ev->data = buf_slice(data);
 	event_set_flags(ev, is_json);
+	event->note = odd_metadata_adapt(&event->line, &event->rewritten);
 }
 
 /* Both pages have the events in the same order; scavenging may take some. */
@@ -104,7 +107,7 @@ take_text(struct reading *r, const struct ctl_part_event *found)
 	    !is_exact(&found->line.event))
 		return;
 	buf_add_slice(&ev->memory, found->line.event.data);
-	replace_data(&ev->line.event, &ev->memory);
+	replace_data(ev, &ev->memory);
 	ev->lacks_data = false;
 }
 
@@ -217,7 +220,7 @@ fetch_bytes(struct ctl_errand *h, struct ctl_part_event *ev)
 	if (e == ERR_OK && is_followed(ev, buf_slice(&ev->fetched)))
 		return ERR_OK;
 	if (e == ERR_OK)
-		replace_data(&ev->line.event, &ev->fetched);
+		replace_data(ev, &ev->fetched);
 	ev->lacks_data = e != ERR_OK && !has_text;
 	if (!ev->lacks_data || e == ERR_NO_STREAM || e == ERR_DELETED)
 		return ERR_OK;

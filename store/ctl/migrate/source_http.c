@@ -92,10 +92,11 @@ static enum err
 ask_for_page(struct ctl_source *s, struct ctl_call *call)
 {
 	char *path =
-	    s->is_rill
-		? xasprintf(EXPORT "%s?links=marked&content=marked", s->place)
-		: xasprintf("/streams/%%24all/%s/forward/%zu?embed=body",
-		      s->place, s->count);
+	    s->is_rill ? xasprintf(EXPORT
+			     "%s?links=marked&content=marked&ignored=marked",
+			     s->place)
+		       : xasprintf("/streams/%%24all/%s/forward/%zu?embed=body",
+			     s->place, s->count);
 	enum err e;
 
 	call->path = path;
