@@ -68,8 +68,7 @@ take_sample(struct chronicler *c, struct history_sample *s)
 	    .log_bytes = files.log_bytes,
 	    .disk_free_bytes = files.disk_free_bytes};
 	count_requests(&sums, s);
-	if (role.master_position > role.position)
-		s->behind = role.master_position - role.position;
+	s->behind = role.lag;
 }
 
 /* The ms until the next sample is due. */

@@ -45,6 +45,7 @@ read_contents(struct txn *tx, struct cluster_row *row)
 	enum err e;
 
 	if ((e = tbl_counters_get(tx, &counters)) != ERR_OK ||
+	    (e = tbl_counters_get_skipped(tx, &row->skipped)) != ERR_OK ||
 	    (row->position = counters.position) > FIRST_KURRENTDB_EVENTS)
 		return e;
 	if ((e = tbl_streams_each(tx, &walk)) == ERR_OK)

@@ -14,6 +14,7 @@ struct cluster_row {
 	Pb__Cluster *cluster; /* NULL: the tables belong to none */
 	struct log_point applied;
 	uint64_t position; /* the next event's */
+	uint64_t skipped;  /* see tbl_counters.h */
 	/* It has only what the first start writes: the account admin. */
 	bool is_untouched;
 	bool was_changed_alone; /* an older version has added events since */

@@ -28,7 +28,8 @@
  *   cluster    {"members": [...]}: those of "nodes", the other members, and
  *              other nodes that are heard.  Each has "listen", "isSelf",
  *              "isMember" and "isVoter".  One that was heard also has "url",
- *              "position" (the next event's), "ageMs" since then, "priority",
+ *              "position" (the next event's), "skippedPositions" below it,
+ *              "ageMs" since then, "priority",
  *              "tcpHost", "tcpPort" and "secureTcpPort", and unless it has
  *              fallen silent, its "role".  A silent member that "nodes" does
  *              not name has the role "unlisted".  A node that is alone is the

@@ -395,6 +395,16 @@ serve_clients(struct coordinator *c, const struct consensus_view *v)
 	return e;
 }
 
+/* In events, which may be many positions apart. */
+static uint64_t
+count_lag(const Pb__NodeStatus *self, const Pb__NodeStatus *leader)
+{
+	uint64_t here = self->position - (uint64_t)self->skipped,
+		 there = leader->position - (uint64_t)leader->skipped;
+
+	return there > here ? there - here : 0;
+}
+
 /* One look of a member. */
 static enum err
 attend_cluster(struct coordinator *c)
@@ -411,8 +421,8 @@ attend_cluster(struct coordinator *c)
 	note_members(c);
 	note_removal(c, leader);
 	if (leader != NULL)
-		role_set_master_position(
-		    store_role(c->node->store), leader->position);
+		role_set_master_position(store_role(c->node->store),
+		    leader->position, count_lag(self, leader));
 	if ((e = consider_leaving(c)) != ERR_OK ||
 	    (e = serve_clients(c, &v)) != ERR_OK)
 		return e;

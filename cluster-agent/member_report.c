@@ -48,9 +48,10 @@ describe_heard(const struct survey *s, const struct surveyed_node *node)
 	const Pb__NodeStatus *status = node->status;
 
 	/* "s*": a NULL leaves the member out. */
-	return json_pack("{s:s, s:s*, s:I, s:I, s:i, s:s*, s:i, s:i}", "url",
-	    status->url, "role", role_of_node(s, node), "position",
-	    (json_int_t)status->position, "ageMs", (json_int_t)node->age_ms,
+	return json_pack("{s:s, s:s*, s:I, s:I, s:I, s:i, s:s*, s:i, s:i}",
+	    "url", status->url, "role", role_of_node(s, node), "position",
+	    (json_int_t)status->position, "skippedPositions",
+	    (json_int_t)status->skipped, "ageMs", (json_int_t)node->age_ms,
 	    "priority", status->priority, "tcpHost",
 	    status->tcp_host[0] == '\0' ? NULL : status->tcp_host, "tcpPort",
 	    (int)status->tcp_port, "secureTcpPort",

@@ -68,6 +68,7 @@ own_status_announce(const struct cluster_node *node, const struct joining *j,
 	s.role = role.kind;
 	s.is_untouched = j->row.is_untouched;
 	s.position = j->row.position;
+	s.skipped = (int64_t)j->row.skipped;
 	if (node->consensus == NULL) {
 		s.was_member = j->state.cluster != 0;
 	} else {

@@ -146,6 +146,8 @@ print_json_member(
 			buf_add_slice(o->buf, v.text[fields[i].value]);
 	}
 	add_kurrentdb_fields(o, g, m);
+	if (m->skipped != 0)
+		json_out_int_member(o, "skippedPositions", m->skipped);
 	json_out_close(o, '}');
 }
 

@@ -101,10 +101,7 @@ print_state(struct prometheus *p, const struct snapshot *s)
 		    labels, sizeof(labels), "role=\"%s\"", role_text(kind));
 		prometheus_int(p, labels, role->kind == kind);
 	}
-	print_gauge(p, "replication_lag_events",
-	    role->master_position > role->position
-		? role->master_position - role->position
-		: 0,
+	print_gauge(p, "replication_lag_events", role->lag,
 	    "Events that the master was last known to have and this node "
 	    "lacks.");
 	print_gauge(p, "up", s->is_open, "Whether the store is open.");

@@ -204,6 +204,7 @@ see_member(struct member *m, const struct request *r, const json_t *told)
 	    .is_alive = is_alive,
 	    .seen = clock_now_ticks() - age * TICKS_PER_MS,
 	    .position = number_of(told, "position", 0) - 1,
+	    .skipped = number_of(told, "skippedPositions", 0),
 	    .priority = number_of(told, "priority", 0)};
 	e = page_copy(r->page, text_of(told, "listen"), &m->listen);
 	if (e == ERR_OK)

@@ -39,6 +39,7 @@ struct member {
 	bool is_alive;
 	int64_t seen;     /* when that was known, in ticks */
 	int64_t position; /* of its last event, -1: none, or not known */
+	int64_t skipped;  /* positions without events; only in a cluster */
 	int64_t priority;
 };
 

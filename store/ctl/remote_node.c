@@ -191,8 +191,9 @@ translate_member(const struct ctl_remote *r, const json_t *m, int64_t now)
 	add_membership(member, m);
 	if (last >= 0 && last < INT64_MAX)
 		json_object_update_new(member,
-		    json_pack("{s:I, s:I}", "position", (json_int_t)last + 1,
-			"ageMs",
+		    json_pack("{s:I, s:I, s:I}", "position",
+			(json_int_t)last + 1, "skippedPositions",
+			ctl_text_number(m, "skippedPositions"), "ageMs",
 			(json_int_t)((now - last_seen(m)) / TICKS_PER_MS)));
 	return member;
 }

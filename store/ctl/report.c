@@ -16,7 +16,7 @@ ctl_report_mib(const json_t *line, const char *name)
 
 /* NULL: it is not known. */
 static const json_t *
-position_of_master(const json_t *members)
+find_master(const json_t *members)
 {
 	const json_t *m, *found = NULL;
 	size_t i;
@@ -24,9 +24,16 @@ position_of_master(const json_t *members)
 	json_array_foreach(members, i, m) {
 		if (ctl_text_of(m, "role")[0] == 'm' &&
 		    json_is_integer(json_object_get(m, "position")))
-			found = json_object_get(m, "position");
+			found = m;
 	}
 	return found;
+}
+
+static uint64_t
+count_events(const json_t *m)
+{
+	return (uint64_t)ctl_text_number(m, "position") -
+	       (uint64_t)ctl_text_number(m, "skippedPositions");
 }
 
 /* How many events a member is behind the master, if both are known. */
@@ -34,9 +41,9 @@ static void
 add_lag(json_t *m, const json_t *master)
 {
 	const json_t *at = json_object_get(m, "position");
-	json_int_t lag = json_integer_value(master) - json_integer_value(at);
+	json_int_t lag = (json_int_t)(count_events(master) - count_events(m));
 
-	if (json_is_integer(at) && json_is_integer(master))
+	if (json_is_integer(at) && master != NULL)
 		json_object_set_new(
 		    m, "behind", json_integer(lag > 0 ? lag : 0));
 }
@@ -108,7 +115,7 @@ ctl_report_cluster(json_t *members, bool as_json)
 		{"SEEN (MS AGO)", "ageMs", CTL_TABLE_NUMBER},
 		{"URL", "where", CTL_TABLE_TEXT},
 		{is_alone ? NULL : "ADDRESS", "listen", CTL_TABLE_TEXT}}};
-	const json_t *master = position_of_master(members);
+	const json_t *master = find_master(members);
 	json_t *m;
 	size_t i;
 

@@ -46,6 +46,7 @@ struct role {
 	uint64_t unused_4;
 	_Atomic uint64_t node;
 	_Atomic uint64_t has_served;
+	_Atomic uint64_t lag;
 };
 
 _Static_assert(sizeof(struct role) <= FILE_SIZE, "it fits into the file");
@@ -87,6 +88,18 @@ kind_now(struct role *r)
 	return ROLE_NONE;
 }
 
+/* The node may have caught up since the agent counted. */
+static uint64_t
+lag_now(struct role *r, const struct role_view *v)
+{
+	uint64_t counted = atomic_load(&r->lag),
+		 most = v->master_position > v->position
+			    ? v->master_position - v->position
+			    : 0;
+
+	return counted < most ? counted : most;
+}
+
 void
 role_look(struct role *r, struct role_view *v)
 {
@@ -104,6 +117,7 @@ role_look(struct role *r, struct role_view *v)
 	v->url[CONF_TEXT_MAX] = '\0';
 	v->position = role_acked(r);
 	v->master_position = atomic_load(&r->master_position);
+	v->lag = lag_now(r, v);
 	if (v->kind == ROLE_NONE)
 		v->url[0] = '\0';
 }
@@ -181,7 +195,7 @@ role_reset(struct role *r, bool has_peers)
 	atomic_store(&r->peers, has_peers ? RAFT_PEERS : NO_PEERS);
 	role_assume(r, ROLE_NONE, "");
 	atomic_store(&r->acked, 0);
-	role_set_master_position(r, 0);
+	role_set_master_position(r, 0, 0);
 	atomic_store(&r->has_served, false);
 	atomic_store(&r->is_closing, false);
 }
@@ -219,8 +233,9 @@ role_set_promise(struct role *r, int64_t until_ms)
 }
 
 void
-role_set_master_position(struct role *r, uint64_t position)
+role_set_master_position(struct role *r, uint64_t position, uint64_t lag)
 {
+	atomic_store(&r->lag, lag);
 	atomic_store(&r->master_position, position);
 }
 

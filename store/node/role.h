@@ -32,6 +32,7 @@ struct role_view {
 	char url[CONF_TEXT_MAX + 1]; /* the master's, "" when nobody is */
 	uint64_t position;           /* the next event's here */
 	uint64_t master_position;    /* likewise at the master, a moment ago */
+	uint64_t lag;                /* the events between the two */
 };
 
 struct role;
@@ -96,7 +97,7 @@ void role_note_closing(struct role *);
 bool role_is_closing(struct role *);
 
 void role_set_node(struct role *, uint64_t id);
-void role_set_master_position(struct role *, uint64_t position);
+void role_set_master_position(struct role *, uint64_t position, uint64_t lag);
 
 /* "master", "replica", "none". */
 const char *role_text(enum role_kind);

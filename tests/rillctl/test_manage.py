@@ -259,6 +259,13 @@ def test_status_and_cluster_need_only_a_url(own):
     assert remote(own, "clients") == []
 
 
+def test_cluster_counts_lag_in_events_not_in_positions(mock):
+    members = [{"state": "Master", "lastCommitPosition": 9000, "skippedPositions": 8990},
+               {"state": "Slave", "lastCommitPosition": 500, "skippedPositions": 493}]
+    mock.page = lambda _: (200, "application/json", json.dumps({"members": members}))
+    assert [row["behind"] for row in remote(mock, "cluster")] == [0, 3]
+
+
 def test_cluster_shows_each_nodes_address_and_who_does_not_vote(mock):
     members = [{"state": state, "internalTcpIp": host, "internalTcpPort": 7001,
                 "externalHttpIp": host, "externalHttpPort": 2113, "lastCommitPosition": -1}

@@ -74,13 +74,27 @@ a_replica_says_who_is_master(void **state)
 
 	role_assume(p->agent, ROLE_REPLICA, "http://b:2113");
 	role_raise_acked(p->agent, 5);
-	role_set_master_position(p->agent, 9);
+	role_set_master_position(p->agent, 9, 9);
 	role_look(p->worker, &v);
 	assert_int_equal(v.kind, ROLE_REPLICA);
 	assert_string_equal(v.url, "http://b:2113");
 	assert_true(v.position == 5);
 	assert_true(v.master_position == 9);
 	assert_false(role_is_master(p->worker, NULL));
+}
+
+static void
+lag_counts_events_and_ends_with_catching_up(void **state)
+{
+	struct place *p = *state;
+	struct role_view v;
+
+	role_set_master_position(p->agent, 268435456, 3);
+	role_look(p->worker, &v);
+	assert_true(v.lag == 3);
+	role_raise_acked(p->agent, 268435456);
+	role_look(p->worker, &v);
+	assert_true(v.lag == 0);
 }
 
 static void
@@ -194,6 +208,9 @@ main(void)
 		at_first_a_node_is_nothing, place_make, place_remove),
 	    cmocka_unit_test_setup_teardown(
 		a_replica_says_who_is_master, place_make, place_remove),
+	    cmocka_unit_test_setup_teardown(
+		lag_counts_events_and_ends_with_catching_up, place_make,
+		place_remove),
 	    cmocka_unit_test_setup_teardown(
 		a_master_is_one_until_its_time_has_passed, place_make,
 		place_remove),

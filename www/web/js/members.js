@@ -7,7 +7,7 @@ import { fill, h } from "./dom.js";
 const MOST_POINTS = 150;
 
 /**
- * @typedef {{ externalHttpIp: string, externalHttpPort: number, isAlive: boolean, state: string, lastCommitPosition: number }} Member
+ * @typedef {{ externalHttpIp: string, externalHttpPort: number, isAlive: boolean, state: string, lastCommitPosition: number, skippedPositions?: number }} Member
  * @typedef {{ members: Member[], serverIp: string, serverPort: number }} Gossip
  */
 
@@ -25,7 +25,8 @@ const own = ({ members, serverIp, serverPort }) => members.find((m) => m.externa
 
 /** Events that another member has and this one lacks. @param {Gossip} gossip @param {Member} [member] */
 export function lagOf(gossip, member = own(gossip)) {
-  return Math.max(...gossip.members.map((m) => Number(m.lastCommitPosition))) - Number(member.lastCommitPosition);
+  const events = (/** @type {Member} */ m) => Number(m.lastCommitPosition) - Number(m.skippedPositions ?? 0);
+  return Math.max(...gossip.members.map(events)) - events(member);
 }
 
 /** A row is updated in place, so its link and its chart keep the focus. @param {string} name @param {boolean} isOwn */
