@@ -1,5 +1,6 @@
 #include "config.h"
 
+#include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -20,6 +21,7 @@
 #define REPLACED "\xef\xbf\xbd"
 
 #define OLD_DELETED INT32_MAX
+#define DIGITS      16 /* of each half of a place */
 
 void
 ctl_part_fini(struct ctl_part *p)
@@ -34,6 +36,36 @@ ctl_part_fini(struct ctl_part *p)
 	free(p->events);
 	buf_fini(&p->memory);
 	*p = (struct ctl_part){0};
+}
+
+/*
+ * Where the next event stands is not told, but nothing can stand between one
+ * and its next byte.  AtomPub takes such a place as well.
+ */
+void
+ctl_part_set_next(struct ctl_part *page)
+{
+	const struct ctl_position *last = &page->events[page->n - 1].at;
+
+	if (page->is_rills)
+		snprintf(
+		    page->next, sizeof(page->next), "%" PRIu64, last->commit);
+	else
+		snprintf(page->next, sizeof(page->next),
+		    "%0*" PRIX64 "%0*" PRIX64, DIGITS, last->commit, DIGITS,
+		    last->prepare + 1);
+}
+
+struct ctl_position
+ctl_part_position(const char *place)
+{
+	char commit[DIGITS + 1] = "";
+
+	if (strlen(place) != (size_t)2 * DIGITS)
+		return (struct ctl_position){0};
+	memcpy(commit, place, DIGITS);
+	return (struct ctl_position){
+	    strtoull(commit, NULL, 16), strtoull(place + DIGITS, NULL, 16)};
 }
 
 static size_t

@@ -72,6 +72,12 @@ ctl_part_take_out(struct ctl_part_event *ev)
 	ev->lacks_data = false;
 }
 
+/* Set next to the place after the last event, of which there must be one. */
+void ctl_part_set_next(struct ctl_part *);
+
+/* The position for a place of 32 digits; zero for any other. */
+struct ctl_position ctl_part_position(const char *place);
+
 /* Read lines of an export, and take over their text.  False: they are none. */
 bool ctl_part_read_lines(struct ctl_part *, struct buf *text);
 void ctl_part_fini(struct ctl_part *);

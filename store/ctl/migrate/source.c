@@ -35,6 +35,8 @@ try_again(struct ctl_source *s, struct ctl_call *call)
 	int64_t patience = s->has_begun ? CTL_SOURCE_PATIENCE_MS
 					: CTL_SOURCE_FIRST_PATIENCE_MS;
 
+	if (s->http == NULL)
+		return false;
 	if (ctl_http_again(s->http, call, s->waits ? -1 : patience))
 		return true;
 	s->kind->explain(s, call);
@@ -75,6 +77,15 @@ begin_at(struct ctl_source *s, const char *place)
 		    is_pair ? place : BEGINNING);
 }
 
+void
+ctl_source_start(struct ctl_source *s, const char *place)
+{
+	s->next_page.source = s;
+	begin_at(s, place);
+	if (s->outcome == ERR_OK)
+		ctl_errand_begin(&s->next_page, fetch_page);
+}
+
 struct ctl_source *
 ctl_source_open(const struct ctl_http *http, const char *place, bool waits)
 {
@@ -84,7 +95,6 @@ ctl_source_open(const struct ctl_http *http, const char *place, bool waits)
 
 	s->kind = ctl_http_is_grpc(http) ? &ctl_source_grpc : &ctl_source_http;
 	s->http = ctl_http_copy(http);
-	s->next_page.source = s;
 	for (i = 0; i < CTL_SOURCE_CONNECTIONS; i++)
 		s->data[i] = (struct ctl_errand){
 		    .source = s, .http = ctl_http_copy(http)};
@@ -96,9 +106,7 @@ ctl_source_open(const struct ctl_http *http, const char *place, bool waits)
 	do
 		s->outcome = s->kind->find_out(s, &call);
 	while (s->outcome != ERR_OK && try_again(s, &call));
-	begin_at(s, place);
-	if (s->outcome == ERR_OK)
-		ctl_errand_begin(&s->next_page, fetch_page);
+	ctl_source_start(s, place);
 	return s;
 }
 
@@ -110,7 +118,10 @@ ctl_source_close(struct ctl_source **sp)
 
 	if (s == NULL)
 		return;
-	ctl_http_end(s->http);
+	if (s->kind->close != NULL)
+		s->kind->close(s);
+	if (s->http != NULL)
+		ctl_http_end(s->http);
 	ctl_errand_end(&s->next_page);
 	ctl_http_close(&s->http);
 	for (i = 0; i < CTL_SOURCE_CONNECTIONS; i++)
@@ -126,9 +137,13 @@ ctl_source_close(struct ctl_source **sp)
 enum err
 ctl_source_next(struct ctl_source *s, struct ctl_part **page)
 {
-	if (s->was_empty)
+	if (s->is_deferred) {
+		ctl_part_fini(&s->page);
 		ctl_errand_begin(&s->next_page, fetch_page);
+	}
 	ctl_errand_end(&s->next_page);
+	if (s->kind->report != NULL)
+		s->kind->report(s);
 	if (s->outcome != ERR_OK)
 		return s->outcome;
 	ctl_part_fini(&s->page);
@@ -139,7 +154,8 @@ ctl_source_next(struct ctl_source *s, struct ctl_part **page)
 	memcpy(s->page.from, s->place, sizeof(s->place));
 	if (s->page.next[0] != '\0')
 		memcpy(s->place, s->page.next, sizeof(s->place));
-	if (!s->was_empty)
+	s->is_deferred = s->was_empty || s->is_large;
+	if (!s->is_deferred)
 		ctl_errand_begin(&s->next_page, fetch_page);
 	*page = &s->page;
 	return ERR_OK;

@@ -1,11 +1,12 @@
 /*
  * source - the events of another server, in the order of its $all.
  *
- * They come by gRPC or by HTTP, as the connection's address says.  While the
- * caller is busy with a page the next one is fetched.  Whatever passes is
- * waited for: a restart, a server that is not ready or too slow.
+ * They come by gRPC or by HTTP, as the connection's address says, or from its
+ * data folder.  While the caller is busy with a page the next one is fetched.
+ * Whatever passes is waited for: a restart, a server that is not ready or too
+ * slow.
  *
- * A place is the same by both protocols: the least position that has not been
+ * A place is the same for all of them: the least position that has not been
  * read.  Of a Rill that is a decimal number; of others 16 hexadecimal digits
  * for the commit, and 16 for the prepare.
  */
@@ -29,6 +30,18 @@ struct ctl_source;
  */
 struct ctl_source *ctl_source_open(
     const struct ctl_http *, const char *place, bool waits);
+
+/*
+ * The same for the data folder of a stopped KurrentDB, which is only read.  It
+ * gives the pages and places that gRPC would, and also the events that $all
+ * hides.  ctl_source_all() is the end of its log.
+ *
+ * Failures come from ctl_source_next(), as ctl_folder_open() describes them.
+ * With checks_sums it checks each chunk from the place on, and tells the user
+ * what it skips at the end of the log.
+ */
+struct ctl_source *ctl_source_open_folder(
+    const char *path, const char *place, bool checks_sums);
 void ctl_source_close(struct ctl_source **);
 
 /*

@@ -22,7 +22,6 @@
 
 #define EVENTS  8192 /* at once */
 #define POLL_MS 200
-#define DIGITS  16 /* of each half of a place */
 
 static void
 explain_status(const struct ctl_source *s, struct ctl_call *call)
@@ -49,26 +48,7 @@ position_of(const struct ctl_source *s)
 	if (s->is_rill)
 		return (struct ctl_position){
 		    MESSAGE_POSITION(way), MESSAGE_POSITION(way)};
-	return (struct ctl_position){
-	    way, strtoull(s->place + DIGITS, NULL, 16)};
-}
-
-/*
- * Where the next event stands is not told, but nothing can stand between one
- * and its next byte.  AtomPub takes such a place as well.
- */
-static void
-set_next(struct ctl_part *page)
-{
-	const struct ctl_position *last = &page->events[page->n - 1].at;
-
-	if (page->is_rills)
-		snprintf(
-		    page->next, sizeof(page->next), "%" PRIu64, last->commit);
-	else
-		snprintf(page->next, sizeof(page->next),
-		    "%0*" PRIX64 "%0*" PRIX64, DIGITS, last->commit, DIGITS,
-		    last->prepare + 1);
+	return ctl_part_position(s->place);
 }
 
 /* The way to its end; it passes all events of the last transaction. */
@@ -116,7 +96,7 @@ fetch_by_grpc(
 		ctl_progress_sleep(POLL_MS);
 	if ((e = ctl_reading_try(s->http, &r, call, page)) == ERR_OK &&
 	    page->n > 0)
-		set_next(page);
+		ctl_part_set_next(page);
 	return e;
 }
 
@@ -150,5 +130,8 @@ fetch_emptied(struct ctl_source *s, struct ctl_call *call)
 	return e == ERR_OK ? buf_error(&s->text) : e;
 }
 
-const struct ctl_source_kind ctl_source_grpc = {
-    find_out, fetch_by_grpc, fetch_emptied, find_end, explain_status};
+const struct ctl_source_kind ctl_source_grpc = {.find_out = find_out,
+    .fetch = fetch_by_grpc,
+    .fetch_emptied = fetch_emptied,
+    .find_end = find_end,
+    .explain = explain_status};

@@ -186,5 +186,8 @@ find_out(struct ctl_source *s, struct ctl_call *call)
 	return ERR_OK;
 }
 
-const struct ctl_source_kind ctl_source_http = {
-    find_out, fetch_by_http, fetch_emptied, find_end, explain_refusal};
+const struct ctl_source_kind ctl_source_http = {.find_out = find_out,
+    .fetch = fetch_by_http,
+    .fetch_emptied = fetch_emptied,
+    .find_end = find_end,
+    .explain = explain_refusal};

@@ -15,6 +15,7 @@
 struct ctl_call;
 struct ctl_http;
 struct ctl_source;
+struct ctl_source_folder;
 
 /* Bytes by HTTP; escaping can make an event of 16 MiB six times as long. */
 #define CTL_SOURCE_MOST              ((size_t)128 << 20)
@@ -38,6 +39,12 @@ struct ctl_source_kind {
 
 	/* Say in our words why a try was the last. */
 	void (*explain)(const struct ctl_source *, struct ctl_call *);
+
+	/* Optional: tell the user about a fetch, once the caller gets to it. */
+	void (*report)(struct ctl_source *);
+
+	/* Optional: end the fetch that is running, and free the kind's data. */
+	void (*close)(struct ctl_source *);
 };
 extern const struct ctl_source_kind ctl_source_grpc, ctl_source_http;
 
@@ -55,13 +62,15 @@ void ctl_errand_end(struct ctl_errand *);
 
 struct ctl_source {
 	const struct ctl_source_kind *kind;
-	struct ctl_http *http;
+	struct ctl_http *http; /* NULL: a folder, where nothing is retried */
+	struct ctl_source_folder *folder;
 	bool is_rill;
 	bool waits;
 	atomic_bool polls; /* if it waits: a page without events comes late */
 	size_t count;      /* events at once */
 	bool has_begun;
-	bool was_empty; /* the last page */
+	bool was_empty;   /* the last page */
+	bool is_deferred; /* the next is fetched only when it is asked for */
 	_Atomic uint64_t all;
 	struct ctl_part page; /* the caller's */
 
@@ -71,6 +80,7 @@ struct ctl_source {
 	struct buf text;
 	struct ctl_part fetched;
 	enum err outcome;
+	bool is_large; /* no other page is fetched while this one is held */
 
 	/* Streams without events: where they go on, in the kind's own terms. */
 	char *emptied; /* "": at the first; NULL: there are no more */
@@ -83,6 +93,9 @@ struct ctl_source {
 	bool has_texts;           /* that were no links, in the last page */
 	unsigned int passed;      /* pages since, without looking for any */
 };
+
+/* Start to fetch the first page, unless the outcome is a failure already. */
+void ctl_source_start(struct ctl_source *, const char *place);
 
 /*
  * Whether an answer by HTTP, or the wait for it, was too long; then the count

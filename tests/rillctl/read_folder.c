@@ -1,0 +1,92 @@
+/*
+ * read_folder - prints what migrate reads from a KurrentDB data folder.
+ *
+ *   read_folder [-n] [-q] FOLDER [PLACE]
+ *
+ * Each event is a line of fields, with bytes in hexadecimal.  The last line has
+ * the count, the events of an incomplete append, and the last page's next
+ * place. -n skips the checksums, and -q prints only the last line.
+ */
+#include "config.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <unistd.h>
+
+#include "store/base/alloc.h"
+#include "store/ctl/migrate/folder_reader.h"
+
+static void
+print_hex(struct slice bytes)
+{
+	size_t i;
+
+	putchar(' ');
+	for (i = 0; i < bytes.n; i++)
+		printf("%02x", (unsigned char)bytes.p[i]);
+}
+
+static void
+print_event(const struct ctl_part_event *e)
+{
+	const struct event *ev = &e->line.event;
+
+	printf("%" PRIu64 " %" PRIu64 " %" PRId64 " %" PRId64 " %d",
+	    e->at.commit, e->at.prepare, ev->number, ev->created,
+	    event_content_type_is_json(ev));
+	print_hex(slice(ev->id.b, sizeof(ev->id.b)));
+	print_hex(e->line.stream);
+	print_hex(ev->type);
+	print_hex(ev->data);
+	print_hex(ev->metadata);
+	putchar('\n');
+}
+
+static void
+print_pages(struct ctl_folder_reader *reader, bool is_quiet)
+{
+	char next[CTL_PART_PLACE] = "";
+	struct ctl_part page;
+	size_t i, count = 0;
+
+	while (ctl_folder_reader_next(reader, &page) && page.n > 0) {
+		for (i = 0; i < page.n && !is_quiet; i++)
+			print_event(&page.events[i]);
+		count += page.n;
+		memcpy(next, page.next, sizeof(next));
+		ctl_part_fini(&page);
+	}
+	ctl_part_fini(&page);
+	printf("%zu %" PRIu64 " %s\n", count,
+	    ctl_folder_reader_incomplete(reader), next);
+}
+
+int
+main(int argc, char **argv)
+{
+	bool checks_sums = true, is_quiet = false;
+	struct ctl_folder_reader *reader;
+	struct ctl_position from = {0};
+	struct ctl_fault fault = {0};
+	struct ctl_folder folder;
+	int option;
+
+	alloc_prepare();
+	while ((option = getopt(argc, argv, "nq")) != -1) {
+		checks_sums = checks_sums && option != 'n';
+		is_quiet = is_quiet || option == 'q';
+	}
+	if (optind == argc)
+		return 2;
+	if (optind + 1 < argc)
+		from = ctl_part_position(argv[optind + 1]);
+	if (ctl_folder_open(&folder, argv[optind], &fault)) {
+		reader =
+		    ctl_folder_reader_new(&folder, from, checks_sums, &fault);
+		print_pages(reader, is_quiet);
+		ctl_folder_reader_free(&reader);
+	}
+	ctl_folder_close(&folder);
+	fputs(fault.why, stderr);
+	return fault.error != ERR_OK;
+}
