@@ -228,14 +228,24 @@ print_property(struct printer *p, struct slice value)
 	return ok;
 }
 
+/* A list of small values needs more than message_read() allows by default. */
+static bool
+fits_page(void *arg, size_t bytes)
+{
+	(void)arg;
+	return bytes <= PAGE_MAX_BYTES;
+}
+
 bool
 ctl_properties_print(struct buf *json, const struct event *ev, bool is_json)
 {
 	struct added_member added[] = {{"$schema.name", ev->type, false},
 	    {is_json ? "$schema.format" : NULL, slice_str("Json"), false}, {0}};
 	struct printer p = {.json = json, .page = page_new()};
-	bool ok = print_struct(&p, ev->metadata, added);
+	bool ok;
 
+	page_meter(p.page, fits_page, NULL);
+	ok = print_struct(&p, ev->metadata, added);
 	page_free(&p.page);
 	return ok;
 }
