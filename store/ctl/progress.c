@@ -38,7 +38,7 @@ ctl_progress_show(
 	if (now < p->next_ms)
 		return;
 	if (isatty(STDERR_FILENO) != 1) {
-		if (takes_long && p->next_ms != 0 && done + 1 < all)
+		if (p->is_logged && p->next_ms != 0 && done + 1 < all)
 			ctl_text_fail(0, "%d%%, %llu %s",
 			    (int)((double)done / (double)all * 100),
 			    (unsigned long long)count, p->what);

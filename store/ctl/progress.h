@@ -11,6 +11,7 @@
 
 struct ctl_progress {
 	const char *what; /* is counted: a plural */
+	bool is_logged; /* without a terminal, print a line every few seconds */
 
 	/* Zero at first. */
 	int64_t next_ms; /* when it may be drawn again */
@@ -31,8 +32,7 @@ void ctl_progress_end(struct ctl_progress *);
  * For a command that may take days.  From now on Ctrl-C and SIGTERM ask for an
  * end in good order, and only the next one ends the program at once.  Where
  * there is no terminal ctl_progress_say() prints a line; one a minute is
- * enough, whoever waits.  ctl_progress_show() then prints one every few
- * seconds.
+ * enough, whoever waits.
  */
 void ctl_progress_take_long(void);
 bool ctl_progress_takes_long(void);

@@ -169,14 +169,18 @@ def test_a_server_that_follows_links_is_not_read(node, old):
 def test_it_is_killed_at_any_moment_and_goes_on(node, old):
     old.most = 5
     for n in range(8):
-        old.faults = ["slow"] * (3 + n % 4)
         before = len(old.asked)
+
+        def pages_copied(since=before):
+            """The first pass only checks, so count those that are read again."""
+            pages = [p for p in old.asked[since:] if "%24all" in p and "forward" in p]
+            return len(pages) - len(set(pages))
+
         with subprocess.Popen([BUILD / "store/rillctl",
                                *command(node, old)]) as running:
-            wait_until(lambda: sum("forward" in p for p in old.asked[before:]) > n % 4 or
-                       running.poll() is not None, 30, "it reads")
+            wait_until(lambda: pages_copied() > n % 4 or running.poll() is not None,
+                       30, "it copies")
             running.kill()
-    old.faults = []
     asked = len(old.asked)
     migrate(node, old)
     first = next(p for p in old.asked[asked:] if "forward" in p)
@@ -361,7 +365,7 @@ def test_a_rehearsal_says_what_would_stay_behind(node, old):
 
 def test_a_stream_with_a_list_that_is_too_long_is_closed(node, old):
     refused(old)
-    migrate(node, old, status=65)
+    migrate(node, old, "--skip-oversized", status=65)
     assert status_of(node, "/streams/listed") == 200
     assert node.request("GET", "/streams/listed").status == 401
     assert_same_but(node, old, "a\nb", "x" * 1001, "large", "typed",
@@ -471,7 +475,7 @@ def test_what_cannot_come_is_no_difference(node, old):
                    eventId=str(uuid.uuid4()), eventType="t",
                    updated="2026-12-20T00:00:00Z",
                    bytes=base64.b64encode(data).decode())
-    said = migrate(node, old, "--verify", status=65)
+    said = migrate(node, old, "--verify", "--skip-oversized", status=65)
     assert 'event 0 of "large" was not copied' in said
     assert 'event 1 of "$$closed" has no effect' in said
     assert ", 0 differ" in said

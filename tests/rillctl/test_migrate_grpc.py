@@ -324,6 +324,7 @@ def test_it_follows_the_new_leader(node, cluster):
 def test_a_reader_of_links_finds_its_place(node, old):
     for n, link in enumerate(["1@order-4", "0@order-9", "7@nowhere"]):
         old.append_link("$ce-order", n, link)
+    node.append("mine-1", {})  # so that the move renumbers
     migrate(node, old)
     for n, title in enumerate(["1@order-4", "0@order-9", "0@order-9"]):
         number = migrate(node, old, "--reader", f"$ce-order/{n}").strip()

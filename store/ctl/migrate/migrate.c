@@ -8,6 +8,7 @@
 #include <sysexits.h>
 #include <unistd.h>
 
+#include "store/base/alloc.h"
 #include "store/base/conf.h"
 #include "store/ctl/args.h"
 #include "store/ctl/commands.h"
@@ -24,6 +25,7 @@
 #include "store/ctl/migrate/source.h"
 #include "store/ctl/store.h"
 #include "store/ctl/text.h"
+#include "store/node/custody.h"
 #include "store/node/run.h"
 #include "store/node/store.h"
 
@@ -111,7 +113,7 @@ print_reader(struct migration *m)
 	struct ctl_readers r = {
 	    .http = m->context.http, .store = m->context.store};
 	enum err e = m->mark.has_same_numbers
-			 ? ctl_readers_parse(m->args->reader, &m->number)
+			 ? ctl_readers_keep(&r, m->args->reader, &m->number)
 			 : ctl_readers_find(&r, m->args->reader, &m->number);
 
 	if (e == ERR_OK)
@@ -149,15 +151,39 @@ check_source(struct migration *m)
 
 	ctl_mark_tell(&m->mark);
 	m->context.is_rill = ctl_source_is_rill(source);
-	e = ctl_preflight_run(&m->preflight, &m->choice, source);
+	e = ctl_preflight_run(&m->preflight, &m->choice, source, &m->progress);
 	ctl_source_close(&source);
 	if (e != ERR_OK)
 		return e;
+	/* With --follow, an interrupt means: copy the rest, then stop. */
+	if (ctl_progress_is_to_stop() && !m->args->follow)
+		return ERR_UNAVAILABLE;
 	ctl_ledger_print(&m->preflight.misfits, "will not fit:");
 	if (m->preflight.oversized == 0 || m->args->skip_oversized)
 		return ctl_migration_plan(m);
 	ctl_preflight_advise(m->preflight.largest);
 	return ERR_INVALID;
+}
+
+/* A dry run needs no node.  If one is running, say what a real run would do. */
+static enum err
+preview_plan(struct migration *m)
+{
+	struct custody *custody;
+	char *table = xasprintf(
+	    "%s/%s", m->args->conf->data, tables_kind(TABLE_COUNTERS)->file);
+	bool has_agent, has_store = access(table, W_OK) == 0;
+	enum err e;
+
+	free(table);
+	/* Looking for the agent would create files in an unused folder. */
+	if (!has_store || custody_open(&custody, m->args->conf->data) != ERR_OK)
+		return ERR_OK;
+	has_agent = custody_agent_alive(custody);
+	custody_close(&custody);
+	if (!has_agent)
+		return ERR_OK;
+	return (e = open_store(m)) == ERR_OK ? ctl_migration_plan(m) : e;
 }
 
 static enum err
@@ -186,6 +212,8 @@ migrate(struct migration *m)
 	m->is_complete = e == ERR_OK && !m->is_cut;
 	if (e == ERR_OK && !m->is_cut && m->moved != NULL)
 		e = print_comparison(m);
+	if (m->is_complete && m->args->dry_run)
+		e = preview_plan(m);
 	return e;
 }
 
@@ -235,6 +263,7 @@ read_source(struct migration *m, char *word)
 	if (realpath(word, m->folder) == NULL)
 		return ctl_text_fail(false, "%s: %s", word, strerror(errno));
 	m->context.folder = m->folder;
+	m->progress.is_logged = true;
 	if (m->args->follow)
 		return ctl_text_fail(false,
 		    "--follow needs the address of a server, not a folder");

@@ -104,7 +104,7 @@ warn_of_shift(const struct migration *m, const struct target_state *t)
 		: t->is_new && !m->args->closed && m->args->nstreams == 0)
 		return;
 	if (m->preflight.first_commit > 0 && m->preflight.first_commit <= next)
-		printf(
+		fprintf(stderr,
 		    "This node's own events take up positions of the source, "
 		    "so "
 		    "events will be\nrenumbered in $all by up to %" PRIu64
@@ -131,15 +131,18 @@ ctl_migration_plan(struct migration *m)
 			     (t.is_empty || continues_move(&t));
 	c->is_preserving = m->mark.is_in_move && t.move.renumbered == 0 &&
 			   (t.is_empty || t.counters.floor != 0 || !has_more);
-	if (!has_more)
+	/* A run that continues a renumbering has nothing new to say. */
+	if (!has_more || (m->mark.is_there && m->mark.was_renumbered))
 		return ERR_OK;
 	if (c->is_preserving)
 		warn_of_shift(m, &t);
 	else if (!has_positions)
-		puts("AtomPub does not show positions.\n" RENUMBERED
-		     ", or migrate from the data folder or over gRPC.");
+		fprintf(stderr,
+		    "AtomPub does not show positions.\n" RENUMBERED
+		    ", or migrate from the data folder or over gRPC.\n");
 	else
-		printf("%s\n" RENUMBERED ", or migrate into an empty store.\n",
+		fprintf(stderr,
+		    "%s\n" RENUMBERED ", or migrate into an empty store.\n",
 		    m->mark.is_in_move ? "This store has taken appends since "
 					 "the last run.  For new events:"
 				       : "This store is not empty.");

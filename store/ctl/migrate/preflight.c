@@ -47,14 +47,14 @@ ctl_preflight_note(struct ctl_preflight *p, const struct ctl_choice *choice,
 
 enum err
 ctl_preflight_run(struct ctl_preflight *p, const struct ctl_choice *choice,
-    struct ctl_source *source)
+    struct ctl_source *source, struct ctl_progress *progress)
 {
-	struct ctl_progress progress = {.what = "events checked"};
 	const uint64_t all = ctl_source_all(source);
 	uint64_t way = 0, n = 0;
 	struct ctl_part *page;
 	enum err e = ERR_OK;
 
+	progress->what = "events checked";
 	ctl_source_poll(source, false);
 	while ((all == 0 || way < all) && !ctl_progress_is_to_stop() &&
 	       (e = ctl_source_next(source, &page)) == ERR_OK && page->n > 0) {
@@ -62,10 +62,10 @@ ctl_preflight_run(struct ctl_preflight *p, const struct ctl_choice *choice,
 		ctl_preflight_note(p, choice, page);
 		way = ctl_source_way(page->next);
 		n += page->n;
-		ctl_progress_show(&progress, way, all, n);
+		ctl_progress_show(progress, way, all, n);
 	}
-	ctl_progress_end(&progress);
-	return ctl_progress_is_to_stop() ? ERR_UNAVAILABLE : e;
+	ctl_progress_end(progress);
+	return e;
 }
 
 void

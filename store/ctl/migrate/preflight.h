@@ -15,6 +15,7 @@
 #include "store/events/name.h"
 
 struct ctl_choice;
+struct ctl_progress;
 struct ctl_source;
 
 /* All zero at first.  It describes the events that are yet to be copied. */
@@ -37,11 +38,11 @@ void ctl_preflight_note(
     struct ctl_preflight *, const struct ctl_choice *, const struct ctl_part *);
 
 /*
- * Count all pages up to where the source ended when it was opened.  Fails as
- * ctl_source_next(), and with ERR_UNAVAILABLE if the user interrupts.
+ * Count all pages up to where the source ended when it was opened, or until the
+ * user interrupts.  Fails as ctl_source_next().
  */
-enum err ctl_preflight_run(
-    struct ctl_preflight *, const struct ctl_choice *, struct ctl_source *);
+enum err ctl_preflight_run(struct ctl_preflight *, const struct ctl_choice *,
+    struct ctl_source *, struct ctl_progress *);
 
 /* Tell the user what to do about an event of this many bytes. */
 void ctl_preflight_advise(uint64_t bytes);

@@ -163,23 +163,28 @@ ctl_readers_find(
 }
 
 enum err
-ctl_readers_parse(const char *place, int64_t *number)
+ctl_readers_keep(
+    const struct ctl_readers *r, const char *place, int64_t *number)
 {
 	struct ctl_position position;
 	struct search s;
 
 	if (slice_starts(slice_str(place), ALL) &&
 	    ctl_positions_read(&position, place + strlen(ALL))) {
-		/* Within a transaction, go back to before its first event. */
+		if (position.prepare < position.commit &&
+		    position.prepare > 0 && r->http != NULL &&
+		    ctl_http_is_grpc(r->http))
+			return ctl_positions_find(r, position, true, number);
+		/* Without the server, repeat the whole transaction. */
 		*number = (int64_t)position.commit -
 			  (position.prepare < position.commit);
 	} else if (read_place(&s, place)) {
 		*number = s.at;
 	} else {
-		ctl_text_fail(
-		    0, "--reader takes a stream of links and a number, such as "
-		       "'$ce-order/1234', or a position in $all as '$all/1234' "
-		       "or '$all/C:1234/P:1200'");
+		ctl_text_fail(0,
+		    "--reader takes a stream of links and a number, such as "
+		    "'$ce-order/1234', or a position in $all as '$all/1234' "
+		    "or '$all/C:1234/P:1200'");
 		return ERR_INVALID;
 	}
 	return ERR_OK;

@@ -27,9 +27,10 @@ enum err ctl_readers_find(
     const struct ctl_readers *, const char *place, int64_t *number);
 
 /*
- * The same where numbers were preserved: the place's own number.  ERR_INVALID:
- * it is malformed, and the user has been told.
+ * The same where numbers were preserved: the place's own number, unless it lies
+ * within an explicit transaction.
  */
-enum err ctl_readers_parse(const char *place, int64_t *number);
+enum err ctl_readers_keep(
+    const struct ctl_readers *, const char *place, int64_t *number);
 
 #endif
