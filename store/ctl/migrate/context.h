@@ -18,10 +18,6 @@ struct ctl_context {
 	bool is_rill;          /* the source is another Rill */
 };
 
-#pragma GCC diagnostic ignored "-Wredundant-decls"
-struct ctl_source *ctl_source_open_folder(const char *, const char *, bool)
-    __attribute__((weak));
-
 /* Read the source from a place on; see source.h. */
 static inline struct ctl_source *
 ctl_context_open(const struct ctl_context *c, const char *place, bool waits,
