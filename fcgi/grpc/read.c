@@ -51,17 +51,26 @@ adapt_page_size(struct read_call *c, const struct page *pg)
 		    n > SUBSCRIBER_PAGE ? SUBSCRIBER_PAGE : n + (n == 0);
 }
 
-/* Send a checkpoint if the place has advanced by at least this much. */
+static void
+count_events(struct read_call *c, int64_t place, size_t seen)
+{
+	c->unreported +=
+	    subscriber_distance(&c->subscriber, c->counted, place, seen);
+	c->counted = place;
+}
+
+/* Send a checkpoint if at least so many events have passed since the last. */
 static void
 print_checkpoint(struct request *r, int64_t place, uint64_t least)
 {
 	struct read_call *c = r->context;
 
 	if (c->window == 0 || place < 0 || place < c->checkpoint ||
-	    (uint64_t)(place - c->checkpoint) < least)
+	    (place == c->checkpoint && least > 0) || c->unreported < least)
 		return;
 	read_response_checkpoint(&r->reply.body, place);
 	c->checkpoint = place;
+	c->unreported = 0;
 	c->has_checkpoint = true;
 }
 
@@ -93,10 +102,12 @@ print_subscription(struct request *r, struct subscriber *s)
 	for (i = 0; i < page_count(r->page); i++) {
 		e = page_entry(r->page, i);
 		read_response_event(&r->reply.body, c, e);
+		count_events(c, (int64_t)e->event.position, 1);
 		print_checkpoint(r, (int64_t)e->event.position, c->window);
 		c->sent = e->event.number;
 	}
 	callers_move(r, page_count(r->page), 0);
+	count_events(c, s->after, s->passed);
 	print_checkpoint(r, s->after, c->window);
 	if (s->is_caught_up && !c->has_caught_up)
 		print_caught_up(r, s);

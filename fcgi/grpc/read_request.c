@@ -70,8 +70,9 @@ read_stream(
 /*
  * A client's position P is that of our event P - 1.  A subscription goes on
  * behind it, a read begins with it, and one that goes back begins below it.
- * But (P, P - 1), where a read by TCP goes on, is no event's: it lies before
- * it.
+ * But a pair with a lower second half lies before that event: (P, P - 1) is
+ * where a read by TCP goes on, and KurrentDB gives out (P, 0), and such pairs
+ * for the events of a transaction.
  */
 static bool
 read_all(struct read_call *c, const Pb__AllFrom *f, char why[READ_CALL_WHY])
@@ -86,7 +87,7 @@ read_all(struct read_call *c, const Pb__AllFrom *f, char why[READ_CALL_WHY])
 		position = place_of(p->commit);
 		c->at_end = is_end(c, p->commit);
 		c->from = message_place(p->commit, p->prepare) - c->is_back;
-		if (c->subscribes && p->prepare + 1 != p->commit)
+		if (c->subscribes && p->prepare >= p->commit)
 			c->from = position;
 		return true;
 	case PB__ALL_FROM__FROM_START:
@@ -200,7 +201,7 @@ read_call_new(struct slice message, struct page *pg, char why[READ_CALL_WHY])
 
 	is = m != NULL ? read_options(c, m->options, pg, why)
 		       : reject(why, "The request is malformed.");
-	c->checkpoint = c->sent = c->at_end ? -1 : c->from - 1;
+	c->checkpoint = c->counted = c->sent = c->at_end ? -1 : c->from - 1;
 	if (is) {
 		buf_add_slice(&c->name, c->stream);
 		c->stream = buf_slice(&c->name);

@@ -31,7 +31,7 @@ struct read_call {
 	bool subscribes; /* it goes on with what comes */
 	uint64_t count;  /* else so many events */
 	struct filter filter;
-	uint64_t window; /* positions from one checkpoint to the next; 0:
+	uint64_t window; /* events from one checkpoint to the next; 0:
 			    there are none */
 	bool guid_as_bits;
 	bool tells_last;  /* the client takes a stream's newest number */
@@ -42,6 +42,8 @@ struct read_call {
 	bool has_begun, has_caught_up, has_checkpoint;
 	int64_t end;        /* the last place that there was at the beginning */
 	int64_t checkpoint; /* the last place that it was told */
+	int64_t counted;    /* the place up to which events are counted */
+	uint64_t unreported; /* how many they are since that checkpoint */
 	int64_t
 	    sent; /* a stream's last number that it has had, or began after */
 	size_t page_size;         /* events to read next */

@@ -26,6 +26,9 @@
  * the event.  Here both are the event's position p.  A page forward from a pair
  * begins with the first event whose (p, p) is not below it; a page backward has
  * the events that end, at (p + 1, p + 1), not above it.
+ *
+ * In a store that was moved in from KurrentDB, links count from 1, as gRPC
+ * does, so that the URLs that readers have saved mean the same places.
  */
 struct pair {
 	uint64_t commit, prepare;
@@ -68,6 +71,7 @@ read_position(struct all_page *a, struct slice text)
 	struct feed_query *q = &a->page.query;
 
 	q->at_head = !q->forward && slice_is(text, "head");
+	q->is_from_atom = text.n == PAIR_TEXT_LEN;
 	if (q->at_head || parse_pair(text, &a->asked))
 		return true;
 	return fail_format(a->page.request, ERR_INVALID,
@@ -115,17 +119,27 @@ is_cut(const struct feed_page *p)
 				 : rd->walk.next >= rd->source.stream.first);
 }
 
+static bool
+counts_from_one(const struct feed_page *p)
+{
+	return p->reading.source.offsets_end > 0;
+}
+
 /* Where the page begins. */
 static struct pair
 begin_of(const struct feed_page *p)
 {
 	uint64_t end = p->reading.source.end;
+	struct pair asked = ((const struct all_page *)p)->asked;
 
-	return p->query.at_head ? (struct pair){end, end}
-				: ((const struct all_page *)p)->asked;
+	if (p->query.is_from_atom && counts_from_one(p)) {
+		asked.commit -= asked.commit > 0;
+		asked.prepare -= asked.prepare > 0;
+	}
+	return p->query.at_head ? (struct pair){end, end} : asked;
 }
 
-/* How many events of the page's range have been scavenged. */
+/* How many positions of the page's range have no event. */
 static int64_t
 count_removed(const struct feed_page *p)
 {
@@ -198,6 +212,16 @@ add_page(
 	feed_add_page(f, relation, slice(text, PAIR_TEXT_LEN), forward);
 }
 
+static struct pair
+as_in_links(const struct feed_page *p, struct pair at)
+{
+	if (counts_from_one(p)) {
+		at.commit++;
+		at.prepare += at.prepare > 0 && at.prepare < LAST_PREPARE;
+	}
+	return at;
+}
+
 static const struct pair very_first = {0, 0};
 
 static void
@@ -213,6 +237,8 @@ add_forward_links(struct feed *f, const struct feed_page *p)
 	}
 	if (is_cut(p))
 		next = (struct pair){(uint64_t)p->reading.walk.next, 0};
+	next = as_in_links(p, next);
+	prev = as_in_links(p, prev);
 	if (begin.commit != 0) {
 		add_page(f, "last", &very_first, true);
 		add_page(f, "next", &prev, false);
@@ -235,6 +261,9 @@ add_backward_links(struct feed *f, const struct feed_page *p)
 	}
 	if (is_cut(p))
 		next.commit = next.prepare = (uint64_t)p->reading.walk.next + 1;
+	next = as_in_links(p, next);
+	/* The web UI starts its live feed at this link's second half. */
+	prev.commit = as_in_links(p, prev).commit;
 	if (is_cut(p) || p->reading.walk.is_full) {
 		add_page(f, "last", &very_first, true);
 		add_page(f, "next", &next, false);

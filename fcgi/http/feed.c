@@ -435,6 +435,7 @@ serve_filtered(struct feed_page *p, const struct feed_places *places)
 	struct subscriber reader = {.stream = q->stream,
 	    .options = p->options,
 	    .filter = &p->filter,
+	    .is_from_atom = q->is_from_atom,
 	    .after = q->from - 1};
 	bool is_kept = false, is_early;
 
@@ -449,6 +450,7 @@ serve_filtered(struct feed_page *p, const struct feed_places *places)
 				 .filter = &p->filter,
 				 .follows_links = p->options.resolve_links},
 		.from = q->from,
+		.is_from_atom = q->is_from_atom,
 		.at_end = q->at_head,
 		.is_back = !q->forward,
 		.n = (size_t)q->count,

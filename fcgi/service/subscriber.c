@@ -44,6 +44,15 @@ subscriber_place(const struct subscriber *s, const struct entry *e)
 	return s->by_position ? (int64_t)e->event.position : e->event.number;
 }
 
+uint64_t
+subscriber_distance(
+    const struct subscriber *s, int64_t from, int64_t to, size_t seen)
+{
+	if (to >= (int64_t)s->offsets_end)
+		return to > from ? (uint64_t)to - (uint64_t)from : 0;
+	return seen > 0 ? seen : to > from;
+}
+
 static struct reading
 reading_of(struct request *r, const struct subscriber *s)
 {
@@ -63,6 +72,8 @@ reading_of(struct request *r, const struct subscriber *s)
 static bool
 is_past_end(const struct subscriber *s, const struct source *source)
 {
+	if (s->is_from_atom && source->offsets_end > 0)
+		return s->after > source->beyond;
 	return s->after >= 0 && s->after >= source->beyond;
 }
 
@@ -175,6 +186,8 @@ read_forward(struct request *r, struct subscriber *s)
 	    (is_past_end(s, &rd.source) && !settle_past_end(r, s, &rd)))
 		return false;
 	s->by_position = rd.source.is_all;
+	s->offsets_end = rd.source.offsets_end;
+	s->passed = rd.walk.passed;
 	s->page_from = rd.from;
 	s->after = rd.walk.next - 1;
 	s->is_caught_up = s->after >= rd.source.stream.last;
@@ -257,6 +270,7 @@ reserve_page(struct request *r, struct subscriber *s)
 		return true;
 	page_reset(r->page);
 	s->after = s->page_from - 1;
+	s->passed = 0;
 	s->is_caught_up = false;
 	return false;
 }

@@ -43,6 +43,7 @@ struct subscriber {
 	 * confirmed.  Positions there may be those of another server.
 	 */
 	bool may_start_over;
+	bool is_from_atom; /* for subscriber_is_past_end(): see reading.h */
 	bool as_kurrentdb; /* it becomes live, and follows any link */
 	bool is_confirmed; /* the client knows that it has subscribed */
 	int64_t newest;    /* start this many events before SUBSCRIBER_END */
@@ -57,6 +58,8 @@ struct subscriber {
 	bool starts_over;  /* the page begins with the first event */
 	bool may_be_lost;  /* a replica cannot tell yet whether the place is */
 	bool is_doubtful;  /* so the subscriber must not be confirmed yet */
+	uint64_t offsets_end; /* see source.h */
+	size_t passed;        /* events that the filter passed over */
 
 	bool is_live;            /* it has caught up before */
 	int64_t page_from;       /* where the last read began */
@@ -88,6 +91,14 @@ enum err subscriber_read_tombstone(struct request *, const struct subscriber *);
 
 /* The place of an event that was read. */
 int64_t subscriber_place(const struct subscriber *, const struct entry *);
+
+/*
+ * How many events a step from one position in $all to another counts for, when
+ * checkpoints are spaced.  Where positions are byte offsets, that is the number
+ * of events that were seen on the way, or 1 if an index skipped them all.
+ */
+uint64_t subscriber_distance(
+    const struct subscriber *, int64_t from, int64_t to, size_t seen);
 
 /*
  * Whether the place lies beyond the last event.  False if that cannot be read.

@@ -25,9 +25,10 @@
 struct tcp_subscription {
 	struct subscriber subscriber; /* first, so each leads to the other */
 	struct filter filter;
-	unsigned int flags; /* of the relayed request */
-	int64_t window; /* positions between checkpoints; 0: it wants none */
-	int64_t checkpoint; /* the last one */
+	unsigned int flags;  /* of the relayed request */
+	int64_t window;      /* events between checkpoints; 0: it wants none */
+	int64_t counted;     /* the place up to which events are counted */
+	uint64_t unreported; /* how many they are since the last checkpoint */
 	char stream[STREAM_MAX_META_NAME];
 };
 
@@ -77,14 +78,17 @@ print_event(struct request *r, struct relay head, const struct entry *e)
 }
 
 static void
-print_checkpoint(struct buf *b, struct tcp_subscription *t)
+print_checkpoint(struct buf *b, struct tcp_subscription *t, size_t seen)
 {
 	Pb__TcpCheckpoint m = PB__TCP_CHECKPOINT__INIT;
 	int64_t place = t->subscriber.after;
 
-	if (t->window == 0 || place - t->checkpoint < t->window)
+	t->unreported +=
+	    subscriber_distance(&t->subscriber, t->counted, place, seen);
+	t->counted = place;
+	if (t->window == 0 || t->unreported < (uint64_t)t->window)
 		return;
-	t->checkpoint = place;
+	t->unreported = 0;
 	m.commit = m.prepare = (int64_t)MESSAGE_POSITION(place);
 	tcp_message_add(b, head_at(TCP_CHECKPOINT, place), &m.base);
 }
@@ -100,7 +104,7 @@ print_page(struct request *r, struct subscriber *s)
 	if (!s->is_confirmed) {
 		print_confirmation(r, head_at(TCP_SUBSCRIBED, s->after),
 		    s->is_missing ? EVENT_NUMBER_NONE : s->after);
-		t->checkpoint = s->after;
+		t->counted = s->after;
 	}
 	s->is_confirmed = true;
 	for (i = 0; i < page_count(r->page); i++) {
@@ -108,7 +112,7 @@ print_page(struct request *r, struct subscriber *s)
 		print_event(r, head_at(TCP_EVENT, subscriber_place(s, e)), e);
 	}
 	callers_move(r, page_count(r->page), 0);
-	print_checkpoint(&r->reply.body, t);
+	print_checkpoint(&r->reply.body, t, page_count(r->page) + s->passed);
 	/* The gateway must learn that a resumed subscription has a worker. */
 	if (!r->streaming.has_begun && r->reply.body.n == 0)
 		relay_add(&r->reply.body, &bookmark);
@@ -141,7 +145,7 @@ begin_subscription(struct request *r)
 	r->free_context = free_subscription;
 	assert(name.n <= sizeof(t->stream));
 	t->flags = request.flags;
-	t->checkpoint = (int64_t)((request.note - 1) & INT64_MAX) - 1;
+	t->counted = (int64_t)((request.note - 1) & INT64_MAX) - 1;
 	t->subscriber = (struct subscriber){
 	    .stream = slice(memcpy(t->stream, name.p, name.n), name.n),
 	    .filter = &t->filter,
@@ -149,7 +153,7 @@ begin_subscription(struct request *r)
 	    .max_events = SUBSCRIBER_PAGE,
 	    .max_bytes = PAGE_BYTES,
 	    .as_kurrentdb = true,
-	    .after = request.note != 0 ? t->checkpoint : SUBSCRIBER_END,
+	    .after = request.note != 0 ? t->counted : SUBSCRIBER_END,
 	    .is_confirmed = request.note != 0,
 	    .print = print_page};
 	if (request.command != TCP_SUBSCRIBE_FILTERED)

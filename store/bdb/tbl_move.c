@@ -14,7 +14,8 @@
 #define AT_UNINDEXED  24
 #define AT_RENUMBERED 32
 #define AT_SELECTION  40
-#define AT_PLACE      56
+#define AT_OFFSETS    56
+#define AT_PLACE      57
 
 enum err
 tbl_move_get(struct txn *tx, struct move *m)
@@ -40,6 +41,7 @@ tbl_move_get(struct txn *tx, struct move *m)
 	m->unindexed_end = be_get64(raw + AT_UNINDEXED);
 	m->renumbered = be_get64(raw + AT_RENUMBERED);
 	memcpy(m->selection.b, raw + AT_SELECTION, sizeof(m->selection.b));
+	m->has_offsets = raw[AT_OFFSETS] != 0;
 	memcpy(m->place, place.p, place.n);
 	memcpy(m->source, source.p, source.n);
 	return ERR_OK;
@@ -57,6 +59,7 @@ tbl_move_put(struct txn *tx, const struct move *m)
 	be_put64(raw + AT_UNINDEXED, m->unindexed_end);
 	be_put64(raw + AT_RENUMBERED, m->renumbered);
 	memcpy(raw + AT_SELECTION, m->selection.b, sizeof(m->selection.b));
+	raw[AT_OFFSETS] = m->has_offsets;
 	memcpy(raw + AT_PLACE, m->place, place_size);
 	memcpy(raw + AT_PLACE + place_size, m->source, n);
 	return tbl_put(tx, TABLE_COUNTERS, slice_str(KEY),

@@ -6,11 +6,12 @@
  *
  *   key     "move"
  *   value   the numbers of struct move, 8 bytes each | selection 16 |
- *           place | NUL | source
+ *           has_offsets 1 | place | NUL | source
  */
 #ifndef STORE_BDB_TBL_MOVE_H
 #define STORE_BDB_TBL_MOVE_H
 
+#include <stdbool.h>
 #include <stdint.h>
 
 #include "store/base/guid.h"
@@ -26,6 +27,7 @@ struct move {
 	uint64_t irregular_end; /* events that the source indexed differently */
 	uint64_t unindexed_end; /* those that $ce- or $et- lacks as a result */
 	uint64_t renumbered; /* how many came after an application's append */
+	bool has_offsets;    /* positions are byte offsets in KurrentDB's log */
 
 	/* Whoever moves needs these to resume; the store only keeps them. */
 	struct guid selection;

@@ -68,6 +68,7 @@ batch_apply(struct txn *tx, void *arg)
 			return e;
 	store_stop_if_lost(b->store);
 	b->end = rows.next.position;
+	b->skipped = rows.skipped;
 	tx->kind =
 	    b->end == b->begin && may_be_lost(b) ? TXN_WRITE_HELD : TXN_WRITE;
 	if (b->end == b->begin)

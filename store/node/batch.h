@@ -21,6 +21,7 @@ struct batch {
 	const struct change **changes;
 	size_t n;
 	uint64_t begin, end; /* the next position before and after it */
+	uint64_t skipped;    /* positions between those that got no event */
 };
 
 /*

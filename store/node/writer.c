@@ -139,7 +139,7 @@ static void
 count_written(const struct batch *b, int64_t since_us)
 {
 	struct tally *t = store_tally(b->store);
-	uint64_t bytes = 0, granted = 0, skipped = 0;
+	uint64_t bytes = 0, granted = 0;
 	int64_t now = clock_mono_us();
 	size_t i;
 
@@ -148,12 +148,11 @@ count_written(const struct batch *b, int64_t since_us)
 		    change_outcome(b->changes[i]) != ERR_OK)
 			continue;
 		granted++;
-		skipped += b->changes[i]->appends->kind == APPEND_EMPTY;
 		bytes += record_bytes(b->changes[i]);
 	}
 	tally_add(t, TALLY_APPENDS, granted);
 	tally_add(t, TALLY_EVENT_BYTES, bytes);
-	tally_add(t, TALLY_EVENTS, b->end - b->begin - skipped);
+	tally_add(t, TALLY_EVENTS, b->end - b->begin - b->skipped);
 	tally_add(t, TALLY_COMMITS, 1);
 	tally_add(t, TALLY_COMMIT_US, (uint64_t)(now - since_us));
 	tally_peak(t, TALLY_PEAK_COMMIT_US, (uint64_t)(now - since_us), now);

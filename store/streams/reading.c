@@ -33,6 +33,8 @@ reading_run(struct txn *tx, void *reading)
 	    .most_hidden = SOURCE_MOST_HIDDEN};
 	if ((e = source_open(tx, s)) != ERR_OK)
 		return e;
+	if (r->is_from_atom && s->offsets_end > 0)
+		w->from--;
 	if (r->at_end)
 		w->from = s->stream.last + !r->is_back;
 	if (r->goes_on && r->is_back && w->from > s->stream.last)

@@ -18,6 +18,8 @@ struct reading {
 	int64_t from;         /* the first place, see source.h ... */
 	bool at_end;          /* ... or the last that there is; going up: what
 				 comes behind it */
+	/* from is one too high if KurrentDB gave the positions of $all. */
+	bool is_from_atom;
 	bool is_back;
 	size_t n;
 	/*

@@ -26,6 +26,7 @@ source_open(struct txn *tx, struct source *s)
 	size_t i = 0;
 
 	s->was_denied = s->is_deleted = false;
+	s->offsets_end = 0;
 	if (s->filter == NULL)
 		s->filter = &everything;
 	s->stream.first = s->stream.oldest = 0;

@@ -62,9 +62,11 @@ struct source {
 	bool keeps_links;
 	enum view_scope scope; /* of $all through a filter */
 	bool is_deleted;       /* a live reader's stream has a tombstone */
-	int64_t beyond;        /* the place behind them */
-	uint64_t end;          /* the position that ends what is shown */
-	bool was_denied;       /* a link led to what the reader may not read */
+	int64_t beyond;        /* behind all that a reader may have seen */
+	/* Of $all: KurrentDB gave the positions below it; 0: none. */
+	uint64_t offsets_end;
+	uint64_t end;    /* the position that ends what is shown */
+	bool was_denied; /* a link led to what the reader may not read */
 };
 
 /*
@@ -87,6 +89,7 @@ struct source_walk {
 	bool is_back;       /* down from there, not up */
 	size_t most_hidden; /* it ends when more than that is passed over */
 	int64_t next;       /* out: where to go on */
+	size_t passed;      /* out: events that a filter on $all passed over */
 	bool is_full;       /* out: n were there */
 	bool is_whole;      /* out: none was passed over */
 };

@@ -1,6 +1,7 @@
 #include "config.h"
 
 #include "store/bdb/tbl_all.h"
+#include "store/bdb/tbl_counters.h"
 #include "store/bdb/tbl_move.h"
 #include "store/bdb/tbl_streams.h"
 #include "store/events/filter.h"
@@ -70,6 +71,26 @@ open_for_expression(struct txn *tx, struct source *s)
 	return e;
 }
 
+/* Readers of a move's source may hold any position up to the floor. */
+static enum err
+find_end(struct txn *tx, struct source *s)
+{
+	struct counters counters;
+	struct move move;
+	enum err e = stream_end(tx, &s->end);
+
+	s->beyond = (int64_t)s->end;
+	if (e != ERR_OK || (e = tbl_move_get(tx, &move)) != ERR_OK)
+		return e == ERR_NO_EVENT ? ERR_OK : e;
+	s->offsets_end = move.has_offsets ? move.end : 0;
+	e = tbl_counters_get(tx, &counters);
+	/* The append that passed the floor may not be acknowledged yet. */
+	s->beyond =
+	    (int64_t)(counters.floor > counters.position ? counters.floor
+							 : counters.position);
+	return e;
+}
+
 /*
  * Everybody may read it through a filter that chooses, unless its own $acl says
  * otherwise.
@@ -85,10 +106,9 @@ open_all(struct txn *tx, struct source *s, enum err found)
 	s->is_own = false;
 	if (found == ERR_DELETED)
 		return found;
-	if ((e = stream_end(tx, &s->end)) != ERR_OK ||
+	if ((e = find_end(tx, s)) != ERR_OK ||
 	    (e = source_since(tx, s->filter->since, &begin)) != ERR_OK)
 		return e;
-	s->beyond = (int64_t)s->end;
 	st->first = (int64_t)begin;
 	st->last = (int64_t)s->end - 1;
 	if (s->filter->with_system)
@@ -371,6 +391,7 @@ read_chosen(
 	/* The names of streams that were passed over may fill the page. */
 	if (e == ERR_TOO_LARGE && s->filter->with_system && a->next != begin)
 		e = ERR_OK;
+	a->passed = w.view.passed;
 	a->is_whole = w.view.passed == 0;
 	if (w.view.not_for_all)
 		s->stream.is_public = false;

@@ -117,6 +117,7 @@ advance_move(struct preserving *p, struct rows *rs)
 	raise_to(&p->move.end, wanted->end);
 	raise_to(&p->move.irregular_end, wanted->irregular_end);
 	raise_to(&p->move.unindexed_end, wanted->unindexed_end);
+	p->move.has_offsets = p->move.has_offsets || wanted->has_offsets;
 	return apply_links(p, rs);
 }
 

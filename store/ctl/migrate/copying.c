@@ -124,6 +124,7 @@ describe_move(struct migration *m)
 		move.floor = ctl_source_all(m->source);
 	if (!m->context.is_rill)
 		move.floor += END_MARGIN;
+	move.move.has_offsets = !m->context.is_rill;
 	ctl_mark_describe(&m->mark, &move.move);
 	import_batch_preserve(m->batch, &move);
 }
