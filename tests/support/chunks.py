@@ -119,6 +119,10 @@ class Log:
         self.records += framed(encode(position))
         return position
 
+    def epoch(self):
+        return self.add(lambda position: struct.pack(
+            "<BBqqBBqi2s", 2, 0, position, TICKS_TO_1970, 1, 2, 0, 2, b"{}"))
+
     def header(self, first, last, scavenged):
         version = self.chunk_version
         return struct.pack(
@@ -194,10 +198,6 @@ class Folder(Log):
         self.events = []
         self.next_number = collections.Counter()  # by stream; may be set
         self.epoch()
-
-    def epoch(self):
-        return self.add(lambda position: struct.pack(
-            "<BBqqBBqi2s", 2, 0, position, TICKS_TO_1970, 1, 2, 0, 2, b"{}"))
 
     def number(self, n):
         return struct.pack("<q" if self.record_version else "<i", n)
