@@ -17,8 +17,8 @@
 #define CHASER   "chaser.chk"
 #define TRUNCATE "truncate.chk"
 
-#define PREFIX "chunk-"
-#define DIGITS 6
+#define PREFIX      "chunk-"
+#define NAME_DIGITS 6
 
 /* Another reader of the folder may hold the lock for an instant. */
 #define LOCK_TRIES   10
@@ -31,7 +31,8 @@ struct chunk_name {
 static bool
 parse_digits(const char *text, char end, unsigned int *n)
 {
-	if (strspn(text, "0123456789") != DIGITS || text[DIGITS] != end)
+	if (strspn(text, "0123456789") != NAME_DIGITS ||
+	    text[NAME_DIGITS] != end)
 		return false;
 	*n = (unsigned int)strtoul(text, NULL, 10);
 	return true;
@@ -45,7 +46,7 @@ add_chunk_name(void *names, const char *file)
 
 	if (strncmp(file, PREFIX, n) == 0 &&
 	    parse_digits(file + n, '.', &name.number) &&
-	    parse_digits(file + n + DIGITS + 1, '\0', &name.version))
+	    parse_digits(file + n + NAME_DIGITS + 1, '\0', &name.version))
 		buf_add(names, &name, sizeof(name));
 	return true;
 }

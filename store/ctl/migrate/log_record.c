@@ -4,10 +4,10 @@
 
 #include "store/ctl/migrate/log_record.h"
 
-#define NEWEST_VERSION 1
-#define KNOWN_FLAGS    0x7ffu
-#define LAST_V3_TYPE   11
-#define COMMIT_REST    32 /* bytes after its first number */
+#define NEWEST_RECORD 1
+#define KNOWN_FLAGS   0x7ffu
+#define LAST_V3_TYPE  11
+#define COMMIT_REST   32 /* bytes after its first number */
 
 /* .NET counts ticks from the year 1, up to the end of 9999. */
 #define TICKS_TO_1970 INT64_C(621355968000000000)
@@ -175,7 +175,7 @@ ctl_log_record_decode(struct ctl_log_record *r, struct slice bytes)
 	r->type = (enum ctl_log_type)type;
 	if (type == CTL_LOG_SYSTEM)
 		return f.version == 0 ? NULL : LOG_V3;
-	if (f.version > NEWEST_VERSION)
+	if (f.version > NEWEST_RECORD)
 		return NEWER;
 	return type == CTL_LOG_PREPARE ? decode_prepare(r, &f)
 				       : decode_commit(r, &f);

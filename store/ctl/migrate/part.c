@@ -121,15 +121,15 @@ number_of(struct json_value v)
 }
 
 /* An entry while it is read. */
-struct entry {
+struct atom_entry {
 	struct ctl_part_event *event;
 	bool is_json, has_id, has_time;
 	struct slice place; /* the stream that it stands in */
 };
 
 static void
-read_member(
-    struct ctl_part *a, struct entry *e, struct slice name, struct json_value v)
+read_member(struct ctl_part *a, struct atom_entry *e, struct slice name,
+    struct json_value v)
 {
 	struct event_line *l = &e->event->line;
 
@@ -195,7 +195,7 @@ static const char *
 read_entry(
     struct ctl_part *a, struct ctl_part_event *event, struct json_value v)
 {
-	struct entry e = {.event = event};
+	struct atom_entry e = {.event = event};
 	struct json_value value;
 	struct json_iter it;
 	struct slice name;

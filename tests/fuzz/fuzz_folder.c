@@ -1,0 +1,130 @@
+/*
+ * An input is a KurrentDB data folder.  Each file in it is an index into
+ * file_names (1 byte), a length (2 bytes, little-endian), and its contents.
+ */
+#include "config.h"
+
+#include <assert.h>
+#include <stdint.h>
+
+/* They belong to rillctl, which is no library. */
+#include "store/ctl/migrate/chunk.c"
+#include "store/ctl/migrate/chunk_cursor.c"
+#include "store/ctl/migrate/folder.c"
+#include "store/ctl/migrate/folder_reader.c"
+#include "store/ctl/migrate/log_record.c"
+#include "store/ctl/migrate/part.c"
+#include "store/ctl/migrate/properties.c"
+
+#define FILE_HEAD 3
+#define FILES     (sizeof(file_names) / sizeof(file_names[0]))
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t n);
+
+static const char *const file_names[] = {"writer.chk", "chaser.chk",
+    "truncate.chk", "chunk-000000.000000", "chunk-000000.000001",
+    "chunk-000001.000000", "chunk-000001.000001", "chunk-000002.000000",
+    "chunk-000003.000000"};
+static char *scratch;
+
+static void
+empty_scratch(void)
+{
+	size_t i;
+
+	for (i = 0; i < FILES; i++)
+		files_remove(scratch, file_names[i]);
+}
+
+static void
+remove_scratch(void)
+{
+	empty_scratch();
+	rmdir(scratch);
+}
+
+static void
+make_scratch(void)
+{
+	const char *tmp = getenv("TMPDIR");
+
+	scratch = xasprintf("%s/rill-fuzz.XXXXXX", tmp != NULL ? tmp : "/tmp");
+	if (mkdtemp(scratch) == NULL)
+		abort();
+	atexit(remove_scratch);
+}
+
+static void
+write_files(const uint8_t *p, size_t n)
+{
+	size_t size;
+	int fd;
+
+	empty_scratch();
+	while (n >= FILE_HEAD) {
+		size = (size_t)(p[1] | p[2] << 8);
+		if (size > n - FILE_HEAD)
+			size = n - FILE_HEAD;
+		fd = files_open(scratch, file_names[p[0] % FILES]);
+		if (fd < 0 || write(fd, p + FILE_HEAD, size) != (ssize_t)size)
+			abort();
+		close(fd);
+		p += FILE_HEAD + size;
+		n -= FILE_HEAD + size;
+	}
+}
+
+/* Positions rise, and all of an event's bytes can be read. */
+static void
+check_event(const struct ctl_part_event *ev, struct ctl_position *least)
+{
+	struct buf printed = {0};
+
+	assert(!ctl_position_is_before(ev->at, *least));
+	assert(ev->at.prepare <= ev->at.commit);
+	assert(ev->line.stream.n > 0 && ev->line.event.number >= 0);
+	*least = (struct ctl_position){ev->at.commit, ev->at.prepare + 1};
+	event_line_print(&printed, &ev->line);
+	buf_fini(&printed);
+}
+
+static void
+read_from(const struct ctl_folder *f, uint64_t start, bool checks_sums)
+{
+	struct ctl_position least = {start, 0};
+	struct ctl_fault fault = {0};
+	struct ctl_folder_reader *r =
+	    ctl_folder_reader_new(f, least, checks_sums, &fault);
+	struct ctl_part page;
+	size_t i;
+	bool ok;
+
+	while ((ok = ctl_folder_reader_next(r, &page)) && page.n > 0) {
+		for (i = 0; i < page.n; i++)
+			check_event(&page.events[i], &least);
+		assert(least.commit < f->end);
+		ctl_part_fini(&page);
+	}
+	assert(ok == (fault.error == ERR_OK));
+	assert(ok || strstr(fault.why, scratch) != NULL);
+	ctl_part_fini(&page);
+	ctl_folder_reader_free(&r);
+}
+
+int
+LLVMFuzzerTestOneInput(const uint8_t *data, size_t n)
+{
+	struct ctl_fault fault = {0};
+	struct ctl_folder f;
+
+	if (scratch == NULL)
+		make_scratch();
+	write_files(data, n);
+	/* Checksums would stop nearly every mutation, so they are rare. */
+	if (ctl_folder_open(&f, scratch, &fault))
+		read_from(&f, n % 4 == 1 ? f.end / 2 : 0, n % 16 == 2);
+	else
+		assert(strstr(fault.why, scratch) != NULL);
+	ctl_folder_close(&f);
+	return 0;
+}
