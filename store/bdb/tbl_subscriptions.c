@@ -121,6 +121,8 @@ make_rest_key(unsigned char raw[KEY_MOST], const struct subscription_key *k)
 	return slice(raw, 3 + k->n);
 }
 
+enum { PAUSED = 1, REPLACEABLE = 2 };
+
 /* It grows with whatever can change who holds a message. */
 static int64_t
 activity_of(const struct subscription *s)
@@ -132,7 +134,8 @@ static enum err
 put_rest(struct txn *tx, const struct subscription_key *k,
     const struct subscription *s)
 {
-	const int64_t n[REST_NUMBERS] = {s->made, activity_of(s), s->is_paused,
+	const int64_t n[REST_NUMBERS] = {s->made, activity_of(s),
+	    (s->is_paused ? PAUSED : 0) | (s->is_replaceable ? REPLACEABLE : 0),
 	    s->has_roster, s->has_progress, s->expires, s->rewound,
 	    s->pin_epoch, s->checkpoint, s->checkpoint_ms, s->finished,
 	    s->rate.window, s->rate.current, s->rate.previous};
@@ -150,7 +153,8 @@ set_rest(struct subscription *s, const int64_t n[REST_NUMBERS])
 {
 	bool is_stale = n[1] != activity_of(s);
 
-	s->is_paused = n[2] != 0;
+	s->is_paused = (n[2] & PAUSED) != 0;
+	s->is_replaceable = (n[2] & REPLACEABLE) != 0 && !is_stale;
 	s->has_roster = n[3] != 0;
 	s->has_progress = n[4] != 0 || (is_stale && s->answered > 0);
 	s->expires = is_stale ? 0 : n[5];

@@ -69,10 +69,11 @@ struct subscription {
 	struct subscription_settings settings;
 
 	bool is_paused;
-	bool has_roster;   /* consumers are connected: see tbl_consumers.h */
-	bool has_progress; /* a message is done, or it was repositioned */
-	int64_t expires;   /* ms since 1970: nothing times out sooner */
-	int64_t rewound;   /* the highest that next was before a rewind */
+	bool is_replaceable; /* migrated, and not used or changed since */
+	bool has_roster;     /* consumers are connected: see tbl_consumers.h */
+	bool has_progress;   /* a message is done, or it was repositioned */
+	int64_t expires;     /* ms since 1970: nothing times out sooner */
+	int64_t rewound;     /* the highest that next was before a rewind */
 	int64_t pin_epoch; /* grows when any consumer may find other messages */
 	int64_t checkpoint;    /* the place behind the last checkpoint, */
 	int64_t checkpoint_ms; /* when it was written, */

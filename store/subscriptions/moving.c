@@ -22,8 +22,10 @@
 static void
 print_place(struct buf *b, const struct origin *s, const struct entry *e)
 {
+	struct index_name unused;
 	bool is_linked = origin_is_linked(s, e),
-	     is_followed = e->link == LINK_RESOLVED;
+	     is_followed = e->link == LINK_RESOLVED &&
+			   index_name_parse(e->stream, &unused);
 
 	buf_add_char(b, '"');
 	if (!origin_gives_ids(s)) {
@@ -77,18 +79,18 @@ print_unanswered(struct handling *h, struct buf *b, struct page *pg)
 
 	while (
 	    (e = tbl_messages_next(h->tx, &h->key, number, &block)) == ERR_OK) {
-		for (i = 0; i < block.n && e == ERR_OK; i++) {
+		for (i = 0; i < block.n; i++) {
 			page_reset(pg);
 			e = origin_read_one(
 			    &h->origin, block.messages[i].place, pg);
-			if (e != ERR_OK)
+			if (e == ERR_NO_EVENT)
 				continue;
+			if (e != ERR_OK)
+				return e;
 			buf_add_str(b, before);
 			before = ",";
 			print_place(b, &h->origin, page_entry(pg, 0));
 		}
-		if (e != ERR_OK && e != ERR_NO_EVENT)
-			return e;
 		number = block.number + 1;
 	}
 	if (*before == ',' && before[1] == '\0')
@@ -136,6 +138,22 @@ moving_print(struct txn *tx, struct slice stream, struct subscription_key *k,
 	handling_close(&h);
 	*k = h.key;
 	return e;
+}
+
+enum err
+moving_print_one(
+    struct txn *tx, const struct subscription_key *k, struct buf *b)
+{
+	struct handling h = {.tx = tx, .key = *k};
+	enum err e = tbl_subscriptions_get(tx, &h.key, &h.sub);
+
+	if (e == ERR_OK)
+		e = handling_open(
+		    &h, subscription_key_stream(k), identity_server(), true);
+	if (e == ERR_OK)
+		e = print_group(&h, b);
+	handling_close(&h);
+	return e == ERR_TAKEN ? ERR_NO_EVENT : e;
 }
 
 bool
@@ -250,7 +268,6 @@ restore_group(struct handling *h, const struct line *l)
 
 	h->key.is_filtered = h->sub.settings.filter_len > 0;
 	h->sub.next = origin_end(&h->origin);
-	h->sub.made = clock_now_ticks() / (CLOCK_TICKS_PER_S / 1000);
 	if (l->next.kind == JSON_STRING)
 		e = find_place(h, l->next, &h->sub.next);
 	h->sub.start = h->sub.next;
@@ -287,8 +304,26 @@ make_key(struct subscription_key *k, const struct line *l)
 	return e;
 }
 
-enum err
-moving_restore(struct txn *tx, struct slice text)
+/* Begin with an empty group.  Only a migration replaces one. */
+static enum err
+claim_key(struct handling *h, bool is_migration)
+{
+	struct task unused = {.kind = TASK_DELETE};
+	struct handling old = {.tx = h->tx, .key = h->key, .task = &unused};
+	enum err e = tbl_subscriptions_get(h->tx, &old.key, &old.sub);
+
+	h->sub.made = clock_now_ticks() / (CLOCK_TICKS_PER_S / 1000);
+	h->sub.is_replaceable = is_migration;
+	if (e != ERR_OK)
+		return e == ERR_NO_EVENT ? ERR_OK : e;
+	if (!is_migration || !old.sub.is_replaceable)
+		return ERR_TAKEN;
+	e = reposition_at(&old, 0);
+	return e == ERR_OK ? tbl_subscriptions_delete(h->tx, &old.key) : e;
+}
+
+static enum err
+restore_line(struct txn *tx, struct slice text, bool is_migration)
 {
 	struct handling h = {.tx = tx};
 	struct subscription_text settings = {0};
@@ -297,12 +332,9 @@ moving_restore(struct txn *tx, struct slice text)
 
 	if (!read_line(&l, text))
 		return ERR_INVALID;
-	if ((e = make_key(&h.key, &l)) != ERR_OK)
+	if ((e = make_key(&h.key, &l)) != ERR_OK ||
+	    (e = claim_key(&h, is_migration)) != ERR_OK)
 		return e;
-	e = tbl_subscriptions_get(tx, &h.key, &h.sub);
-	if (e != ERR_NO_EVENT)
-		return e == ERR_OK ? ERR_TAKEN : e;
-	h.sub = (struct subscription){.look = 0};
 	settings.json = l.settings.text;
 	e = subscription_settings_read(&h.sub.settings, &settings);
 	if (e == ERR_OK)
@@ -312,4 +344,30 @@ moving_restore(struct txn *tx, struct slice text)
 		e = restore_group(&h, &l);
 	handling_close(&h);
 	return e;
+}
+
+enum err
+moving_restore(struct txn *tx, struct slice line)
+{
+	return restore_line(tx, line, false);
+}
+
+enum err
+moving_migrate_line(struct txn *tx, struct slice line)
+{
+	return restore_line(tx, line, true);
+}
+
+enum err
+moving_migrate(struct txn *tx, const struct moving_group *g)
+{
+	struct handling h = {.tx = tx, .key = g->key};
+	enum err e = claim_key(&h, true);
+
+	h.key.is_filtered = g->settings.filter_len > 0;
+	h.sub.settings = g->settings;
+	h.sub.next = h.sub.checkpoint = g->next;
+	h.sub.start = g->has_progress ? 0 : g->next;
+	h.sub.has_progress = g->has_progress;
+	return e == ERR_OK ? tbl_subscriptions_put(tx, &h.key, &h.sub) : e;
 }

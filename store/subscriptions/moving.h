@@ -19,9 +19,9 @@
 
 #include "store/base/err.h"
 #include "store/base/slice.h"
+#include "store/bdb/tbl_subscriptions.h"
 
 struct buf;
-struct subscription_key;
 struct txn;
 
 /*
@@ -31,6 +31,10 @@ struct txn;
  */
 enum err moving_print(
     struct txn *, struct slice stream, struct subscription_key *, struct buf *);
+
+/* The same for the group of this key. */
+enum err moving_print_one(
+    struct txn *, const struct subscription_key *, struct buf *);
 
 /* Whether a line is about a group. */
 bool moving_is_group(struct slice line);
@@ -48,5 +52,20 @@ bool moving_add_line(struct buf *group, struct slice line);
  * ERR_NO_EVENT: an event that it names is not there.  ERR_BEHIND.
  */
 enum err moving_restore(struct txn *, struct slice line);
+
+/*
+ * The same for a migration, which replaces a group that an earlier one made, as
+ * long as nobody has used or changed it.  No event is written.
+ */
+enum err moving_migrate_line(struct txn *, struct slice line);
+
+/* Likewise, for a group that is known by its settings and one place. */
+struct moving_group {
+	struct subscription_key key;
+	struct subscription_settings settings;
+	int64_t next;
+	bool has_progress; /* next follows a checkpoint, and is not its start */
+};
+enum err moving_migrate(struct txn *, const struct moving_group *);
 
 #endif

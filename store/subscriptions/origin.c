@@ -6,6 +6,7 @@
 #include "store/events/page.h"
 #include "store/streams/access.h"
 #include "store/streams/index_links.h"
+#include "store/streams/index_merge.h"
 #include "store/streams/index_settings.h"
 #include "store/streams/link.h"
 #include "store/subscriptions/origin.h"
@@ -98,6 +99,32 @@ give_ids(struct origin *o, struct page *pg, size_t from)
 	}
 }
 
+enum err
+origin_skip_holes(const struct origin *o, int64_t *place)
+{
+	struct index_entry entries[INDEX_BLOCK];
+	unsigned int i = (unsigned int)(*place % INDEX_BLOCK);
+	struct index_block block;
+	struct index_key key;
+	int64_t next;
+	enum err e;
+
+	if (!origin_is_index(o) || *place > o->last)
+		return ERR_OK;
+	index_key_make(&key, &o->source.index);
+	e = tbl_indexes_get(
+	    o->tx, &key, (uint64_t)*place / INDEX_BLOCK, &block);
+	if (e != ERR_OK || i >= block.n)
+		return e == ERR_NO_EVENT ? ERR_OK : e;
+	index_block_read(&block, entries);
+	if (!index_entry_is_hole(&entries[i]))
+		return ERR_OK;
+	e = index_merge_find(o->tx, &key, entries[i].position + 1, &next);
+	if (e == ERR_OK && next > *place)
+		*place = next > o->last ? o->last + 1 : next;
+	return e;
+}
+
 /* Of a stream, one walk has so many numbers, of which some may be hidden. */
 enum err
 origin_read(struct origin *o, struct origin_walk *asked, struct page *pg)
@@ -122,6 +149,8 @@ origin_read(struct origin *o, struct origin_walk *asked, struct page *pg)
 		asked->next = w.next;
 	} while (e == ERR_OK && o->source.is_own && asked->next <= o->last &&
 		 page_count(pg) - before < asked->n && asked->next < end);
+	if (e == ERR_OK && page_count(pg) == before)
+		e = origin_skip_holes(o, &asked->next);
 	if (e == ERR_OK && o->source.is_all)
 		leave_out_own(o, pg, before);
 	if (e == ERR_OK)

@@ -65,6 +65,9 @@ struct origin_walk {
 };
 enum err origin_read(struct origin *, struct origin_walk *, struct page *);
 
+/* Move a place past a run of index numbers without entries. */
+enum err origin_skip_holes(const struct origin *, int64_t *place);
+
 /* The one at a place.  ERR_NO_EVENT: it is not there any more. */
 enum err origin_read_one(struct origin *, int64_t place, struct page *);
 

@@ -5,7 +5,6 @@
 
 #include "store/base/buf.h"
 #include "store/base/clock.h"
-#include "store/base/json.h"
 #include "store/base/json_string.h"
 #include "store/base/log.h"
 #include "store/events/page.h"
@@ -14,6 +13,7 @@
 #include "store/streams/target.h"
 #include "store/subscriptions/handling.h"
 #include "store/subscriptions/parked.h"
+#include "store/subscriptions/parked_place.h"
 #include "store/subscriptions/removed.h"
 
 #define BEFORE "$persistentsubscription-"
@@ -38,19 +38,26 @@ parked_stream(char out[STREAM_MAX_NAME], const struct subscription_key *k)
 }
 
 bool
-parked_parse(struct slice stream, struct subscription_key *k)
+parked_parse_sibling(
+    struct slice stream, const char *suffix, struct subscription_key *k)
 {
-	const size_t before = sizeof(BEFORE) - 1, behind = sizeof(BEHIND) - 1;
+	const size_t before = sizeof(BEFORE) - 1, behind = strlen(suffix);
 
 	k->stream_len = 0;
 	if (stream.n <= before + behind || !slice_starts(stream, BEFORE) ||
-	    !slice_is(slice_from(stream, stream.n - behind), BEHIND))
+	    !slice_is(slice_from(stream, stream.n - behind), suffix))
 		return false;
 	k->n = stream.n - before - behind;
 	if (k->n > sizeof(k->raw))
 		return false;
 	memcpy(k->raw, stream.p + before, k->n);
 	return true;
+}
+
+bool
+parked_parse(struct slice stream, struct subscription_key *k)
+{
+	return parked_parse_sibling(stream, BEHIND, k);
 }
 
 /* A link to the event, as the message has it. */
@@ -82,14 +89,47 @@ print_reason(struct buf *b, const struct message *m, struct slice reason)
 	buf_add_char(b, '}');
 }
 
+/* Hide the parked events below this number. */
+static enum err
+hide_parked(struct handling *h, struct slice name, int64_t from)
+{
+	struct target stream;
+	struct guid id;
+	enum err e = target_load(h->tx, &stream, name);
+
+	guid_random(&id);
+	h->task->wakes = true;
+	return e == ERR_OK ? append_hide(h->batch, &stream, from, id) : e;
+}
+
+/*
+ * A migration may bring a parked stream's $tb without the events below it.
+ * That would hide the next ones.
+ */
+static enum err
+limit_truncation(struct handling *h, struct slice name)
+{
+	struct stream s;
+	enum err e = stream_lookup(h->tx, name, &s);
+
+	if (e != ERR_OK && e != ERR_NO_STREAM)
+		return e == ERR_DELETED ? ERR_OK : e;
+	if (settings_soft_deleted(&s.settings) ||
+	    s.settings.truncate_before <= s.last + 1)
+		return ERR_OK;
+	return hide_parked(h, name, s.last + 1);
+}
+
 /* Somebody may have deleted the stream for good: then it is not kept. */
 static enum err
 write_link(struct handling *h, const struct event *ev)
 {
 	char raw[STREAM_MAX_NAME], quoted[LOG_QUOTE_SIZE];
 	struct slice name = parked_stream(raw, &h->key);
-	enum err outcome = ERR_OK, e = handling_append(h, name, ev, &outcome);
+	enum err outcome = ERR_OK, e = limit_truncation(h, name);
 
+	if (e == ERR_OK)
+		e = handling_append(h, name, ev, &outcome);
 	h->task->wakes = true;
 	if (e == ERR_OK && outcome != ERR_OK)
 		log_warn("subscription", "%s: cannot park a message: %s",
@@ -118,33 +158,6 @@ parked_add(struct handling *h, const struct message *m, struct slice reason)
 	buf_fini(&why);
 	page_free(&pg);
 	return e == ERR_NO_EVENT ? ERR_OK : e;
-}
-
-/* False: somebody else wrote the event. */
-static bool
-read_place(const struct event *ev, int64_t *place)
-{
-	struct json_value document, v;
-	struct json_iter it;
-	struct slice name;
-	size_t i;
-
-	*place = 0;
-	if (!json_parse(&document, ev->metadata, NULL))
-		return false;
-	json_iter_init(&it, document);
-	while (json_iter_member(&it, &name, &v)) {
-		if (!json_says(name, slice_str("subscriptionEventNumber")))
-			continue;
-		if (v.kind != JSON_NUMBER || v.text.n > 18)
-			return false;
-		for (i = 0; i < v.text.n; i++) {
-			if (v.text.p[i] < '0' || v.text.p[i] > '9')
-				return false;
-			*place = *place * 10 + (v.text.p[i] - '0');
-		}
-	}
-	return true;
 }
 
 /* *metadata is in the page's memory, or empty. */
@@ -177,9 +190,22 @@ parked_load_removed(
 	return e;
 }
 
+static enum err
+park_again(struct handling *h, const struct stream *s, struct event link)
+{
+	char quoted[2][LOG_QUOTE_SIZE];
+
+	log_warn("subscription",
+	    "%s: %s stays parked, because it was not found among the group's "
+	    "messages",
+	    log_quote(quoted[0], s->name), log_quote(quoted[1], link.data));
+	guid_random(&link.id);
+	return write_link(h, &link);
+}
+
 /* Have the message that a parked event stands for redelivered. */
 static enum err
-bring_back(struct handling *h, const struct event *link)
+bring_back(struct handling *h, const struct stream *s, const struct event *link)
 {
 	struct page *pg;
 	int64_t place;
@@ -189,7 +215,11 @@ bring_back(struct handling *h, const struct event *link)
 	h->sub.pin_epoch++;
 	h->is_changed = true;
 	h->task->wakes = true;
-	if (!read_place(link, &place) || place >= h->sub.next)
+	if ((e = parked_place_find(&h->origin, s, link, &place)) != ERR_OK)
+		return e;
+	if (place == PARKED_PLACE_UNKNOWN)
+		return park_again(h, s, *link);
+	if (place == PARKED_PLACE_GONE || place >= h->sub.next)
 		return ERR_OK;
 	pg = page_new();
 	e = handling_bring_back(h, place, pg);
@@ -208,22 +238,9 @@ bring_all_back(struct handling *h, const struct stream *s, struct page *parked)
 	for (i = 0; i < page_count(parked) && e == ERR_OK; i++) {
 		link = &page_entry(parked, i)->event;
 		if (removed_skip(&removed, link->number) == link->number)
-			e = bring_back(h, link);
+			e = bring_back(h, s, link);
 	}
 	return e;
-}
-
-/* Hide the parked events below this number. */
-static enum err
-hide_parked(struct handling *h, struct slice name, int64_t from)
-{
-	struct target stream;
-	struct guid id;
-	enum err e = target_load(h->tx, &stream, name);
-
-	guid_random(&id);
-	h->task->wakes = true;
-	return e == ERR_OK ? append_hide(h->batch, &stream, from, id) : e;
 }
 
 enum err
@@ -319,7 +336,7 @@ remove_from(struct handling *h, const struct stream *s, struct page *pg)
 		e = note_removed(h, s, &removed, pg);
 	if (e != ERR_OK || h->task->kind == TASK_DISCARD_ONE)
 		return e;
-	return bring_back(h, &page_entry(pg, 0)->event);
+	return bring_back(h, s, &page_entry(pg, 0)->event);
 }
 
 enum err

@@ -30,6 +30,10 @@ struct slice parked_stream(
  */
 bool parked_parse(struct slice stream, struct subscription_key *);
 
+/* The same for the group's stream with another suffix, such as -checkpoint. */
+bool parked_parse_sibling(
+    struct slice stream, const char *suffix, struct subscription_key *);
+
 /* Park a message.  If its event has gone, nothing is left of it. */
 enum err parked_add(
     struct handling *, const struct message *, struct slice reason);

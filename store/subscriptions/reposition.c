@@ -17,9 +17,9 @@ is_before(const struct event *ev, const struct reposition *to)
 
 /* A binary search.  Events that the stream hides count as earlier. */
 static enum err
-search_stream(struct handling *h, int64_t *low)
+search_stream(struct origin *o, const struct reposition *to, int64_t *low)
 {
-	int64_t high = origin_end(&h->origin);
+	int64_t high = origin_end(o);
 	struct page *pg = page_new();
 	struct origin_walk w;
 	enum err e = ERR_OK;
@@ -28,9 +28,9 @@ search_stream(struct handling *h, int64_t *low)
 		w = (struct origin_walk){
 		    .from = *low + (high - *low) / 2, .n = 1};
 		page_reset(pg);
-		e = origin_read(&h->origin, &w, pg);
+		e = origin_read(o, &w, pg);
 		if (page_count(pg) == 0 ||
-		    is_before(&page_entry(pg, 0)->event, &h->task->to))
+		    is_before(&page_entry(pg, 0)->event, to))
 			*low = w.from + 1;
 		else
 			high = w.from;
@@ -39,23 +39,22 @@ search_stream(struct handling *h, int64_t *low)
 	return e;
 }
 
-static enum err
-find_event(struct handling *h, int64_t *place)
+enum err
+reposition_find(struct origin *o, const struct reposition *to, int64_t *place)
 {
-	const struct reposition *to = &h->task->to;
 	uint64_t position = (uint64_t)to->value;
 	struct index_key key;
 	enum err e = ERR_OK;
 
-	if (h->origin.source.is_own)
-		return search_stream(h, place);
+	if (o->source.is_own)
+		return search_stream(o, to, place);
 	if (to->kind == REPOSITION_TIME)
-		e = source_since(h->tx, to->value, &position);
+		e = source_since(o->tx, to->value, &position);
 	*place = (int64_t)position;
-	if (e != ERR_OK || h->origin.source.is_all)
+	if (e != ERR_OK || o->source.is_all)
 		return e;
-	index_key_make(&key, &h->origin.source.index);
-	return index_merge_find(h->tx, &key, position, place);
+	index_key_make(&key, &o->source.index);
+	return index_merge_find(o->tx, &key, position, place);
 }
 
 static enum err
@@ -73,8 +72,9 @@ find_place(struct handling *h, int64_t *place)
 	if (to->kind == REPOSITION_POSITION &&
 	    (e = stream_end(h->tx, &end)) != ERR_OK)
 		return e;
-	return (uint64_t)to->value > end ? ERR_GROUP_SETTINGS
-					 : find_event(h, place);
+	return (uint64_t)to->value > end
+		   ? ERR_GROUP_SETTINGS
+		   : reposition_find(&h->origin, to, place);
 }
 
 /* A handling_visit_f. */

@@ -12,6 +12,7 @@
 #include "store/base/err.h"
 
 struct handling;
+struct origin;
 
 enum reposition_kind {
 	REPOSITION_PLACE,
@@ -25,6 +26,10 @@ struct reposition {
 	enum reposition_kind kind;
 	int64_t value;
 };
+
+/* The place of that event, for a position or a time. */
+enum err reposition_find(
+    struct origin *, const struct reposition *, int64_t *place);
 
 /* TASK_REPOSITION.  ERR_GROUP_SETTINGS: the value is beyond the end. */
 enum err reposition_run(struct handling *);

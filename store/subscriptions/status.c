@@ -6,13 +6,12 @@
 #include "store/base/identity.h"
 #include "store/events/page.h"
 #include "store/streams/access.h"
+#include "store/subscriptions/backlog.h"
 #include "store/subscriptions/handling.h"
 #include "store/subscriptions/holders.h"
 #include "store/subscriptions/parked.h"
 #include "store/subscriptions/removed.h"
 #include "store/subscriptions/status.h"
-
-#define COUNTED 100 /* events of a group on $all */
 
 struct walk {
 	const struct status_query *query;
@@ -48,7 +47,7 @@ find_processed(struct handling *h, struct status *st)
 
 	st->processed = -1;
 	if (h->sub.answered == 0 && h->sub.finished == 0 &&
-	    h->sub.checkpoint_ms == 0)
+	    h->sub.checkpoint_ms == 0 && h->sub.checkpoint <= h->sub.start)
 		return ERR_OK;
 	e = checkpoint_find(h, &st->processed);
 	st->processed--;
@@ -104,38 +103,6 @@ count_parked(struct walk *w, struct status *st)
 	return e == ERR_NO_STREAM || e == ERR_DELETED ? ERR_OK : e;
 }
 
-/*
- * Events that were never handed out.  In $all so many are counted; of more it
- * is said how many there are if the rest is like these, or without a filter if
- * all are messages.  It is never none if there may be some.
- */
-static enum err
-count_behind(struct handling *h, uint64_t *behind)
-{
-	int64_t last = h->origin.last, next = h->sub.next;
-	struct origin_walk a = {
-	    .from = next, .n = COUNTED, .most_hidden = COUNTED};
-	struct page *pg;
-	uint64_t found;
-	enum err e;
-
-	*behind = last >= next ? (uint64_t)(last - next) + 1 : 0;
-	if (*behind == 0 || !h->origin.source.is_all ||
-	    (h->origin.filter == NULL && *behind > COUNTED))
-		return ERR_OK;
-	pg = page_new();
-	e = origin_read(&h->origin, &a, pg);
-	found = page_count(pg);
-	page_free(&pg);
-	if (e != ERR_OK)
-		return e == ERR_TOO_LARGE || e == ERR_TOO_COMPLEX ? ERR_OK : e;
-	if (a.next > last)
-		*behind = found;
-	else
-		*behind = 1 + *behind * found / (uint64_t)(a.next - next);
-	return ERR_OK;
-}
-
 static enum err
 tell_of_group(struct walk *w)
 {
@@ -155,7 +122,7 @@ tell_of_group(struct walk *w)
 	enum err e;
 
 	w->found++;
-	if ((e = count_behind(h, &st.behind)) == ERR_OK &&
+	if ((e = backlog_count(&h->origin, s->next, &st.behind)) == ERR_OK &&
 	    (e = find_processed(h, &st)) == ERR_OK &&
 	    (e = count_parked(w, &st)) == ERR_OK &&
 	    (e = holders_read(h, w->query, &st, pg)) == ERR_OK)

@@ -43,7 +43,7 @@ struct status {
 	const struct subscription_settings *settings;
 	int64_t processed;  /* all up to this place is answered for; or -1 */
 	int64_t known;      /* the last place that there is; or -1 */
-	uint64_t behind;    /* places that were never handed out */
+	uint64_t behind;    /* never handed out: see backlog.h */
 	uint64_t delivered; /* messages, each time that they were */
 	uint64_t answered;
 	uint32_t out, waiting; /* messages now */

@@ -133,6 +133,10 @@ carry_out(struct handling *h)
 	if (e != ERR_OK || (e = handling_load(h)) != ERR_OK ||
 	    (t->kind != TASK_DELETE && (e = open_origin(h)) != ERR_OK))
 		return e;
+	if (h->sub.is_replaceable && !h->is_only_judged) {
+		h->sub.is_replaceable = false;
+		h->is_changed = true;
+	}
 	return functions[t->kind](h);
 }
 
