@@ -116,7 +116,8 @@ restore_group(struct txn *tx, void *arg)
 	return e == ERR_OK ? moving_restore(tx, *(struct slice *)arg) : e;
 }
 
-enum err
+/* ERR_TAKEN: there is one of its name, which stays as it is. */
+static enum err
 import_group(struct store *st, struct slice line, char why[IMPORT_WHY_SIZE])
 {
 	enum err e;

@@ -79,13 +79,6 @@ enum err import_begin(struct store *, char why[IMPORT_WHY_SIZE]);
 enum err import_write(struct store *, struct import_batch *,
     struct import_counts *, char why[IMPORT_WHY_SIZE]);
 
-/*
- * Make a consumer group of its line, see moving.h; wait for an index that it
- * reads.  ERR_TAKEN: there is one of its name, which stays as it is.
- */
-enum err import_group(
-    struct store *, struct slice line, char why[IMPORT_WHY_SIZE]);
-
 /* Wait for nothing any more once this says true.  Long waits are logged. */
 void import_heed(bool (*is_wanted)(void));
 

@@ -359,7 +359,8 @@ def test_groups_of_all_go_on_where_they_stood_with_their_filters(node, old):
     for stream, kind in ("a.b-1", "x"), ("axb-1", "x"), ("c-1", "y"), ("a.b-2", "y"):
         old.append(**event(stream, 0, kind, {}))
     add_groups_of_all(old, plain=None, named=("streamid", "prefix", "z,a.b"),
-                      typed=("eventtype", "regex", "^y$"), started=None, late=None)
+                      typed=("eventtype", "regex", "^y$"), started=None,
+                      late=("eventtype", "regex", "^[xy]$"))
     for name in "plain", "named":
         old.store_checkpoint("$all", name, old.position("a.b-1", 0))
     old.infos = {"typed": {"start": "C:0/P:0"}, "late": {"start": "C:-1/P:-1"},

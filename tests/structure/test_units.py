@@ -93,6 +93,7 @@ APART = {
         "http_perform": "how libcurl waits, not what is asked",
     },
     "store/ctl/migrate": {
+        "group_parked": "copies and compares events, not groups",
         "compare": "counts and prints, and asks nobody",
         "moved": "compares, and copies nothing",
         "moved_projections": "projections, not events",
@@ -105,6 +106,8 @@ APART = {
         "repeat": "the rules for event ids, of which there are two sets",
     },
     "store/subscriptions": {
+        "backlog": "an estimate that needs no group, only its feed",
+        "parked_place": "a search that only reads",
         "dispatch": "decides about one message, and walks nothing",
         "holders": "reads with other rights than the rest of a status",
         "managing": "the tasks that change a group's settings",

@@ -259,6 +259,14 @@ make_config(const Pb__GroupInfo *g)
 	return config;
 }
 
+static bool
+is_caught_up(const Pb__GroupInfo *g)
+{
+	return strcmp(g->status, "Live") == 0 && g->behind == 0 &&
+	       g->behind_live == 0 && g->waiting == 0 && g->out == 0 &&
+	       g->unanswered == 0;
+}
+
 static void
 add_groups(void *list, const void *message)
 {
@@ -269,12 +277,13 @@ add_groups(void *list, const void *message)
 	for (i = 0; i < m->n_groups; i++) {
 		g = m->groups[i];
 		json_array_append_new(list,
-		    json_pack("{s:o?, s:o?, s:o, s:o?, s:o?}", "eventStreamId",
-			make_string(g->stream), "groupName",
+		    json_pack("{s:o?, s:o?, s:o, s:o?, s:o?, s:b}",
+			"eventStreamId", make_string(g->stream), "groupName",
 			make_string(g->group), "config", make_config(g),
 			"startPosition", json_string(g->start),
 			"lastCheckpointedEventPosition",
-			json_string(g->processed)));
+			json_string(g->processed), "isCaughtUp",
+			is_caught_up(g)));
 	}
 }
 
@@ -315,7 +324,10 @@ ctl_asking_groups(struct ctl_http *h, struct ctl_call *call, json_t **list,
 	}
 	*call = (struct ctl_call){
 	    .path = "/subscriptions", .type = "application/json"};
-	return ctl_http_document(h, call, patience_ms, list);
+	if (!ctl_http_is_grpc(h))
+		return ctl_http_document(h, call, patience_ms, list);
+	return ctl_http_document(h, call, 0, list) == ERR_OK ? ERR_OK
+							     : ERR_NO_STREAM;
 }
 
 json_t *

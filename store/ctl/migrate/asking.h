@@ -45,7 +45,9 @@ struct json_t *ctl_asking_projections(struct ctl_http *);
 
 /*
  * The consumer groups, an array of objects with "eventStreamId" and
- * "groupName".  As ctl_http_call(); call says why it failed.
+ * "groupName"; over gRPC, "isCaughtUp" says that no message is waiting.
+ * ERR_NO_STREAM: the server offers no list.  Else as ctl_http_call(); call says
+ * why it failed.
  */
 enum err ctl_asking_groups(struct ctl_http *, struct ctl_call *,
     struct json_t **, int64_t patience_ms);

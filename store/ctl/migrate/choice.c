@@ -10,6 +10,7 @@
 #include "store/ctl/args.h"
 #include "store/ctl/migrate/choice.h"
 #include "store/ctl/migrate/ledger.h"
+#include "store/ctl/migrate/moved_groups.h"
 #include "store/ctl/migrate/part.h"
 #include "store/ctl/text.h"
 #include "store/events/index_name.h"
@@ -180,6 +181,8 @@ why_omitted(
 		       "replace";
 	if (!ctl_choice_selects(c, stream))
 		return "not selected by --stream";
+	if (ctl_moved_groups_wants(stream))
+		return NULL;
 	if ((use = internal_use(base_of(stream))) != NULL)
 		return use;
 	if (ev->created < c->filter.since && !is_rule(stream))
@@ -229,7 +232,7 @@ ctl_choice_yields(struct slice stream)
 bool
 ctl_choice_shares(struct slice stream)
 {
-	return ctl_choice_yields(stream) ||
+	return ctl_choice_yields(stream) || ctl_moved_groups_wants(stream) ||
 	       slice_starts(stream, "$projection-") ||
 	       slice_starts(stream, "$projected-");
 }

@@ -14,6 +14,7 @@
 #include "store/ctl/migrate/closing.h"
 #include "store/ctl/migrate/migration.h"
 #include "store/ctl/migrate/moved.h"
+#include "store/ctl/migrate/moved_groups.h"
 #include "store/ctl/migrate/moved_projections.h"
 #include "store/ctl/migrate/source.h"
 #include "store/ctl/text.h"
@@ -224,6 +225,7 @@ take_event(struct migration *m, struct ctl_part_event *ev)
 	yields = ctl_choice_yields(l.stream) &&
 		 (l.event.number > 0 || text != NULL ||
 		     (m->args->closed && !name_is_account(l.stream)));
+	yields = yields || ctl_moved_groups_wants(l.stream);
 	e = import_batch_add(m->batch, &l, 0, yields);
 	free(text);
 	return e;
@@ -306,6 +308,8 @@ take_page(struct migration *m, struct ctl_part *page)
 	if (m->context.store == NULL)
 		ctl_preflight_note(&m->preflight, &m->choice, page);
 	if (e == ERR_OK && (e = ctl_source_fill(m->source)) == ERR_OK)
+		e = ctl_moved_groups_sift(&m->context, page, &m->left);
+	if (e == ERR_OK)
 		e = take_events(m, page);
 	if (e == ERR_OK && page->n > 0 && page->next[0] != '\0')
 		e = move_mark(m, page->next);

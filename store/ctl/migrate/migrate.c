@@ -69,6 +69,12 @@ print_counts(const struct migration *m)
 		printf("the next position here is %" PRIu64 "\n", end);
 }
 
+static bool
+takes_groups(const struct migration *m)
+{
+	return m->args->with_groups || m->context.folder != NULL;
+}
+
 /* Who has followed waits no longer: others wait to write here. */
 static enum err
 print_comparison(struct migration *m)
@@ -88,6 +94,9 @@ print_comparison(struct migration *m)
 	if (e != ERR_OK || m->is_cut)
 		return e;
 	e = ctl_moved_print(m->moved, &m->differ);
+	if (e == ERR_OK)
+		e = ctl_moved_groups_compare(
+		    &m->context, takes_groups(m), &m->differ);
 	if (!ctl_moved_is_whole(m->moved))
 		puts("Some events copied by earlier runs were not compared; to "
 		     "compare them all, run --verify without --follow.");
@@ -125,20 +134,15 @@ print_reader(struct migration *m)
 static enum err
 move_rest(struct migration *m)
 {
-	struct ctl_readers groups = {
-	    .http = m->context.http, .store = m->context.store};
-
-	if (m->context.folder != NULL)
-		return ERR_OK;
-	if (m->args->nstreams == 0)
+	if (m->args->nstreams == 0 && m->context.folder == NULL)
 		ctl_moved_projections_end(m->context.store, m->context.http);
-	if (!m->args->with_groups) {
-		ctl_moved_groups_count(m->context.http);
+	if (!takes_groups(m)) {
+		ctl_moved_groups_count(&m->context);
 		return ERR_OK;
 	}
 	if (m->context.store == NULL)
 		return ERR_OK;
-	return ctl_moved_groups_make(&groups, &m->refused);
+	return ctl_moved_groups_make(&m->context, &m->refused);
 }
 
 /* Tell the user what will not fit, and what will be renumbered. */

@@ -3,376 +3,358 @@
 #include <inttypes.h>
 #include <jansson.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
-#include "store/base/alloc.h"
-#include "store/base/identity.h"
-#include "store/base/log.h"
 #include "store/ctl/migrate/asking.h"
+#include "store/ctl/migrate/context.h"
+#include "store/ctl/migrate/group.h"
+#include "store/ctl/migrate/group_list.h"
+#include "store/ctl/migrate/group_parked.h"
+#include "store/ctl/migrate/group_place.h"
+#include "store/ctl/migrate/group_streams.h"
 #include "store/ctl/migrate/moved_groups.h"
-#include "store/ctl/migrate/positions.h"
-#include "store/ctl/migrate/readers.h"
+#include "store/ctl/migrate/part.h"
 #include "store/ctl/text.h"
-#include "store/events/expression.h"
-#include "store/events/index_name.h"
-#include "store/node/submit.h"
-#include "store/subscriptions/moving.h"
-#include "store/subscriptions/task.h"
-#include "store/upkeep/import.h"
+#include "store/subscriptions/parked.h"
 
-#define MOST_SHOWN 300 /* of a line */
+#define BAD_NAME                                                       \
+	"its name or its stream's is empty, too long, or has control " \
+	"characters"
 
-/* Its newest event has all groups, and is all that tells of their filters. */
-#define ALL_GROUPS "$persistentSubscriptionConfig"
+/* One pass over the source's groups, to write them or to compare them. */
+struct pass {
+	const struct ctl_context *context;
+	bool is_comparing, expects_all;
+	uint64_t compared, faults;
 
-/* What holds for all groups. */
-struct moving_groups {
-	const struct ctl_readers *readers;
-	uint64_t left;
-	struct buf begun; /* of an export: a group that has more lines */
+	struct ctl_group group; /* the current one */
+	/* From a Rill: its line of an export, and that of its copy. */
+	struct buf line, line_here;
+	bool has_same_place;
 };
 
-struct group {
-	struct moving_groups *groups;
-	const char *stream, *name;
-	char title[2 * LOG_QUOTE_SIZE + 20]; /* "group NAME of STREAM" */
-	struct subscription_settings settings;
-};
-
-static void
-leave_group(struct group *g, const char *why)
-{
-	g->groups->left++;
-	ctl_text_fail(0, "%s was not created: %s", g->title, why);
-}
-
-/* An integer, also as a string; else -1. */
-static int64_t
-number_of(const json_t *v)
-{
-	const char *text = json_string_value(v);
-	char *end;
-	int64_t n;
-
-	if (text == NULL || *text == '\0')
-		return json_is_integer(v) ? json_integer_value(v) : -1;
-	n = strtoll(text, &end, 10);
-	return *end == '\0' ? n : -1;
-}
-
-/* Up to where the server has stored that all is dealt with; or NULL. */
-static json_t *
-ask_for_checkpoint(const struct group *g)
-{
-	char *name = xasprintf(
-	    "$persistentsubscription-%s::%s-checkpoint", g->stream, g->name);
-	json_t *newest = ctl_asking_newest(g->groups->readers->http, name);
-
-	free(name);
-	return newest;
-}
-
-/* In an index, the number is another here.  False: it is not known. */
 static bool
-find_place_here(const struct group *g, int64_t *last)
+parse_stream(struct slice stream, struct subscription_key *k)
 {
-	struct index_name index;
-	char *place;
-	int64_t number = -1;
-	enum err e;
-
-	if (!index_name_parse(slice_str(g->stream), &index))
-		return true;
-	place = xasprintf("%s/%" PRId64, g->stream, *last);
-	e = ctl_readers_find(g->groups->readers, place, &number);
-	free(place);
-	*last = e == ERR_OK ? number : -1;
-	return e == ERR_OK || e == ERR_NO_STREAM;
+	if (name_is_meta(stream))
+		stream = name_base(stream);
+	return parked_parse(stream, k) ||
+	       parked_parse_sibling(stream, "-checkpoint", k);
 }
 
-/* These return why the group cannot be made, or NULL. */
-
-static const char *
-place_in_stream(struct group *g, const json_t *info, const json_t *checkpoint)
+bool
+ctl_moved_groups_wants(struct slice stream)
 {
-	int64_t last =
-	    number_of(json_object_get(info, "lastProcessedEventNumber"));
-	int64_t *start = &g->settings.numbers[SUBSCRIPTION_START];
+	struct subscription_key unused;
 
-	/*
-	 * Event Store 21 and later say 0 for a group that has stored none,
-	 * which then has no position either.
-	 */
-	if (last <= 0)
-		last = number_of(
-		    json_object_get(info, "lastCheckpointedEventPosition"));
-	if (number_of(checkpoint) > last)
-		last = number_of(checkpoint);
-	if (last < 0)
-		last = *start - 1;
-	if (last < 0)
-		return NULL; /* it begins as its settings say */
-	if (last == INT64_MAX || !find_place_here(g, &last))
-		return "its position cannot be found in this store";
-	*start = last + 1;
-	return NULL;
+	return slice_is(stream, CTL_GROUP_CONFIG) ||
+	       slice_is(stream, "$$" CTL_GROUP_CONFIG) ||
+	       parse_stream(stream, &unused);
 }
 
-/* One that starts at the end has C:-1/P:-1, which is no position. */
-static const char *
-place_in_all(struct group *g, const json_t *info, const json_t *checkpoint)
+enum err
+ctl_moved_groups_sift(
+    const struct ctl_context *c, struct ctl_part *page, uint64_t *skipped)
 {
-	int64_t *start = &g->settings.numbers[SUBSCRIPTION_START];
-	const char *stored =
-	    json_is_string(checkpoint)
-		? json_string_value(checkpoint)
-		: ctl_text_of(info, "lastCheckpointedEventPosition");
-	struct ctl_position there;
-	bool is_seen = ctl_positions_read(&there, stored);
-
-	*start = -1;
-	if (!is_seen &&
-	    !ctl_positions_read(&there, ctl_text_of(info, "startPosition")))
-		return NULL;
-	return ctl_positions_find(g->groups->readers, there, is_seen, start) ==
-		       ERR_OK
-		   ? NULL
-		   : "its position cannot be found in this store";
-}
-
-/* Prefixes stand one behind the other, with commas between them. */
-static json_t *
-make_filter(const json_t *there)
-{
-	struct slice rest = slice_str(ctl_text_of(there, "data"));
-	struct buf regex = {0};
-	json_t *filter;
-
-	if (strcmp(ctl_text_of(there, "type"), "prefix") != 0)
-		buf_add_slice(&regex, slice_take(&rest, '\0'));
-	while (rest.p != NULL) {
-		buf_add_str(&regex, regex.n == 0 ? "^(" : "|");
-		expression_quote(&regex, slice_take(&rest, ','));
-		buf_add_str(&regex, rest.p == NULL ? ")" : "");
-	}
-	filter = json_pack("{s:s%}",
-	    strcmp(ctl_text_of(there, "context"), "streamid") == 0
-		? "streamRegex"
-		: "typeRegex",
-	    regex.p, buf_failed(&regex) ? 0 : regex.n);
-	buf_fini(&regex);
-	return filter;
-}
-
-/* Give the settings of a group of $all its filter, if it has one. */
-static const char *
-add_filter(const struct group *g, json_t *config)
-{
-	json_t *all = ctl_asking_newest(g->groups->readers->http, ALL_GROUPS);
-	const json_t *entry, *filter;
-	const char *why = "its filter cannot be determined";
+	struct ctl_group g = {.context = c};
+	struct ctl_part_event *ev;
+	enum err e = ERR_OK;
 	size_t i;
 
-	json_array_foreach(json_object_get(all, "entries"), i, entry) {
-		if (strcmp(ctl_text_of(entry, "stream"), g->stream) != 0 ||
-		    strcmp(ctl_text_of(entry, "group"), g->name) != 0)
+	for (i = 0; i < page->n && e == ERR_OK && c->store != NULL; i++) {
+		ev = &page->events[i];
+		if (!parse_stream(ev->line.stream, &g.wanted.key))
 			continue;
-		filter = json_object_get(entry, "filter");
-		if (!json_is_object(filter) ||
-		    json_object_set_new(
-			config, "filter", make_filter(filter)) == 0)
-			why = NULL;
+		if ((e = ctl_group_look_up(&g)) != ERR_OK)
+			return ctl_text_fail(
+			    e, "the store cannot be read: %s", err_text(e));
+		if (g.is_in_use)
+			ctl_part_take_out(ev);
+		else
+			e = ctl_group_parked_relink(
+			    c, &ev->line.event, &ev->fetched);
+		*skipped += g.is_in_use;
 	}
-	json_decref(all);
-	return why;
+	return e;
 }
 
-/* A filter that cannot be used here would be left out in silence. */
+/* These return why the group was not written, or how it differs; or NULL. */
+
 static const char *
-read_settings(
-    struct group *g, const json_t *config, struct subscription_text *t)
+reason_for(enum err e)
 {
-	char *text = json_dumps(config, 0);
-	enum err e;
-
-	t->json = slice_str(text == NULL ? "" : text);
-	e = subscription_settings_read(&g->settings, t);
-	free(text);
-	if (e != ERR_OK)
-		return t->why;
-	return json_object_get(config, "filter") != NULL &&
-		       g->settings.filter_len == 0
-		   ? "its filter cannot be used here"
-		   : NULL;
+	if (e == ERR_NO_EVENT)
+		return "an event that it refers to is not in this store";
+	return e == ERR_OK ? NULL : err_text(e);
 }
 
-/* Read the settings, and where the group stands.  False: it is left. */
-static bool
-read_info(struct group *g, const json_t *info)
+static enum err
+write_group(struct txn *tx, void *arg)
 {
-	json_t *config = json_object_get(info, "config"), *checkpoint = NULL;
-	struct subscription_text t = {.is_foreign = true};
-	bool is_of_all = strcmp(g->stream, "$all") == 0;
-	const char *why = NULL;
+	const struct pass *p = arg;
 
-	if (is_of_all && json_object_get(info, "startPosition") == NULL)
-		why = "the position of a group on $all is only available over "
-		      "gRPC, from version 21.10.1 on";
-	else if (is_of_all)
-		why = add_filter(g, config);
-	if (why == NULL && (why = read_settings(g, config, &t)) == NULL) {
-		checkpoint = ask_for_checkpoint(g);
-		why = (is_of_all ? place_in_all : place_in_stream)(
-		    g, info, checkpoint);
-	}
-	json_decref(checkpoint);
-	if (why != NULL)
-		leave_group(g, why);
-	return why == NULL;
+	return p->line.n > 0 ? moving_migrate_line(tx, buf_slice(&p->line))
+			     : moving_migrate(tx, &p->group.wanted);
 }
 
-/* Returns whether it was made.  An earlier run may have made it. */
-static bool
-make_group(struct group *g)
-{
-	struct task t = {.kind = TASK_MAKE,
-	    .stream = slice_str(g->stream),
-	    .name = slice_str(g->name),
-	    .who = identity_server(),
-	    .settings = g->settings,
-	    .has_progress = true};
-	int64_t start = g->settings.numbers[SUBSCRIPTION_START];
-	enum err e = submit_change(
-	    g->groups->readers->store, &(struct change){.tasks = &t});
-
-	if (e == ERR_TAKEN)
-		printf("%s already exists here\n", g->title);
-	else if (e != ERR_OK)
-		leave_group(g, err_text(e));
-	else if (start < 0)
-		printf("%s resumes at the next event\n", g->title);
-	else
-		printf("%s resumes %s %" PRId64 "\n", g->title,
-		    strcmp(g->stream, "$all") == 0 ? "at position" : "at event",
-		    start);
-	return e == ERR_OK;
-}
-
-/* Say so if its messages are shared out in another way here. */
 static void
-tell_strategy(const struct group *g, const json_t *info)
+print_group(const struct ctl_group *g, uint64_t parked)
 {
-	const char *here = subscription_strategy_name(g->settings.strategy);
+	const char *here =
+	    subscription_strategy_name(g->wanted.settings.strategy);
 	const char *there = ctl_text_of(
-	    json_object_get(info, "config"), "namedConsumerStrategy");
+	    json_object_get(g->info, "config"), "namedConsumerStrategy");
 	char quoted[LOG_QUOTE_SIZE];
 
+	printf("%s resumes at %s %" PRId64 "\n", g->title,
+	    g->is_on_all ? "position" : "event", g->place);
+	if (parked > 0)
+		printf("  with %" PRIu64 " parked message%s\n", parked,
+		    parked == 1 ? "" : "s");
 	if (there[0] != '\0' && strcmp(there, here) != 0)
 		printf(
 		    "  with the strategy %s, because Rill does not have %s\n",
 		    here, log_quote(quoted, slice_str(there)));
 }
 
-static void
-take_listed(struct moving_groups *groups, json_t *listed)
+/* A Rill hides no parked messages, and leaves no room between its events. */
+static const char *
+make_group(struct pass *p)
 {
-	struct group g = {.groups = groups,
-	    .stream = ctl_text_of(listed, "eventStreamId"),
-	    .name = ctl_text_of(listed, "groupName")};
-	json_t *info = ctl_asking_group(groups->readers->http, listed);
-	char quoted[2][LOG_QUOTE_SIZE];
+	struct ctl_group *g = &p->group;
+	enum err e = p->line.n > 0 && p->context->is_preserving
+			 ? ERR_OK
+			 : ctl_group_parked_fetch(g);
+	uint64_t parked = 0;
 
-	snprintf(g.title, sizeof(g.title), "group %s of %s",
-	    log_quote(quoted[0], slice_str(g.name)),
-	    log_quote(quoted[1], slice_str(g.stream)));
-	if (info == NULL)
-		leave_group(&g, "the server returned no details for it");
-	else if (read_info(&g, info) && make_group(&g))
-		tell_strategy(&g, info);
-	json_decref(info);
+	if (e == ERR_OK)
+		e = g->exists && g->has_same_settings && p->has_same_place
+			? ERR_TAKEN
+			: ctl_group_write(g, write_group, p);
+	if (e == ERR_OK && (e = ctl_group_look_up(g)) == ERR_OK)
+		e = ctl_group_parked_count(g, &parked);
+	if (e == ERR_OK)
+		print_group(g, parked);
+	else if (e == ERR_TAKEN)
+		printf("%s already exists here\n", g->title);
+	else
+		return reason_for(e);
+	if (g->note[0] != '\0')
+		printf("  %s\n", g->note);
+	return NULL;
+}
+
+static const char *
+compare_group(struct pass *p)
+{
+	struct ctl_group *g = &p->group;
+	bool differ;
+	enum err e;
+
+	if (!g->exists)
+		return "it is missing here";
+	if (g->is_in_use && p->context->http == NULL)
+		return "it has been used or changed here";
+	if (!p->has_same_place && p->line.n > 0)
+		return "other messages are unacknowledged here";
+	if (!p->has_same_place) {
+		snprintf(g->note, sizeof(g->note),
+		    "it resumes at %" PRId64 " here, and at %" PRId64
+		    " according to the source",
+		    g->place, g->wanted.next);
+		return g->note;
+	}
+	if (!g->has_same_settings)
+		return "it has other settings here";
+	if ((e = ctl_group_parked_compare(g, &differ)) != ERR_OK)
+		return reason_for(e);
+	return differ ? "other messages are parked here" : NULL;
+}
+
+/* Write or compare the current group, unless why says what prevents that. */
+static void
+finish_group(struct pass *p, const char *why)
+{
+	if (why == NULL)
+		why = p->is_comparing ? compare_group(p) : make_group(p);
+	p->compared++;
+	p->faults += why != NULL;
+	if (why != NULL && p->is_comparing)
+		printf("%s differs: %s\n", p->group.title, why);
+	else if (why != NULL)
+		ctl_text_fail(0, "%s was not created: %s", p->group.title, why);
+}
+
+/* False: there is no more to do for this one. */
+static bool
+begin_group(struct pass *p, const char *stream, const char *name)
+{
+	struct ctl_group *g = &p->group;
+	const char *why = BAD_NAME;
+
+	*g = (struct ctl_group){.context = p->context};
+	if (ctl_group_name(g, stream, name))
+		why = reason_for(ctl_group_look_up(g));
+	if (p->is_comparing && !p->expects_all && !g->exists)
+		return false;
+	if (why != NULL)
+		finish_group(p, why);
+	else if (g->is_in_use && !p->is_comparing)
+		printf("%s already exists here and is in use, so it stays as "
+		       "it is\n",
+		    g->title);
+	else
+		return true;
+	return false;
+}
+
+static void
+take_listed(struct pass *p, const struct ctl_group_list *list, json_t *listed)
+{
+	struct ctl_group *g = &p->group;
+	const char *why;
+
+	if (!begin_group(p, ctl_text_of(listed, "eventStreamId"),
+		ctl_text_of(listed, "groupName")))
+		return;
+	why = ctl_group_list_describe(list, listed, g);
+	if (why == NULL && ctl_group_place_find(g) != ERR_OK)
+		why = "its position cannot be found in this store";
+	if (why == NULL)
+		why = reason_for(ctl_group_look_up(g));
+	p->has_same_place = g->place == g->wanted.next;
+	finish_group(p, why);
+	json_decref(g->info);
 }
 
 static enum err
-take_each(struct moving_groups *g)
+take_list(struct pass *p)
 {
-	struct ctl_call call;
-	json_t *list, *listed;
+	struct ctl_group_list list;
+	enum err e = ctl_group_list_read(p->context, &list);
 	size_t i;
-	enum err e = ctl_asking_groups(
-	    g->readers->http, &call, &list, CTL_ASKING_PATIENCE_MS);
 
-	if (e != ERR_OK) {
-		ctl_http_complain(&call);
-		ctl_text_fail(0,
-		    "the server did not list its groups.  In a cluster only "
-		    "the leader does, so use the leader's address");
-	}
-	json_array_foreach(list, i, listed) {
-		take_listed(g, listed);
-	}
-	json_decref(list);
+	for (i = 0; e == ERR_OK && i < json_array_size(list.groups); i++)
+		take_listed(p, &list, json_array_get(list.groups, i));
+	ctl_group_list_fini(&list);
 	return e;
 }
 
-/* A follower would keep it waiting, for a hint. */
-void
-ctl_moved_groups_count(struct ctl_http *http)
+static enum err
+print_line_here(struct txn *tx, void *arg)
 {
-	struct ctl_call call;
-	json_t *list;
-	size_t n;
+	struct pass *p = arg;
 
-	ctl_asking_groups(http, &call, &list, 0);
-	n = json_array_size(list);
-	if (n > 0)
-		printf("the source has %zu consumer groups: use --groups to "
-		       "create them here\n",
-		    n);
-	json_decref(list);
+	buf_reset(&p->line_here);
+	return moving_print_one(tx, &p->group.wanted.key, &p->line_here);
 }
 
 static bool
-take_group(struct moving_groups *g, struct slice line)
+agree_on(const json_t *a, const json_t *b, const char *member)
 {
-	char why[IMPORT_WHY_SIZE];
-	enum err e = import_group(g->readers->store, line, why);
+	a = json_object_get(a, member);
+	b = json_object_get(b, member);
+	return a == b || json_equal(a, b);
+}
 
-	if (e == ERR_TAKEN)
-		snprintf(why, sizeof(why),
-		    "This group already exists here: %.*s",
-		    (int)(line.n < MOST_SHOWN ? line.n : MOST_SHOWN), line.p);
-	if (e != ERR_OK) {
-		g->left += e != ERR_TAKEN;
-		ctl_text_complain(why);
-	}
-	return e == ERR_OK || e == ERR_TAKEN || e == ERR_INVALID;
+static enum err
+compare_lines(struct pass *p, const json_t *there)
+{
+	enum err e = ctl_group_read(&p->group, print_line_here, p);
+	json_t *here;
+
+	if (e != ERR_OK)
+		return e == ERR_NO_EVENT ? ERR_OK : e;
+	here = json_loadb(p->line_here.p, p->line_here.n, JSON_ALLOW_NUL, NULL);
+	p->has_same_place = agree_on(here, there, "next") &&
+			    agree_on(here, there, "unanswered");
+	p->group.has_same_settings = agree_on(here, there, "settings") &&
+				     agree_on(here, there, "paused");
+	json_decref(here);
+	return ERR_OK;
 }
 
 /* A ctl_http_line_f, for a line of an export. */
 static bool
 take_line(void *arg, struct slice line)
 {
-	struct moving_groups *l = arg;
-	bool goes_on;
+	struct pass *p = arg;
+	json_t *there;
 
-	if (line.n == 0 || !moving_add_line(&l->begun, line))
+	if (line.n == 0 || !moving_add_line(&p->line, line))
 		return true;
-	goes_on = take_group(l, buf_slice(&l->begun));
-	buf_reset(&l->begun);
-	return goes_on;
+	there = json_loadb(p->line.p, p->line.n, JSON_ALLOW_NUL, NULL);
+	if (begin_group(
+		p, ctl_text_of(there, "stream"), ctl_text_of(there, "group")))
+		finish_group(p, reason_for(compare_lines(p, there)));
+	json_decref(there);
+	buf_reset(&p->line);
+	return true;
 }
 
-/* The lines of a Rill's export say which messages are answered for. */
-enum err
-ctl_moved_groups_make(const struct ctl_readers *r, uint64_t *left)
+static enum err
+run_pass(struct pass *p)
 {
-	struct moving_groups g = {.readers = r};
-	enum err e = ctl_asking_exported_groups(r->http, take_line, &g);
+	enum err e = ERR_NO_STREAM;
 
+	if (p->context->http != NULL)
+		e = ctl_asking_exported_groups(p->context->http, take_line, p);
+	buf_reset(&p->line);
 	if (e == ERR_NO_STREAM)
-		e = take_each(&g);
-	buf_fini(&g.begun);
-	*left += g.left;
+		e = take_list(p);
+	buf_fini(&p->line);
+	buf_fini(&p->line_here);
 	return e;
+}
+
+enum err
+ctl_moved_groups_make(const struct ctl_context *c, uint64_t *left)
+{
+	struct pass p = {.context = c};
+	enum err e = run_pass(&p);
+
+	*left += p.faults;
+	return e;
+}
+
+static enum err
+find_any_group(struct txn *tx, void *arg)
+{
+	struct subscription_key key = {.n = 0};
+	struct subscription unused;
+
+	(void)arg;
+	return tbl_subscriptions_next(tx, slice("", 0), &key, &unused);
+}
+
+/* Only the leader lists groups, and without --groups it need not be the source.
+ */
+enum err
+ctl_moved_groups_compare(
+    const struct ctl_context *c, bool expects_all, uint64_t *differ)
+{
+	struct pass p = {
+	    .context = c, .is_comparing = true, .expects_all = expects_all};
+	enum err e;
+
+	if (!expects_all &&
+	    run_read(c->store, find_any_group, NULL) == ERR_NO_EVENT)
+		return ERR_OK;
+	e = run_pass(&p);
+	if (p.compared > 0)
+		printf("%" PRIu64 " groups compared, %" PRIu64 " differ\n",
+		    p.compared, p.faults);
+	*differ += p.faults;
+	return expects_all ? e : ERR_OK;
+}
+
+void
+ctl_moved_groups_count(const struct ctl_context *c)
+{
+	size_t n = ctl_group_list_count(c);
+
+	if (n > 0)
+		printf("the source has %zu consumer groups: use --groups to "
+		       "create them here\n",
+		    n);
 }

@@ -1,25 +1,47 @@
 /*
- * moved_groups - consumer groups of another server, which go on here where
- * they stand there.  What was parked there stays there.
+ * moved_groups - the source's consumer groups resume here where they were.
+ *
+ * Their configuration, checkpoints and parked messages are copied as events.
+ * Each group is then written in one transaction, after its parked messages.  A
+ * later run replaces a group that nobody has used here, and leaves the others
+ * alone.  The user has been told why a function failed.
  */
 #ifndef STORE_CTL_MIGRATE_MOVED_GROUPS_H
 #define STORE_CTL_MIGRATE_MOVED_GROUPS_H
 
+#include <stdbool.h>
 #include <stdint.h>
 
 #include "store/base/err.h"
+#include "store/base/slice.h"
 
-struct ctl_http;
-struct ctl_readers;
+struct ctl_context;
+struct ctl_part;
+
+/* Whether it is one of those streams, or the metadata of one. */
+bool ctl_moved_groups_wants(struct slice stream);
 
 /*
- * Make each group that is not here yet, and print where it goes on, or that it
- * is here.  *left goes up for each that could not be made.  The user has been
- * told why it failed, or why a group was left.
+ * Prepare a filled page for writing.  Events of groups that are in use here are
+ * taken out, and counted in *skipped: a $tb could hide what was parked here.
  */
-enum err ctl_moved_groups_make(const struct ctl_readers *, uint64_t *left);
+enum err ctl_moved_groups_sift(
+    const struct ctl_context *, struct ctl_part *, uint64_t *skipped);
 
-/* Only print how many there are, if any, and the server tells. */
-void ctl_moved_groups_count(struct ctl_http *);
+/*
+ * Write the groups, and print where each resumes.  *left goes up for each that
+ * could not be written.
+ */
+enum err ctl_moved_groups_make(const struct ctl_context *, uint64_t *left);
+
+/*
+ * Print the groups whose place, settings or parked messages differ, and add
+ * them to *differ.  A missing group counts only if all are expected.
+ */
+enum err ctl_moved_groups_compare(
+    const struct ctl_context *, bool expects_all, uint64_t *differ);
+
+/* Only print how many there are, if any, and the source tells. */
+void ctl_moved_groups_count(const struct ctl_context *);
 
 #endif
