@@ -93,6 +93,9 @@ APART = {
         "http_perform": "how libcurl waits, not what is asked",
     },
     "store/ctl/migrate": {
+        "chunk_cursor": "finds records in one file, and knows nothing of transactions",
+        "folder_reader": "prints nothing, and is fuzzed by itself",
+        "properties": "a format of its own",
         "group_parked": "copies and compares events, not groups",
         "compare": "counts and prints, and asks nobody",
         "moved": "compares, and copies nothing",

@@ -89,8 +89,6 @@ list_chunks(const char *path, struct buf *names, struct ctl_fault *fault)
 {
 	int error = files_each(path, add_chunk_name, names);
 
-	if (error == 0 && buf_failed(names))
-		error = ENOMEM;
 	if (error != 0)
 		return ctl_fault_set(fault, ERR_IO,
 		    "cannot read the folder %s: %s", path, strerror(error));
@@ -227,14 +225,20 @@ is_spare(const struct ctl_folder *f, struct chunk_name name)
 }
 
 static bool
+fail_listing(const struct ctl_folder *f, struct ctl_fault *fault)
+{
+	return ctl_fault_set(fault, ERR_NO_MEMORY,
+	    "not enough memory to list the chunks of %s", f->path);
+}
+
+static bool
 load_chunks(struct ctl_folder *f, struct slice names, struct ctl_fault *fault)
 {
 	struct chunk_name name;
 
 	f->chunks = calloc(names.n / sizeof(name) + 1, sizeof(*f->chunks));
 	if (f->chunks == NULL)
-		return ctl_fault_set(fault, ERR_NO_MEMORY,
-		    "not enough memory to list the chunks of %s", f->path);
+		return fail_listing(f, fault);
 	for (; names.n > 0; names = slice_from(names, sizeof(name))) {
 		memcpy(&name, names.p, sizeof(name));
 		if (name.number < next_chunk_number(f))
@@ -259,8 +263,9 @@ ctl_folder_open(struct ctl_folder *f, const char *path, struct ctl_fault *fault)
 	while (n > 1 && path[n - 1] == '/')
 		n--;
 	*f = (struct ctl_folder){.path = xstrndup(path, n)};
-	ok = list_chunks(f->path, &names, fault) && find_log_end(f, fault) &&
-	     load_chunks(f, buf_slice(&names), fault);
+	ok = list_chunks(f->path, &names, fault) &&
+	     (!buf_failed(&names) || fail_listing(f, fault)) &&
+	     find_log_end(f, fault) && load_chunks(f, buf_slice(&names), fault);
 	buf_fini(&names);
 	return ok;
 }

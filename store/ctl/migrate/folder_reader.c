@@ -319,6 +319,16 @@ step_in_log(struct ctl_folder_reader *r, struct ctl_part *page)
 }
 
 static bool
+step_forward(struct ctl_folder_reader *r, struct ctl_part *page)
+{
+	if (atomic_load(&r->is_cancelled))
+		return ctl_fault_set(r->fault, ERR_UNAVAILABLE, "interrupted");
+	if (r->is_in_transaction)
+		return step_in_transaction(r, page);
+	return step_in_log(r, page);
+}
+
+static bool
 fill_page(struct ctl_folder_reader *r, struct ctl_part *page)
 {
 	bool ok = true;
@@ -330,13 +340,8 @@ fill_page(struct ctl_folder_reader *r, struct ctl_part *page)
 		return fail_for_memory(r->fault);
 	r->page_bytes = 0;
 	while (ok && !r->is_at_end && page->n < PAGE_EVENTS &&
-	       r->page_bytes < PAGE_BYTES) {
-		if (atomic_load(&r->is_cancelled))
-			return ctl_fault_set(
-			    r->fault, ERR_UNAVAILABLE, "interrupted");
-		ok = r->is_in_transaction ? step_in_transaction(r, page)
-					  : step_in_log(r, page);
-	}
+	       r->page_bytes < PAGE_BYTES)
+		ok = step_forward(r, page);
 	return ok;
 }
 
