@@ -1,5 +1,6 @@
 #include "config.h"
 
+#include "fcgi/auth/program.h"
 #include "fcgi/http/etag.h"
 #include "fcgi/http/filtering.h"
 #include "fcgi/http/options.h"
@@ -64,11 +65,25 @@ read_since(struct request *r, int64_t *since)
 	    "2026-01-31T08:00:00Z.");
 }
 
+/* Only rill-projector can ask for this. */
+static void
+read_hidden_since(struct request *r, struct filter *f)
+{
+	int64_t position = 0;
+
+	f->shows_hidden =
+	    program_is(r) &&
+	    header_number(request_query(r, "hiddenSince"), &position) &&
+	    position >= 0;
+	f->hidden_since = (uint64_t)position;
+}
+
 bool
 filtering_read(struct request *r, struct filter *f)
 {
 	f->type_pattern = f->stream_pattern = NULL;
 	f->with_system = false;
+	read_hidden_since(r, f);
 	return read_list(r, "type", &f->types) &&
 	       read_list(r, "stream", &f->streams) &&
 	       read_since(r, &f->since) &&
@@ -194,6 +209,11 @@ filtering_print(struct buf *b, const struct filter *f, char mark)
 	mark = print_list(b, "stream", &f->streams, mark);
 	if (f->keeps_links) {
 		buf_printf(b, "%crules=" OPTIONS_KURRENTDB_RULES, mark);
+		mark = '&';
+	}
+	if (f->shows_hidden) {
+		buf_printf(b, "%chiddenSince=", mark);
+		buf_add_int(b, (int64_t)f->hidden_since);
 		mark = '&';
 	}
 	if (f->since == 0)

@@ -35,9 +35,11 @@ struct filter_list {
 struct filter {
 	struct filter_list types, streams;
 	struct pattern *type_pattern, *stream_pattern; /* NULL: there is none */
-	int64_t since;    /* ticks: nothing from before; 0: all */
-	bool with_system; /* it is an expression: see expression.h */
-	bool keeps_links; /* of an index: see struct source */
+	int64_t since;         /* ticks: nothing from before; 0: all */
+	bool with_system;      /* it is an expression: see expression.h */
+	bool keeps_links;      /* of an index: see struct source */
+	bool shows_hidden;     /* see store/streams/hidden.h */
+	uint64_t hidden_since; /* a position */
 };
 
 /*

@@ -7,6 +7,7 @@
 #include "store/events/filter.h"
 #include "store/events/page.h"
 #include "store/streams/access.h"
+#include "store/streams/hidden.h"
 #include "store/streams/link.h"
 #include "store/streams/source.h"
 #include "store/streams/source_kind.h"
@@ -31,12 +32,16 @@ source_open(struct txn *tx, struct source *s)
 		s->filter = &everything;
 	s->stream.first = s->stream.oldest = 0;
 	found = stream_lookup(tx, s->name, &s->stream);
+	found = hidden_reveal(tx, s->filter, &s->stream, found);
 	if (found != ERR_OK && found != ERR_NO_STREAM && found != ERR_DELETED)
 		return found;
 	while (!kinds[i]->fits(s, found))
 		i++;
 	s->kind = kinds[i];
-	return s->kind->open(tx, s, found);
+	found = s->kind->open(tx, s, found);
+	if (s->filter->shows_hidden)
+		s->stream.is_public = false;
+	return found;
 }
 
 struct slice
@@ -73,7 +78,10 @@ static enum err
 read_target(
     struct txn *tx, struct source *s, struct entry *link, struct page *pg)
 {
-	struct source target = {.name = link->target_stream, .who = s->who};
+	const struct filter filter = {.shows_hidden = s->filter->shows_hidden,
+	    .hidden_since = s->filter->hidden_since};
+	struct source target = {
+	    .name = link->target_stream, .who = s->who, .filter = &filter};
 	const char *why;
 	enum err e;
 
@@ -89,10 +97,14 @@ read_target(
 
 /* Whether stream_resolve() left a link that KurrentDB would try to resolve. */
 static bool
-is_left_over(struct entry *entry)
+is_left_over(const struct source *s, struct entry *entry)
 {
 	struct index_name index;
 
+	if (entry->link == LINK_BROKEN && s->filter->shows_hidden)
+		return true;
+	if (!s->follows_any_link)
+		return false;
 	if (entry->link == LINK_NONE)
 		return link_parse_leniently(&entry->event,
 		    &entry->target_number, &entry->target_stream);
@@ -129,10 +141,10 @@ enum err
 source_follow(struct txn *tx, struct source *s, struct page *pg)
 {
 	enum err e = stream_resolve(tx, pg, may_read_target, s);
-	size_t i, n = s->follows_any_link ? page_count(pg) : 0;
+	size_t i, n = page_count(pg);
 
 	for (i = 0; i < n && e == ERR_OK; i++)
-		if (is_left_over(page_entry(pg, i)))
+		if (is_left_over(s, page_entry(pg, i)))
 			e = follow_left_over(tx, s, pg, i);
 	return e;
 }

@@ -11,6 +11,7 @@
 #include "store/events/filter.h"
 #include "store/events/page.h"
 #include "store/streams/access.h"
+#include "store/streams/hidden.h"
 #include "store/streams/index_entry.h"
 #include "store/streams/index_merge.h"
 #include "store/streams/index_settings.h"
@@ -144,6 +145,7 @@ open_index(struct txn *tx, struct source *s, enum err found)
 {
 	struct stream *st = &s->stream;
 	struct index_rule rule;
+	struct index_key key;
 	enum err e;
 
 	(void)found; /* nobody has written to a stream of that name */
@@ -157,6 +159,9 @@ open_index(struct txn *tx, struct source *s, enum err found)
 	if ((e = find_last(tx, s)) != ERR_OK)
 		return e;
 	find_limits(st);
+	index_key_make(&key, &s->index);
+	if ((e = hidden_reveal_index(tx, s->filter, st, &key)) != ERR_OK)
+		return e;
 	s->beyond = st->first > st->last ? st->first : st->last + 1;
 	if (st->last < 0 || settings_soft_deleted(&st->settings))
 		return ERR_NO_STREAM;

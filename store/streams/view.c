@@ -5,6 +5,7 @@
 #include "store/events/filter.h"
 #include "store/events/page.h"
 #include "store/streams/access.h"
+#include "store/streams/hidden.h"
 #include "store/streams/source.h"
 #include "store/streams/view.h"
 
@@ -26,6 +27,7 @@ find_limits(struct view *v, struct view_source *s)
 
 	found.first = found.oldest = 0;
 	e = access_lookup(v->tx, v->who, s->name, &found);
+	e = hidden_reveal(v->tx, v->filter, &found, e);
 	if (!found.is_public)
 		v->not_for_all = true;
 	if (e != ERR_OK && e != ERR_NO_STREAM && e != ERR_DELETED)
