@@ -82,6 +82,7 @@ def test_what_was_written_since_a_move_can_be_brought_back(node, tmp_path):
         new.append(stream, event(b' {"n": 1.50}', metadata=b"{}"),
                    event(b"\xff\0", json=False, metadata=b"\xfe"),
                    event(f"1@{stream}".encode(), "$>", json=False))
+        new.append(stream, event(b"{}", metadata=b'{"$v":"1:-1:0:4","$projection":"mails"}'))
         for _ in range(2):
             subprocess.run([*command, *(f"esdb://127.0.0.1:{each.port}?tls=false"
                                         for each in (node, old)), str(position)],
@@ -90,4 +91,4 @@ def test_what_was_written_since_a_move_can_be_brought_back(node, tmp_path):
             (e.id.text, e.data, e.metadata, e.system_metadata[:2])
             for e in (m.event.event for m in client.read(stream) if m.HasField("event"))]
             for client in (new, back))
-    assert len(brought) == 3 and brought == written[1:]
+    assert len(brought) == 3 and brought == written[1:-1]
