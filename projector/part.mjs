@@ -82,7 +82,8 @@ export class Part {
 
   /** Read it until it is closed. @param {() => void} tell of anything new. Throws Unreadable. */
   async follow(tell) {
-    this.#place = await this.#begin();
+    const place = Math.max((await this.#begin()) ?? -1, this.#source.handled ?? -1);
+    this.#place = place < 0 ? null : place;
     while (!this.#isStopped)
       try {
         this.#feed = new Feed(this.#node, { ...this.#source, room: this.#from.room }, this.#place, this.#from.as);

@@ -4,7 +4,9 @@
 import { randomUUID } from "node:crypto";
 
 import { Feed } from "./feed.mjs";
+import { History } from "./moved/history.mjs";
 import { LINES, address, linesOf, pause } from "./node.mjs";
+import { check } from "./questions.mjs";
 import { Runner } from "./runner.mjs";
 import { say } from "./say.mjs";
 
@@ -38,6 +40,7 @@ class Turns {
 
 export class Projections {
   #turns = new Turns();
+  #checks = new Turns();
   #node;
   /** @type {Map<string, { number: number, runner: Runner | null, busy: Promise<void> }>} */
   #known = new Map();
@@ -82,10 +85,17 @@ export class Projections {
   /** One that was there before.  A transient one is forgotten then.
    * @param {string} stream @param {number} number @param {Stored} stored */
   async #meet(stream, number, stored) {
-    if (stored.mode !== "Transient" || stored.deleted) return this.#change(stream.slice(PREFIX.length), number, stored);
-    const event = { eventId: randomUUID(), eventType: "$ProjectionUpdated", data: { ...stored, enabled: false, deleted: true } };
-    await this.#node.insist("POST", "/streams", { headers: { "Content-Type": "application/json" },
+    if (stored.mode !== "Transient" || stored.deleted || stored.brought === number) this.#change(stream.slice(PREFIX.length), number, stored);
+    else await this.#replace(stream, number, { ...stored, enabled: false, deleted: true });
+  }
+
+  /** Write the next version of a definition, unless somebody else has. @param {string} stream @param {number} number
+   * @param {object} data @returns {Promise<boolean>} whether it was written */
+  async #replace(stream, number, data) {
+    const event = { eventId: randomUUID(), eventType: "$ProjectionUpdated", data };
+    const answer = await this.#node.insist("POST", "/streams", { headers: { "Content-Type": "application/json" },
       body: JSON.stringify({ append: [{ stream, expectedVersion: number, events: [event] }] }) });
+    return answer.status === 201;
   }
 
   /** @param {string} name @param {number} number @param {Stored} stored */
@@ -105,12 +115,26 @@ export class Projections {
     await known.runner?.stop();
     known.runner = null;
     if (this.#isStopped || number !== known.number) return;
+    // A migration may be under way, and an event written now could take the position of one that is still to come.
+    if (stored.brought === number && !stored.enabled) return;
     if (stored.deleted) await this.#remove(name, number, stored);
+    else if (stored.enabled && !stored.sourceFault && !stored.definition) await this.#define(name, number, stored);
     else if (stored.enabled && !stored.sourceFault) {
       const runAs = await this.#makerOf(name, stored);
       if (number === known.number) known.runner = new Runner(this.#node, name, number, { ...stored, runAs }, this.#turns);
     }
     if (!stored.deleted) this.#removeFormer(name, stored.former ?? []);
+  }
+
+  /** Check the source of one that rillctl has enabled. @param {string} name @param {number} number @param {Stored} stored */
+  async #define(name, number, stored) {
+    while (!this.#isStopped && number === this.#known.get(name)?.number) {
+      const leave = await this.#checks.take();
+      const { definition = null, fault = null, mayPass } = await check({ check: stored.query, dialect: stored.dialect }).finally(leave);
+      if (mayPass) say(`${name}: ${fault}`);
+      else if (await this.#replace(PREFIX + name, number, { ...stored, definition, sourceFault: fault })) return;
+      await pause(PAUSE_MS);
+    }
   }
 
   /** Meanwhile the projection runs. @param {string} name @param {string[]} runs */
@@ -141,6 +165,7 @@ export class Projections {
   async #remove(name, number, stored) {
     for (const run of [...(stored.former ?? []), stored.run]) await this.#removeAll(`$projected-${run}`);
     if (stored.mode !== "Transient") await this.#removeTracked(name, stored);
+    if (stored.moved) await new History(this.#node, stored.moved).remove();
     await this.#node.remove(`${PREFIX}${name}`, number);
   }
 

@@ -5,7 +5,7 @@ import { chmodSync, constants, openSync, renameSync, rmSync } from "node:fs";
 import net from "node:net";
 
 import { runDry } from "./dry_run.mjs";
-import { Engine } from "./engine/engine.mjs";
+import { Ended, Engine } from "./engine/engine.mjs";
 import { explain } from "./say.mjs";
 import { feedOf } from "./source.mjs";
 
@@ -29,14 +29,15 @@ async function load(source, { emits, dialect }, next) {
     if (!definition) return { fault: fault ? explain(fault) : "The source cannot be run." };
     return await next(engine, definition);
   } catch (error) {
-    return { fault: `The source cannot be run: ${/** @type {Error} */ (error).message}.` };
+    return { fault: `The source cannot be run: ${/** @type {Error} */ (error).message}.`, mayPass: error instanceof Ended };
   } finally {
     engine.stop();
   }
 }
 
-/** @param {{ check: string, dialect?: Dialect }} question */
-function check(question) {
+/** @param {{ check: string, dialect?: Dialect }} question
+ * @returns {Promise<{ definition?: Definition, fault?: string, mayPass?: boolean }>} mayPass: the source is not to blame */
+export function check(question) {
   return load(String(question.check), { emits: true, dialect: question.dialect }, (_, definition) => {
     feedOf(definition);
     return { definition };

@@ -8,6 +8,10 @@ import { Engine, Exhausted } from "./engine/engine.mjs";
 import { Feed, Unreadable } from "./feed.mjs";
 import { followLinks, readLinks } from "./links.mjs";
 import { Merge } from "./merge.mjs";
+import { Checkpoint } from "./moved/checkpoint.mjs";
+import { CannotResume, History } from "./moved/history.mjs";
+import { MovedOutput } from "./moved/output.mjs";
+import { MovedStates } from "./moved/states.mjs";
 import { pause } from "./node.mjs";
 import { GONE, positionOf } from "./part.mjs";
 import { explain, say } from "./say.mjs";
@@ -19,10 +23,12 @@ import { Refused, Superseded, Writer } from "./writer.mjs";
  * @typedef {{ mode: string, query: string, enabled: boolean, run: string, former?: string[], runAs: string | null,
  *   config: Record<string, any>, definition: import("./engine/engine.mjs").Definition, deleted?: boolean,
  *   deleteEmitted?: boolean, dialect?: import("./engine/engine.mjs").Dialect, version?: number, epoch?: number,
- *   first?: string, brought?: number }} Stored a definition as the store has it
+ *   first?: string, brought?: number, wasStopped?: boolean, moved?: import("./moved/history.mjs").Origin }} Stored
+ *   a definition as the store has it
  * @typedef {{ definition: number, stream: string, id: number, last: number, at: Record<string, any>, position: string,
  *   progress: number, handled: number, after?: number, fault?: string, completed?: boolean, printed?: number,
- *   emitted?: Record<string, number>, version?: number, sinceStart?: number, busyMs?: number, cached?: number }} Progress
+ *   emitted?: Record<string, number>, version?: number, sinceStart?: number, busyMs?: number, cached?: number,
+ *   moved?: import("./moved/checkpoint.mjs").Saved }} Progress
  *   last: the highest position of an event; after: up to which position events count as handled, since the source had
  *   another feed before; printed: results that have been written in the end; emitted: see Emitted
  */
@@ -34,6 +40,7 @@ const MOST_PASSED = 5000; // positions that the feed may pass over before that i
 const MOST_RESULTS = 2000;
 const LOOK_MS = 5000;
 const PAUSE_MS = 1000;
+const AGAIN = Symbol("the next attempt goes on from the progress that was written");
 const NOTHING = { states: [], fresh: [], deleted: [], writes: [], results: [] };
 const NONE_KEPT = { handled: 0, id: -1, last: -1 };
 
@@ -60,8 +67,10 @@ export class Runner {
   #feed = null;
   /** @type {Writer | null} */
   #writer = null;
-  /** @type {Emitted | null} */
+  /** @type {Emitted | MovedOutput | null} */
   #emitted = null;
+  /** @type {MovedStates | null} */
+  #movedStates = null;
   /** @type {Progress | null} */
   #progress = null;
   #writing = Promise.resolve();
@@ -116,8 +125,7 @@ export class Runner {
   async #run() {
     while (!this.#abort.signal.aborted) {
       try {
-        await this.#attempt();
-        return;
+        if ((await this.#attempt()) !== AGAIN) return;
       } catch (error) {
         if (this.#abort.signal.aborted) return;
         await this.#recover(/** @type {Error} */ (error));
@@ -159,22 +167,60 @@ export class Runner {
     this.#hasKept = false;
     const stamp = definition.dialect === "kurrentdb" ? new Stamp(this.#name, this.#stored) : null;
     this.#writer = new Writer(this.#node, { name: this.#name, number: this.#number, run, definition, as: runAs, stamp,
+      wasMoved: this.#stored.moved !== undefined,
       tracks: config.trackEmittedStreams === true, isTransient: mode === "Transient" }, found?.number ?? -1, this.#abort.signal);
+    this.#feed = null;
+    const checkpoint = this.#openMoved(this.#writer);
     // After a reset, what another server emitted is replaced like all earlier output.
-    if (mode !== "Transient" && !stamp?.wasReset)
+    if (!checkpoint && mode !== "Transient" && (!stamp?.wasReset || this.#origin))
       this.#emitted = new Emitted(this.#node, this.#writer, this.#progress?.emitted ?? {}, this.#abort.signal);
     try {
+      if (checkpoint && !this.#progress?.moved) return await this.#goOnFrom(await checkpoint.load());
       await this.#load();
+      if (checkpoint?.isReplaying) return await this.#replay(checkpoint);
+      if (checkpoint) this.#feedOf = await checkpoint.source(categoryOf);
       this.#feed = this.#open(runAs);
       await this.#follow();
     } catch (error) {
-      if (this.#abort.signal.aborted || !(error instanceof Failed || error instanceof Unreadable)) throw error;
+      if (this.#abort.signal.aborted || ![Failed, Unreadable, CannotResume].some((kind) => error instanceof kind)) throw error;
       if (error instanceof Unreadable) await this.#tell();
       await this.#writing;
       await this.#write(NOTHING, { fault: error.message });
       await this.#writing;
       say(`${this.#name} stopped: ${error.message}`);
     }
+  }
+
+  /** Where it was moved from, unless it has been reset here. */
+  get #origin() {
+    const { moved, run, first } = this.#stored;
+    return run === first ? moved : undefined;
+  }
+
+  /** null: it does not resume the work of another server. @param {Writer} writer */
+  #openMoved(writer) {
+    const { moved, handled = 0 } = this.#progress ?? {};
+    if (!this.#origin || (!moved && (this.#origin.recomputes || handled > 0))) return null;
+    const history = new History(this.#node, this.#origin, this.#abort.signal);
+    const checkpoint = new Checkpoint(history, this.#stored, this.#feedOf);
+    if (moved) checkpoint.saved = moved;
+    this.#movedStates = new MovedStates(history, checkpoint, this.#stored);
+    this.#emitted = new MovedOutput(history, checkpoint, writer);
+    return checkpoint;
+  }
+
+  /** @param {Partial<Progress>} progress */
+  async #goOnFrom(progress) {
+    await this.#write(NOTHING, progress);
+    await this.#writing;
+    return AGAIN;
+  }
+
+  /** Handle events in the order that another server has recorded. @param {Checkpoint} checkpoint */
+  async #replay(checkpoint) {
+    for await (const { lines, ids } of checkpoint.replay(this.#progress?.id ?? -1)) await this.#handle(lines, ids);
+    await this.#tell();
+    return this.#goOnFrom(await checkpoint.startOfFeed());
   }
 
   async #load() {
@@ -192,9 +238,10 @@ export class Runner {
   /** All states, which results are made of in the end. */
   async #readAll() {
     const prefix = this.#writer?.stateStream("") ?? "";
-    const partitions = [];
-    for await (const stream of this.#node.streams(prefix)) partitions.push(stream.slice(prefix.length));
-    return this.#writer?.readStates(partitions) ?? [];
+    const partitions = new Set();
+    for await (const stream of this.#node.streams(prefix)) partitions.add(stream.slice(prefix.length));
+    for await (const partition of this.#movedStates?.partitions() ?? []) partitions.add(partition);
+    return this.#writer?.readStates([...partitions], this.#movedStates) ?? [];
   }
 
   /** @param {string | null} as @returns {Feed | Merge} */
@@ -229,9 +276,17 @@ export class Runner {
       if (lines.length > 0) await this.#handle(lines, ids);
       else await this.#rest(feed, last);
       if (this.#ends && feed.isLive && feed.isEmpty) break;
+      if (feed.isLive && feed.isEmpty) await this.#noteCaughtUp();
     }
     await this.#tell();
     await (this.#ends ? this.#finish() : this.#writing);
+  }
+
+  async #noteCaughtUp() {
+    const moved = this.#progress?.moved;
+    if (!moved || moved.caughtUp) return;
+    await this.#tell();
+    await this.#write(NOTHING, { moved: { ...moved, caughtUp: true } });
   }
 
   /** null: its stream was deleted for good, which in KurrentDB is no fault. @param {Feed | Merge} feed */
@@ -250,7 +305,7 @@ export class Runner {
     const lines = this.#feedOf.isRaw && !this.#stored.definition.allStreams ? await followLinks(this.#node, from, told) : told;
     const links = await readLinks(this.#node, from, this.#stored.query, lines);
     for (let done = 0; done < lines.length; ) {
-      const outcome = await this.#ask(lines.slice(done), links.slice(done), this.#mayKeep);
+      const outcome = await this.#ask(lines.slice(done), links.slice(done), this.#mayKeep, this.#movedStates ? ids.slice(done) : []);
       done += outcome.handled;
       if (outcome.handled > 0) this.#keep(outcome.handled, ids[done - 1], lines[done - 1]);
       if (!outcome.isKept) await this.#writeKept(outcome);
@@ -287,16 +342,16 @@ export class Runner {
     return !isLast && Date.now() - this.#written < MOST_KEPT_MS && this.#careful === 0 && this.#apart === 0;
   }
 
-  /** @param {string[]} lines @param {(string | null)[]} links @param {boolean} mayKeep */
-  async #ask(lines, links, mayKeep) {
+  /** @param {string[]} lines @param {(string | null)[]} links @param {boolean} mayKeep @param {number[]} [ids] */
+  async #ask(lines, links, mayKeep, ids) {
     const engine = /** @type {Engine} */ (this.#engine);
     this.#hasKept ||= mayKeep;
     const begun = performance.now();
     try {
       return await engine.handle(lines, async (partitions) => {
         await this.#writing; // it may have newer ones
-        return this.#writer?.readStates(partitions) ?? [];
-      }, { after: this.#after, links, mayKeep });
+        return this.#writer?.readStates(partitions, this.#movedStates) ?? [];
+      }, { after: this.#after, links, ids, mayKeep });
     } catch (error) {
       if (!(error instanceof Exhausted) || this.#careful === 0 || this.#abort.signal.aborted) throw error;
       throw new Failed(`Event ${nameOf(lines[0])}: ${error.message}, or it ran out of memory`);
@@ -354,7 +409,7 @@ export class Runner {
   /** Write what was not there before the store was moved. @param {import("./writer.mjs").Batch} batch @param {Progress} progress */
   async #writeNew(batch, progress) {
     const rest = this.#emitted ? await this.#emitted.without(batch, this.#stored.definition) : batch;
-    const { places = {} } = this.#emitted ?? {};
+    const places = this.#emitted instanceof Emitted ? this.#emitted.places : {};
     if (Object.keys(places).length > 0) progress.emitted = places;
     await this.#writer?.write(rest, progress);
   }

@@ -5,8 +5,9 @@ import { byFirstDash } from "./category.mjs";
 /** @typedef {import("./category.mjs").CategoryOf} CategoryOf */
 /** @typedef {import("./engine/engine.mjs").Definition} Definition */
 /**
- * @typedef {{ stream: string, path: string, takes?: (line: string) => boolean, isRaw?: boolean }} Part a feed: places are
- *   positions in $all, else numbers in the stream; takes: which lines are wanted; isRaw: links are not followed
+ * @typedef {{ stream: string, path: string, takes?: (line: string) => boolean, isRaw?: boolean, handled?: number }} Part
+ *   a feed: places are positions in $all, else numbers in the stream; takes: which lines are wanted; isRaw: links are not
+ *   followed; handled: a number up to which another server has read it
  * @typedef {Part & { parts?: Part[] }} Source parts: it is these together, and places are positions
  */
 
@@ -25,7 +26,7 @@ function list(names) {
 }
 
 /** @param {Definition} definition @returns {string[]} the streams and indexes that it reads */
-function namesOf({ streams, categories }) {
+export function namesOf({ streams, categories }) {
   const names = new Set([...streams, ...categories.map((category) => CATEGORY + category)]);
   if (names.has("$all")) throw new Error("use fromAll() to read all streams");
   return [...names];

@@ -1,6 +1,7 @@
 // The metadata by which a projection in KurrentDB's dialect knows the events that it wrote, and in which run.
 
 import { membersOf } from "./links.mjs";
+import { isFrom } from "./moved/history.mjs";
 
 const FORMAT = 4; // of $v, as KurrentDB counts
 
@@ -8,15 +9,17 @@ export class Stamp {
   #id;
   #epoch;
   #wasImported;
+  #origin;
   /** $v is id:epoch:version:format, as in KurrentDB. */
   members;
 
   /** @param {string} name @param {import("./runner.mjs").Stored} stored */
-  constructor(name, { run, first = run, epoch = -1, version = 0, brought }) {
+  constructor(name, { run, first = run, epoch = -1, version = 0, brought, moved }) {
     // A later projection of the same name has another first run.
     this.#id = Number.parseInt(first.slice(0, 7), 16);
     this.#epoch = epoch;
     this.#wasImported = brought !== undefined;
+    this.#origin = run === first ? moved : undefined;
     this.members = { $v: `${this.#id}:${epoch}:${version}:${FORMAT}`, $projection: name };
   }
 
@@ -31,6 +34,7 @@ export class Stamp {
   writerOf(metadata) {
     const { $v, $projection } = membersOf(metadata);
     if (typeof $v !== "string") return "other";
+    if (this.#origin && isFrom(this.#origin, metadata)) return "this";
     // The server that it was imported from lets only one projection write to a stream.
     if ($projection === undefined) return this.#wasImported ? "earlier" : "other";
     const [id, epoch] = $v.split(":").map(Number);

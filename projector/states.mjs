@@ -6,6 +6,7 @@ import { LINES, address, linesOf } from "./node.mjs";
 import { isName } from "./targets.mjs";
 
 /** @typedef {import("./engine/engine.mjs").StoredState} StoredState */
+/** @typedef {(streams: string[]) => Promise<Map<string, number> | undefined>} AskVersions */
 
 /** Metadata of what the node shows by itself; whatever $settings say of the system's streams. */
 export const KEPT = { $maxCount: 1, $acl: { $r: "$admins", $w: "$admins", $d: "$admins", $mr: "$admins", $mw: "$admins" } };
@@ -54,7 +55,10 @@ export function printStates(prefix, { states, fresh, deleted }) {
 }
 
 /** @param {string} partition @param {{ data: any, metadata: any } | null} event @returns {StoredState} */
-const stateOf = (partition, event) => [partition, event ? event.data[0] : null, event?.metadata?.deleted === true, event?.data[1]];
+const stateOf = (partition, event) => (event ? [partition, event.data[0], event.metadata?.deleted === true, event.data[1]] : [partition, null]);
+
+/** Unlike a state that a handler has removed. @param {StoredState} state */
+const isUnwritten = (state) => state.length === 2;
 
 export class StateReader {
   #node;
@@ -70,15 +74,19 @@ export class StateReader {
 
   /**
    * The states of partitions as they are stored, in any order; null: there is none.
-   * @param {string[]} partitions @param {(streams: string[]) => Promise<Map<string, number> | undefined>} askVersions
+   * @param {string[]} partitions @param {AskVersions} askVersions
+   * @param {import("./moved/states.mjs").MovedStates | null} [moved] has those that were never written here
    */
-  async read(partitions, askVersions) {
+  async read(partitions, askVersions, moved) {
     /** @type {StoredState[]} */
     const states = [];
     for (let at = 0; at < partitions.length; at += MOST_ASKED) {
       const some = partitions.slice(at, at + MOST_ASKED);
       const versions = some.length < FEW ? undefined : await askVersions(some.map((name) => this.#prefix + name).filter(isName));
-      states.push(...(await (versions ? this.#readMany(some, versions) : this.#readEach(some))));
+      const found = await (versions ? this.#readMany(some, versions) : this.#readEach(some));
+      const unwritten = found.filter(isUnwritten).map(([partition]) => partition);
+      if (!moved || unwritten.length === 0) states.push(...found);
+      else states.push(...found.filter((state) => !isUnwritten(state)), ...(await moved.read(unwritten, askVersions)));
     }
     return states;
   }

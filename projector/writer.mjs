@@ -17,7 +17,7 @@ import { Refusals, baseOf, faultOf } from "./targets.mjs";
  * @typedef {{ stream: string, expectedVersion?: number, events?: Event[] }} Append
  * @typedef {import("./engine/engine.mjs").Written} Written
  * @typedef {{ name: string, number: number, run: string, tracks: boolean, isTransient: boolean, as?: string | null,
- *   definition: import("./engine/engine.mjs").Definition, stamp?: import("./stamp.mjs").Stamp | null }} About
+ *   definition: import("./engine/engine.mjs").Definition, stamp?: import("./stamp.mjs").Stamp | null, wasMoved?: boolean }} About
  *   number: of the definition's event; as: with whose rights it writes; stamp: none in Event Store 4's dialect
  */
 
@@ -89,7 +89,7 @@ export class Writer {
 
   /** Where results go that have no partition. */
   get resultStream() {
-    return this.#resultStreams("")[0];
+    return this.resultStreams("")[0];
   }
 
   /** @param {string} partition */
@@ -99,11 +99,12 @@ export class Writer {
 
   /**
    * The states of partitions as they are stored; null: there is none.
-   * @param {string[]} partitions @returns {Promise<import("./engine/engine.mjs").StoredState[]>}
+   * @param {string[]} partitions @param {import("./moved/states.mjs").MovedStates | null} moved has those never written here
+   * @returns {Promise<import("./engine/engine.mjs").StoredState[]>}
    */
-  readStates(partitions) {
+  readStates(partitions, moved) {
     const reader = new StateReader(this.#node, this.stateStream(""), this.#signal);
-    return reader.read(partitions, async (streams) => (await this.#askVersions(streams)).versions);
+    return reader.read(partitions, async (streams) => (await this.#askVersions(streams)).versions, moved);
   }
 
   /**
@@ -234,7 +235,7 @@ export class Writer {
   }
 
   /** @param {string} partition @returns {[string, string | null]} the stream of results, and that of links to them */
-  #resultStreams(partition) {
+  resultStreams(partition) {
     const { name, definition } = this.#about;
     const { resultStreamName, partitionResultStreamNamePattern } = definition.options;
     const all = resultStreamName ?? `$projections-${name}-result`;
@@ -245,8 +246,8 @@ export class Writer {
 
   /** The metadata of an event, with who wrote it. @param {string} type @param {object} [metadata] */
   #mark(type, metadata) {
-    const { name, stamp } = this.#about;
-    return { ...metadata, ...(stamp?.members ?? (type === "$>" ? { $projection: name } : {})) };
+    const { name, stamp, wasMoved } = this.#about;
+    return { ...metadata, ...(stamp?.members ?? (type === "$>" || wasMoved ? { $projection: name } : {})) };
   }
 
   /** @param {Written} written @param {Map<object, Buffer>} copies @returns {Event} */
@@ -264,7 +265,7 @@ export class Writer {
     for (const written of writes) if (!first.has(written.stream)) first.set(written.stream, written);
     const targets = new Set(writes.map(({ stream }) => baseOf(String(stream)) ?? stream));
     for (const { partition } of results)
-      for (const stream of this.#resultStreams(partition))
+      for (const stream of this.resultStreams(partition))
         if (stream !== null && baseOf(stream) !== null) left.streams.set(stream, "results cannot be written to a metadata stream");
         else if (stream !== null) targets.add(stream);
     for (const stream of targets) {
@@ -297,10 +298,10 @@ export class Writer {
       if (there) there.push(one);
       else events.set(stream, [one]);
     };
-    for (const { partition, data, metadata } of results) {
-      const [stream, all] = this.#resultStreams(partition);
-      const number = (this.#known.get(stream)?.last ?? -1) + (events.get(stream)?.length ?? 0) + 1;
-      add(stream, event(resultType(data), data, this.#mark("Result", metadata)));
+    for (const { partition, data, metadata, number: written } of results) {
+      const [stream, all] = this.resultStreams(partition);
+      const number = written ?? (this.#known.get(stream)?.last ?? -1) + (events.get(stream)?.length ?? 0) + 1;
+      if (written === undefined) add(stream, event(resultType(data), data, this.#mark("Result", metadata)));
       if (all && !left.streams.has(stream)) add(all, plain("$>", `${number}@${stream}`, this.#mark("$>", metadata)));
     }
     for (const written of writes) add(written.stream, this.#printOne(written, copies), left.why(written));
@@ -310,7 +311,7 @@ export class Writer {
   /** Events of streams that are there, or that it makes, which have metadata then. @param {Map<string, Event[]>} events @param {Step} step */
   #printTargets(events, { outcome, left }) {
     // Links to results name their numbers, so these must be as expected.
-    const named = new Set(outcome.results.map(({ partition }) => this.#resultStreams(partition)[0]));
+    const named = new Set(outcome.results.map(({ partition }) => this.resultStreams(partition)[0]));
     /** @type {Append[]} */
     const appends = [];
     for (const [stream, added] of events) {

@@ -21,6 +21,7 @@
 #include "fcgi/service/projection_status.h"
 #include "fcgi/service/projections.h"
 #include "store/base/identity.h"
+#include "store/projections/moved.h"
 #include "store/projections/projected.h"
 
 #define MAX_CONFIG 65536
@@ -199,6 +200,7 @@ print_computed(
 {
 	struct projected_query q = {
 	    .run = projection_text(s->projection.definition, "run"),
+	    .origin = moved_origin(s->projection.definition),
 	    .wants_result = slice_is(r->uri.segments[2], "result")};
 	enum err e;
 

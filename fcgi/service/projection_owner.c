@@ -8,6 +8,7 @@
 #include "fcgi/service/projection_owner.h"
 #include "store/base/identity.h"
 #include "store/node/run.h"
+#include "store/projections/moved.h"
 #include "store/projections/projection.h"
 #include "store/streams/access_many.h"
 
@@ -118,6 +119,9 @@ projection_check_reader(const struct request *r, const json_t *definition)
 
 	if (identity_is_admin(r->who) || is_askers(r, definition))
 		return ERR_OK;
+	if (!json_is_object(reader.sources))
+		reader.sources =
+		    json_object_get(moved_origin(definition), "sources");
 	return run_read(r->server->store, check_sources, &reader);
 }
 

@@ -14,6 +14,7 @@
 #include "store/node/run.h"
 #include "store/projections/built_in.h"
 #include "store/projections/built_in_state.h"
+#include "store/projections/moved.h"
 #include "store/projections/projected.h"
 #include "store/projections/projection.h"
 #include "store/streams/source.h"
@@ -345,6 +346,7 @@ projection_computed(struct request *r, struct slice name,
 	enum err e = projection_find(r, name, &s);
 
 	q->run = projection_text(s.projection.definition, "run");
+	q->origin = moved_origin(s.projection.definition);
 	if (e == ERR_OK && !s.is_own)
 		e = projection_check_reader(r, s.projection.definition);
 	if (e == ERR_OK && has_never_run(s.projection.definition))

@@ -9,9 +9,12 @@ import { fileURLToPath } from "node:url";
  * @typedef {"kurrentdb" | "eventstore4" | "auto"} Dialect
  * @typedef {{ message: string, line: number | null, handler: string, event?: string }} Fault
  * @typedef {{ stream: string, type: string, data: unknown, metadata: object, isBytes?: boolean,
- *   copy?: { streamId: string, number: number } }} Written isBytes: data is no JSON; copy: of which event
- * @typedef {{ partition: string, data: unknown, metadata?: object }} Result data: null if the result was removed
- * @typedef {[partition: string, state: unknown, isDeleted?: boolean, result?: unknown]} StoredState
+ *   copy?: { streamId: string, number: number }, id?: number }} Written isBytes: data is no JSON; copy: of which event;
+ *   id: of the line that caused it
+ * @typedef {{ partition: string, data: unknown, metadata?: object, id?: number, number?: number }} Result data: null if
+ *   the result was removed; number: it is written already, but the link to it is not
+ * @typedef {[partition: string, state: unknown, isDeleted?: boolean, result?: unknown, movedAt?: number]} StoredState
+ *   movedAt: it comes from another server, and includes the lines up to this id
  * @typedef {{ handled: number, fault: Fault | null, logs: string[], states: [string, unknown, unknown?][],
  *   fresh: string[], deleted: string[], writes: Written[], results: Result[], isKept?: boolean, cached?: number }} Outcome
  *   fresh, deleted: partitions, of those with states, that had none before, and whose stream is deleted; isKept: what
@@ -194,12 +197,12 @@ export class Engine {
    * Have events handled: the first of them at least, unless there is a fault.  read gives the states of partitions as
    * they are stored, null for those that are not there.
    * @param {string[]} lines @param {(partitions: string[]) => Promise<StoredState[]>} read
-   * @param {{ after?: number, links?: (string | null)[], mayKeep?: boolean }} [how] after: position that has been
-   *   handled before; links: those by which the events came; mayKeep: see isKept
+   * @param {{ after?: number, links?: (string | null)[], ids?: number[], mayKeep?: boolean }} [how] after: position that
+   *   has been handled before; ids: of the lines; links: those by which the events came; mayKeep: see isKept
    * @returns {Promise<Outcome>}
    */
-  async handle(lines, read, { after = -1, links = [], mayKeep = false } = {}) {
-    let answer = await this.#ask({ do: "handle", after, links, mayKeep }, lines);
+  async handle(lines, read, { after = -1, links = [], ids = [], mayKeep = false } = {}) {
+    let answer = await this.#ask({ do: "handle", after, links, ids, mayKeep }, lines);
     while (answer.need) answer = await this.#ask({ do: "states", states: await read(answer.need) });
     if (answer.isKept) return { ...KEPT, handled: answer.handled };
     if (!Array.isArray(answer.states)) throw new Exhausted(answer.fault?.message ?? "the engine is not responding");

@@ -54,6 +54,7 @@
   let remembered = 0; // characters in it
   let results = new Map(); // what transforms made of them, as JSON
   let deleted = new Set(); // partitions of these whose stream is deleted
+  let moved = new Map(); // those whose state comes from another server: the id of the last line that it includes
   let knowsAll = false; // what is not in it, is not there
   let shared = null; // state of all partitions, as JSON
   /** What the last handler left, before it became JSON: KurrentDB passes it on while the partition stays the same. */
@@ -161,7 +162,7 @@
   }
 
   function addWrite(written) {
-    const text = toJson(written);
+    const text = toJson(current.id === undefined ? written : { ...written, id: current.id });
     out.writes.push(text);
     out.characters += text.length;
   }
@@ -333,6 +334,7 @@
     states = new Map();
     results = new Map();
     deleted = new Set();
+    moved = new Map();
     remembered = 0;
     knowsAll = false;
   }
@@ -450,7 +452,8 @@
   function addResult(partition, given) {
     const text = given === "null" ? null : given;
     if (text === storedResult(partition) || (text === null && isEventStore4)) return;
-    const whole = `{"partition":${stringify(partition)},"data":${text},"metadata":${stringify(withCauses({}))}}`;
+    const id = current.id === undefined ? "" : `"id":${current.id},`;
+    const whole = `{${id}"partition":${stringify(partition)},"data":${text},"metadata":${stringify(withCauses({}))}}`;
     out.results.push(whole);
     out.characters += whole.length;
   }
@@ -464,13 +467,17 @@
   /** A stream that was deleted is there again: that is written with its state, whether or not a handler changes it. */
   function revive(partition) {
     deleted.delete(partition);
+    touchUnchanged(partition);
+  }
+
+  function touchUnchanged(partition) {
     touch(partition, states.get(partition) ?? null, transforms.length > 0 ? storedResult(partition) : undefined);
   }
 
   /** Have a state written.  Call it before the new one is remembered. */
   function touch(partition, state, result) {
     const before = out.touched.get(partition);
-    if (before === undefined && (states.get(partition) ?? null) === null) out.fresh.add(partition);
+    if (moved.delete(partition) || (before === undefined && !hasState(partition))) out.fresh.add(partition);
     out.characters += (state?.length ?? 0) - (before === undefined ? -partition.length : before[0]?.length ?? 0);
     out.touched.set(partition, [state, result]);
   }
@@ -478,6 +485,10 @@
   /** Handle one item. */
   function apply(item) {
     const { partition, isDeletion } = item;
+    if (item.id <= moved.get(partition)) {
+      if (item.id === moved.get(partition)) touchUnchanged(partition);
+      return;
+    }
     if (!isDeletion && deleted.has(partition)) revive(partition);
     if (!isWanted(item)) return;
     const state = isEventStore4 ? foldAsEventStore4(item) : foldAsKurrentDB(item);
@@ -562,7 +573,7 @@
   }
 
   /** The lines in hand; items: those that had to be looked at before their turn. */
-  let pending = { lines: [], links: [], after: -1, mayKeep: false, items: [] };
+  let pending = { lines: [], links: [], ids: [], after: -1, mayKeep: false, items: [] };
 
   /** Whether a state cannot be stored under that name. */
   function isTooLong(partition) {
@@ -576,6 +587,7 @@
   function makePending(i) {
     const item = makeItem(pending.lines[i], pending.links[i]);
     if (item === null || item.position <= pending.after) return null;
+    item.id = pending.ids[i];
     if (partitionOf !== null && item.event !== null) item.event.partition = item.partition = choosePartition(item.event);
     if (item.partition === null || (item.partition === "" && isByStream)) return null;
     if (!isTooLong(item.partition)) return item;
@@ -664,19 +676,20 @@
     define: () => stringify({ definition: define(), logs: out.logs }),
     handle(question, lines) {
       if (out.touched.size === 0) forgetSome();
-      pending = { lines, links: question.links, after: question.after, mayKeep: question.mayKeep, items: [] };
+      pending = { lines, links: question.links, ids: question.ids, after: question.after, mayKeep: question.mayKeep, items: [] };
       return goOn();
     },
     // The states that were asked for, with null for those that are not there.
     states(question) {
-      for (const [partition, state, isDeleted, result] of question.states) {
+      for (const [partition, state, isDeleted, result, movedAt] of question.states) {
         const text = state === null ? null : stringify(state);
         if (partition === "" && sources.options.biState) {
           shared = text;
-          isSharedStored = text !== null;
+          isSharedStored = text !== null && movedAt === undefined;
         }
         remember(partition, text, result === undefined || result === null ? null : stringify(result));
         if (isDeleted) deleted.add(partition);
+        if (movedAt !== undefined) moved.set(partition, movedAt);
       }
       return goOn();
     },

@@ -9,7 +9,6 @@
 #include "store/streams/append.h"
 #include "store/streams/index_settings.h"
 
-#define COPIED  "copied" /* a member of the event */
 #define LOOK_MS 20
 
 struct query {
@@ -49,10 +48,26 @@ check_copied(struct store *st, struct slice stream)
 
 	if (e == ERR_OK && !buf_failed(&data) &&
 	    json_parse(&all, buf_slice(&data), NULL) &&
-	    json_member(all, COPIED).kind == JSON_NULL)
+	    json_member(all, BUILT_IN_COPIED).kind == JSON_NULL &&
+	    json_member(all, BUILT_IN_FOREIGN).kind == JSON_NULL)
 		e = ERR_TAKEN;
 	buf_fini(&data);
 	return e == ERR_NO_STREAM ? ERR_OK : e;
+}
+
+enum err
+built_in_check_copy(struct store *st, struct built_in_change *c)
+{
+	char name[INDEX_SETTINGS_NAME_SIZE];
+	struct index_rule wanted = {.kind = c->kind}, now = wanted;
+	enum err e = ERR_INVALID;
+
+	if (index_rule_parse(&wanted, c->query, &c->why))
+		e = check_copied(st, index_settings_stream(name, c->kind));
+	if (e == ERR_OK)
+		e = run_read(st, read_rule, &now);
+	c->is_changed = e == ERR_OK && now.id != wanted.id;
+	return e;
 }
 
 enum err
@@ -72,11 +87,9 @@ built_in_set_query(struct store *st, struct built_in_change *c)
 	if ((e = run_read(st, read_rule, &now)) != ERR_OK ||
 	    now.id == wanted.id)
 		return e;
-	if (c->is_copied && (e = check_copied(st, ev.stream)) != ERR_OK)
-		return e == ERR_TAKEN ? ERR_OK : e;
 	buf_add_str(&data, "{\"query\":");
 	json_quote(&data, c->query);
-	buf_add_str(&data, c->is_copied ? ",\"" COPIED "\":true}" : "}");
+	buf_add_char(&data, '}');
 	e = own_event_write_json(st, &ev, &data);
 	c->is_changed = e == ERR_OK;
 	return e;

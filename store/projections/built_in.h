@@ -22,7 +22,6 @@ enum err built_in_query(struct store *, enum index_kind, struct buf *);
 struct built_in_change {
 	enum index_kind kind;
 	struct slice query;
-	bool is_copied; /* from another server: it yields to one set here */
 
 	const char *why; /* out, with ERR_INVALID: a sentence for the user */
 	bool is_changed; /* out: the indexes follow another rule now */
@@ -33,6 +32,16 @@ struct built_in_change {
  * ERR_INVALID, or what own_event_write() returns.
  */
 enum err built_in_set_query(struct store *, struct built_in_change *);
+
+/* An event that has one of these members was copied from another server. */
+#define BUILT_IN_COPIED  "copied"
+#define BUILT_IN_FOREIGN "handlerType"
+
+/*
+ * Check a query of another server, without setting it.  ERR_TAKEN: it yields to
+ * one that was set here.  ERR_INVALID, or what run_read() returns.
+ */
+enum err built_in_check_copy(struct store *, struct built_in_change *);
 
 /*
  * Wait until the indexes of a kind are complete, and get their rule.

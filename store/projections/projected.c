@@ -3,6 +3,7 @@
 #include "store/accounts/own_event.h"
 #include "store/base/json.h"
 #include "store/events/name.h"
+#include "store/projections/moved.h"
 #include "store/projections/projected.h"
 
 /* Of [state, result] the one that is wanted. */
@@ -38,6 +39,8 @@ projected_state(
 		e = ERR_NO_MEMORY;
 	else if (stream.n <= STREAM_MAX_NAME)
 		e = own_event_read(st, buf_slice(&stream), &data, NULL);
+	if (e == ERR_NO_STREAM)
+		e = moved_state(st, q->origin, q->partition, &data);
 	if (e == ERR_OK)
 		pick_state(out, buf_slice(&data), q->wants_result);
 	buf_fini_part(&data, out);

@@ -20,6 +20,7 @@
  *   version    of the definition with which it was last started
  *   sinceStart events handled since then
  *   busyMs     milliseconds that handling those took
+ *   moved      present once it has resumed from another server's checkpoint
  *   cached     partitions whose states are in memory
  *
  * $projected-<run>/<partition>: the newest event is [state], or [state, result]
@@ -35,6 +36,7 @@
 #include "store/base/err.h"
 #include "store/base/slice.h"
 
+struct json_t;
 struct store;
 
 /*
@@ -43,6 +45,7 @@ struct store;
  */
 struct projected_query {
 	struct slice run, partition;
+	const struct json_t *origin; /* see moved.h; or NULL */
 	bool wants_result;
 };
 enum err projected_state(

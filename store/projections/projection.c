@@ -8,6 +8,7 @@
 #include "store/base/identity.h"
 #include "store/node/run.h"
 #include "store/node/submit.h"
+#include "store/projections/moved.h"
 #include "store/projections/projection.h"
 #include "store/streams/listing.h"
 #include "store/streams/stream.h"
@@ -109,7 +110,9 @@ projection_progress(
 	if (e == ERR_OK)
 		*progress = json_loadb(data.p, data.n, 0, NULL);
 	buf_fini(&data);
-	return e == ERR_NO_STREAM ? ERR_OK : e;
+	return e == ERR_NO_STREAM
+		   ? moved_progress(st, moved_origin(p->definition), progress)
+		   : e;
 }
 
 static json_t *
@@ -209,6 +212,27 @@ write_definition(
 	else
 		e = write_with_copy(st, &v, name, definition);
 	new_event_fini(&v.event);
+	return e;
+}
+
+enum err
+projection_replace(
+    struct store *st, struct slice name, const struct projection *p)
+{
+	char stream[STREAM_MAX_NAME],
+	    *text = json_dumps(p->definition, JSON_COMPACT);
+	struct own_event ev = {
+	    .stream = stream_of(stream, PROJECTION_STREAM, name),
+	    .expected = p->number,
+	    .type = "$ProjectionUpdated",
+	    .is_json = true};
+	enum err e;
+
+	if (text == NULL)
+		return ERR_NO_MEMORY;
+	ev.data = slice_str(text);
+	e = own_event_write(st, &ev);
+	free(text);
 	return e;
 }
 
@@ -335,12 +359,36 @@ projection_list(struct store *st, projection_each_f *each, void *arg)
 	return e;
 }
 
+static int
+compare_names(const void *a, const void *b)
+{
+	return strcmp(*(const char *const *)a, *(const char *const *)b);
+}
+
+/* Of the keys of an object, which are dropped. */
+static void
+pass_first_names(json_t *names, const struct projection_names *q)
+{
+	const char *sorted[2 * PAGE_NAMES], *name;
+	json_t *value;
+	size_t i, n = 0;
+
+	json_object_foreach(names, name, value)
+		if (n < sizeof(sorted) / sizeof(sorted[0]))
+			sorted[n++] = name;
+	qsort(sorted, n, sizeof(sorted[0]), compare_names);
+	for (i = 0; i < n && i < PAGE_NAMES; i++)
+		q->each(q->arg, slice_str(sorted[i]));
+	json_decref(names);
+}
+
 enum err
 projection_partitions(struct store *st, const struct projection_names *q)
 {
 	struct buf prefix = {0};
 	struct list l = {.page = page_new(),
 	    .listing = {.who = identity_server(), .n = PAGE_NAMES}};
+	json_t *names = json_object();
 	struct slice name;
 	size_t before, i;
 	enum err e = ERR_NO_MEMORY;
@@ -352,12 +400,17 @@ projection_partitions(struct store *st, const struct projection_names *q)
 	buf_add_slice(&prefix, q->prefix);
 	l.listing.prefix = buf_slice(&prefix);
 	if (!buf_failed(&prefix))
+		e = moved_partitions(
+		    st, moved_origin(q->definition), q->prefix, names);
+	if (e == ERR_OK)
 		e = run_read(st, read_names, &l);
 	for (i = 0; e == ERR_OK && i < page_count(l.page); i++) {
 		name = slice_from(page_entry(l.page, i)->stream, before);
 		if (name.n > 0)
-			q->each(q->arg, name);
+			json_object_setn_new(
+			    names, name.p, name.n, json_true());
 	}
+	pass_first_names(names, q);
 	page_free(&l.page);
 	buf_fini(&prefix);
 	return e;

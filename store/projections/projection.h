@@ -32,10 +32,14 @@
  *   deleted    true: it was deleted, and its streams are to be removed
  *   deleteEmitted
  *              who asked to remove the streams that it made, too; as maker
+ *   brought    the number of the last version that rillctl migrate wrote; while
+ *              that is the newest, rill-projector leaves the projection alone
+ *   wasStopped true: it was disabled on the server that it was moved from
+ *   moved      where it resumes that server's work, see moved.h
  *
- * One that was moved here from another server has no maker, and null for its
- * definition, until it is enabled.  Nor has one a definition whose query has
- * never been fit to run.
+ * One that was moved here from another server has null for its definition until
+ * it is enabled.  Nor has one a definition whose query has never been fit to
+ * run.
  *
  * $projections-<name> gets a copy of each version, unless the projection is
  * transient, with the reference's names for its members, and the properties as
@@ -101,6 +105,13 @@ enum err projection_make(
 typedef enum err projection_change_f(struct json_t *definition, void *arg);
 enum err projection_change(
     struct store *, struct slice name, projection_change_f *make, void *arg);
+
+/*
+ * Write a definition that was read and changed, without a copy.  As
+ * submit_change(); ERR_WRONG_VERSION: somebody else was faster.
+ */
+enum err projection_replace(
+    struct store *, struct slice name, const struct projection *);
 
 /* Call each with every projection, in the order of names.  As run_read(). */
 typedef void projection_each_f(

@@ -99,7 +99,6 @@ APART = {
         "group_parked": "copies and compares events, not groups",
         "compare": "counts and prints, and asks nobody",
         "moved": "compares, and copies nothing",
-        "moved_projections": "projections, not events",
     },
     "store/node": {
         "batch": "what runs in the transaction, and may run again",

@@ -11,6 +11,7 @@
 #include "store/ctl/migrate/choice.h"
 #include "store/ctl/migrate/ledger.h"
 #include "store/ctl/migrate/moved_groups.h"
+#include "store/ctl/migrate/moved_projections.h"
 #include "store/ctl/migrate/part.h"
 #include "store/ctl/text.h"
 #include "store/events/index_name.h"
@@ -182,6 +183,8 @@ why_omitted(
 	if (!ctl_choice_selects(c, stream))
 		return "not selected by --stream";
 	if (ctl_moved_groups_wants(stream))
+		return NULL;
+	if (c->filter.streams.n == 0 && ctl_moved_projections_wants(stream, ev))
 		return NULL;
 	if ((use = internal_use(base_of(stream))) != NULL)
 		return use;

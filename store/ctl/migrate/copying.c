@@ -14,8 +14,8 @@
 #include "store/ctl/migrate/closing.h"
 #include "store/ctl/migrate/migration.h"
 #include "store/ctl/migrate/moved.h"
+#include "store/ctl/migrate/moved_definitions.h"
 #include "store/ctl/migrate/moved_groups.h"
-#include "store/ctl/migrate/moved_projections.h"
 #include "store/ctl/migrate/source.h"
 #include "store/ctl/text.h"
 #include "store/events/name.h"
@@ -168,7 +168,7 @@ is_changed(struct migration *m, struct event_line *l, char **text)
 	else if (m->closes_lists && name_is_meta(l->stream))
 		*text = ctl_choice_close_list(l);
 	else
-		*text = ctl_moved_projections_disable(l);
+		*text = ctl_moved_definitions_disable(l);
 	if (*text != NULL)
 		l->event.data = slice_str(*text);
 	return *text != NULL;
@@ -184,6 +184,20 @@ stop_at_oversized(
 	refuse_event(m, l, why);
 	ctl_preflight_advise(m->preflight.largest);
 	return ERR_INVALID;
+}
+
+/* The definition that Rill makes of the event does not count as copied. */
+static enum err
+take_definition(struct migration *m, const struct event_line *l)
+{
+	enum err e = write_batch(m);
+
+	if (e == ERR_OK)
+		e = ctl_moved_definitions_add(&m->context, l, m->batch);
+	if (e == ERR_OK && import_batch_count(m->batch) > 1 &&
+	    (e = write_batch(m)) == ERR_OK)
+		m->counts.written--;
+	return e;
 }
 
 static enum err
@@ -210,6 +224,9 @@ take_event(struct migration *m, struct ctl_part_event *ev)
 	l.has_position = ev->at.commit > 0 && !l.is_next;
 	l.event.position = ev->at.commit - l.has_position;
 	m->hidden += ev->lacks_data;
+	if (m->context.store != NULL &&
+	    ctl_moved_definitions_include(l.stream, &l.event))
+		return take_definition(m, &l);
 	print_note(m, ev);
 	ev->is_changed = !l.is_next && is_changed(m, &l, &text);
 	if (m->context.store == NULL) {
@@ -300,14 +317,12 @@ take_events(struct migration *m, struct ctl_part *part)
 static enum err
 take_page(struct migration *m, struct ctl_part *page)
 {
-	enum err e = ERR_OK;
+	enum err e;
 
-	if (m->context.store != NULL && m->args->nstreams == 0)
-		e = ctl_moved_projections_take(m->context.store, page);
 	m->left += ctl_choice_take_out(&m->choice, page, &m->omitted);
 	if (m->context.store == NULL)
 		ctl_preflight_note(&m->preflight, &m->choice, page);
-	if (e == ERR_OK && (e = ctl_source_fill(m->source)) == ERR_OK)
+	if ((e = ctl_source_fill(m->source)) == ERR_OK)
 		e = ctl_moved_groups_sift(&m->context, page, &m->left);
 	if (e == ERR_OK)
 		e = take_events(m, page);

@@ -97,6 +97,8 @@ print_comparison(struct migration *m)
 	if (e == ERR_OK)
 		e = ctl_moved_groups_compare(
 		    &m->context, takes_groups(m), &m->differ);
+	if (e == ERR_OK && m->args->nstreams == 0)
+		e = ctl_moved_projections_compare(&m->context, &m->differ);
 	if (!ctl_moved_is_whole(m->moved))
 		puts("Some events copied by earlier runs were not compared; to "
 		     "compare them all, run --verify without --follow.");
@@ -134,8 +136,6 @@ print_reader(struct migration *m)
 static enum err
 move_rest(struct migration *m)
 {
-	if (m->args->nstreams == 0 && m->context.folder == NULL)
-		ctl_moved_projections_end(m->context.store, m->context.http);
 	if (!takes_groups(m)) {
 		ctl_moved_groups_count(&m->context);
 		return ERR_OK;
@@ -213,6 +213,8 @@ migrate(struct migration *m)
 	print_counts(m);
 	if (e == ERR_OK && !m->is_cut)
 		e = move_rest(m);
+	if (e == ERR_OK && !m->is_cut && m->args->nstreams == 0)
+		e = ctl_moved_projections_end(&m->context);
 	m->is_complete = e == ERR_OK && !m->is_cut;
 	if (e == ERR_OK && !m->is_cut && m->moved != NULL)
 		e = print_comparison(m);

@@ -13,11 +13,13 @@
 #include "store/ctl/migrate/ledger.h"
 #include "store/ctl/migrate/links.h"
 #include "store/ctl/migrate/moved.h"
+#include "store/ctl/migrate/moved_definitions.h"
 #include "store/ctl/migrate/source.h"
 #include "store/ctl/text.h"
 #include "store/events/message.h"
 #include "store/events/page.h"
 #include "store/node/run.h"
+#include "store/streams/index_settings.h"
 #include "store/upkeep/first_events.h"
 
 struct ctl_moved {
@@ -140,7 +142,8 @@ find_verdict(struct txn *tx, struct ctl_moved *m, struct ctl_part_event *ev)
 	ev->verdict = CTL_MISSING;
 	if (e != ERR_OK)
 		return e == ERR_NO_STREAM ? ERR_OK : e;
-	if (ctl_choice_shares(l->stream)) {
+	if (ctl_choice_shares(l->stream) ||
+	    ctl_moved_definitions_include(l->stream, &l->event)) {
 		e = tbl_event_ids_get(tx, r.id, &l->event.id, &number);
 		if (e == ERR_OK || r.forgotten > 0)
 			ev->verdict = CTL_SAME;
@@ -155,7 +158,8 @@ find_verdict(struct txn *tx, struct ctl_moved *m, struct ctl_part_event *ev)
 static bool
 is_compared(const struct ctl_part_event *ev)
 {
-	return ev->line.stream.n > 0 && !first_events_are_in(ev->line.stream);
+	return ev->line.stream.n > 0 && !first_events_are_in(ev->line.stream) &&
+	       !index_settings_are_in(ev->line.stream);
 }
 
 static enum err

@@ -1,264 +1,75 @@
 #include "config.h"
 
+#include <inttypes.h>
 #include <jansson.h>
 #include <stdio.h>
 #include <stdlib.h>
-#include <string.h>
-#include <strings.h>
 
 #include "store/base/alloc.h"
 #include "store/base/log.h"
-#include "store/bdb/tbl_streams.h"
 #include "store/ctl/migrate/asking.h"
+#include "store/ctl/migrate/context.h"
+#include "store/ctl/migrate/moved_definitions.h"
 #include "store/ctl/migrate/moved_projections.h"
-#include "store/ctl/migrate/part.h"
+#include "store/ctl/migrate/positions.h"
+#include "store/ctl/migrate/readers.h"
 #include "store/ctl/text.h"
-#include "store/node/run.h"
-#include "store/projections/built_in.h"
+#include "store/events/index_name.h"
+#include "store/projections/moved.h"
 #include "store/projections/projection.h"
+#include "store/streams/index_settings.h"
 
-#define THERE  "$projections-"
-#define ADMIN  "admin; $admins"
-#define MEMBER "brought" /* the number of the event that this file wrote */
+enum list { ON_SOURCE, NOT_COPIED, ENABLED, WAITING, STOPPED, ANEW, LISTS };
 
-/* Settings that both servers have. */
-static const char *const settings[] = {"emitEnabled", "trackEmittedStreams",
-    "checkpointHandledThreshold", "checkpointUnhandledBytesThreshold",
-    "pendingEventsThreshold", "maxWriteBatchLength"};
-
-/* {"name": "ann", "roles": ["billing"]} as "ann; billing". */
-static json_t *
-make_maker(const json_t *there)
-{
-	const json_t *as = json_object_get(there, "runAs"), *role;
-	const char *login = ctl_text_of(as, "name"), *separator = "; ";
-	struct buf text = {0};
-	json_t *made;
-	size_t i;
-
-	if (login[0] == '\0' || login[0] == '$')
-		return json_string(ADMIN);
-	buf_add_str(&text, login);
-	json_array_foreach(json_object_get(as, "roles"), i, role) {
-		const char *name = json_string_value(role);
-
-		if (name == NULL || strcmp(name, login) == 0)
-			continue;
-		buf_add_str(&text, separator);
-		buf_add_str(&text, name);
-		separator = ", ";
-	}
-	made = buf_failed(&text) ? json_null() : json_stringn(text.p, text.n);
-	buf_fini(&text);
-	return made;
-}
-
-static json_t *
-make_definition(const json_t *there)
-{
-	json_t *config = json_object(), *value,
-	       *d = json_pack("{s:s, s:s, s:b, s:n}", "mode",
-		   ctl_text_of(there, "mode"), "query",
-		   ctl_text_of(there, "query"), "enabled", 0, "definition");
-	size_t i;
-
-	for (i = 0; i < sizeof(settings) / sizeof(settings[0]); i++)
-		if ((value = json_object_get(there, settings[i])) != NULL)
-			json_object_set(config, settings[i], value);
-	json_object_set_new(d, "config", config);
-	/* Event Store 4 and 5 do not have this member. */
-	if (json_object_get(there, "projectionSubsystemVersion") != NULL)
-		json_object_set_new(d, "dialect", json_string("kurrentdb"));
-	json_object_set_new(d, "runAs", make_maker(there));
-	return d;
-}
-
-/* Whether it is one that runs here: the server's own are indexes. */
-static bool
-is_of_use(const json_t *there)
-{
-	const char *mode = ctl_text_of(there, "mode");
-
-	return strcasecmp(ctl_text_of(there, "handlerType"), "js") == 0 &&
-	       (strcmp(mode, "Continuous") == 0 ||
-		   strcmp(mode, "OneTime") == 0);
-}
-
-struct taking {
-	struct slice name;
-	json_t *seen; /* what stands here */
-	json_t *made; /* what is to stand here */
-	int64_t number;
+static const struct {
+	const char *title, *advice;
+} lists[LISTS] = {
+    [ON_SOURCE] = {"projections on the source", ""},
+    [NOT_COPIED] = {"projections not copied", ""},
+    [ENABLED] = {"projections that resume where they were", ""},
+    [WAITING] = {"projections copied, but disabled",
+	"Stop them on the source server and migrate once more, then enable "
+	"them here:\nin the web UI, or with POST "
+	"/projection/NAME/command/enable.  Events that they\nemitted on the "
+	"source are not emitted again.\n"},
+    [STOPPED] = {"projections that were stopped on the source", ""},
+    [ANEW] = {"projections that cannot resume where they were",
+	"Once enabled, these start over, from the events that are left: their "
+	"states may\ndiffer, and a query that was changed may emit events for "
+	"old input.  To keep\ntheir places, migrate into an empty store, over "
+	"gRPC or from the data folder.\n"},
 };
 
-static enum err
-look_whether_known(struct txn *tx, void *arg)
+struct ending {
+	const struct ctl_context *context;
+	struct buf names[LISTS];
+	enum err outcome;
+};
+
+/* The built-in ones have indexes here, and need no checkpoints. */
+bool
+ctl_moved_projections_wants(struct slice stream, const struct event *ev)
 {
-	const struct slice *stream = arg;
-	struct stream_record r;
-
-	return tbl_streams_get(tx, *stream, &r);
-}
-
-/* One that was there and is not any more has been deleted here. */
-static enum err
-make_projection(struct store *st, const struct taking *t)
-{
-	char *text =
-	    xasprintf(PROJECTION_STREAM "%.*s", (int)t->name.n, t->name.p);
-	struct slice stream = slice_str(text);
-	enum err e = run_read(st, look_whether_known, &stream);
-
-	free(text);
-	if (e != ERR_NO_STREAM)
-		return e;
-	projection_renew(t->made);
-	json_object_set_new(t->made, MEMBER, json_integer(0));
-	e = projection_make(st, t->name, t->made);
-	return e == ERR_TAKEN ? ERR_OK : e;
-}
-
-/* A projection_change_f. */
-static enum err
-replace_definition(json_t *definition, void *arg)
-{
-	struct taking *t = arg;
-
-	if (!json_equal(definition, t->seen))
-		return ERR_TAKEN;
-	json_object_update(definition, t->made);
-	json_object_set_new(definition, MEMBER, json_integer(t->number + 1));
-	return ERR_OK;
+	if (index_settings_are_in(stream))
+		return ctl_moved_definitions_include(stream, ev);
+	return slice_starts(name_is_meta(stream) ? name_base(stream) : stream,
+	    PROJECTION_OUTPUT);
 }
 
 static bool
-has_all_of(const json_t *object, json_t *members)
+says(const json_t *object, const char *member)
 {
-	const char *name;
-	json_t *value;
-
-	json_object_foreach(members, name, value)
-		if (!json_equal(json_object_get(object, name), value))
-			return false;
-	return true;
+	return json_is_true(json_object_get(object, member));
 }
 
-/* Whether nobody has touched it since it came. */
-static bool
-is_as_it_came(const json_t *definition, int64_t number)
-{
-	const json_t *brought = json_object_get(definition, MEMBER);
-
-	return json_is_integer(brought) &&
-	       json_integer_value(brought) == number;
-}
-
-/* Of a built-in projection.  Drops what is there, and tells the user. */
-static enum err
-take_query(struct store *st, enum index_kind kind, json_t *there)
-{
-	struct built_in_change c = {.kind = kind,
-	    .query = slice_str(ctl_text_of(there, "query")),
-	    .is_copied = true};
-	const char *name = index_rule_projection(kind);
-	char quoted[LOG_QUOTE_SIZE];
-	enum err e = c.query.n == 0 ? ERR_OK : built_in_set_query(st, &c);
-
-	log_quote(quoted, c.query);
-	json_decref(there);
-	if (c.is_changed)
-		printf("%s now has the source's query: %s\n", name, quoted);
-	if (e != ERR_OK)
-		ctl_text_fail(0, "the query %s of %s is not copied: %s", quoted,
-		    name, e == ERR_INVALID ? c.why : err_text(e));
-	return e == ERR_INVALID ? ERR_OK : e;
-}
-
-/* Drops what is there.  The user has been told why it failed. */
-static enum err
-take_definition(struct store *st, struct slice name, json_t *there)
-{
-	bool is_gone = json_is_true(json_object_get(there, "deleting"));
-	struct taking t = {.name = name};
-	char quoted[LOG_QUOTE_SIZE];
-	struct projection p;
-	enum index_kind kind;
-	const char *why;
-	enum err e;
-
-	if (index_rule_kind(name, &kind))
-		return take_query(st, kind, there);
-	if (projection_name_check(name, &why) && is_of_use(there))
-		t.made = is_gone ? json_pack("{s:b}", "deleted", 1)
-				 : make_definition(there);
-	json_decref(there);
-	if (t.made == NULL)
-		return ERR_OK;
-	e = projection_read(st, name, &p);
-	t.seen = p.definition;
-	t.number = p.number;
-	if (e == ERR_NO_STREAM)
-		e = is_gone ? ERR_OK : make_projection(st, &t);
-	else if (e == ERR_OK && is_as_it_came(t.seen, t.number) &&
-		 !has_all_of(t.seen, t.made))
-		e = projection_change(st, name, replace_definition, &t);
-	projection_fini(&p);
-	json_decref(t.made);
-	if (e == ERR_OK || e == ERR_TAKEN)
-		return ERR_OK;
-	ctl_text_fail(
-	    0, "projection %s: %s", log_quote(quoted, name), err_text(e));
-	return e;
-}
-
-enum err
-ctl_moved_projections_take(struct store *st, const struct ctl_part *page)
-{
-	const struct event_line *l;
-	enum err e = ERR_OK;
-	size_t i;
-
-	for (i = 0; i < page->n && e == ERR_OK; i++) {
-		l = &page->events[i].line;
-		if (slice_starts(
-			l->stream, page->is_rills ? THERE "$" : THERE) &&
-		    slice_is(l->event.type, "$ProjectionUpdated"))
-			e = take_definition(st,
-			    slice_from(l->stream, strlen(THERE)),
-			    json_loadb(l->event.data.p, l->event.data.n,
-				JSON_ALLOW_NUL, NULL));
-	}
-	return e;
-}
-
-char *
-ctl_moved_projections_disable(const struct event_line *l)
-{
-	const struct event *ev = &l->event;
-	json_t *definition;
-	char *text = NULL;
-
-	if (!slice_starts(l->stream, PROJECTION_STREAM))
-		return NULL;
-	definition = json_loadb(ev->data.p, ev->data.n, JSON_ALLOW_NUL, NULL);
-	if (json_is_true(json_object_get(definition, "enabled"))) {
-		json_object_set_new(definition, "enabled", json_false());
-		json_object_set_new(
-		    definition, MEMBER, json_integer(ev->number));
-		text = json_dumps(definition, JSON_COMPACT);
-	}
-	json_decref(definition);
-	return text;
-}
-
-/* Ask for one that was read past, as earlier versions did. */
 static void
-take_newest(struct store *st, struct ctl_http *http, const char *name)
+list_name(struct ending *end, enum list list, struct slice name)
 {
-	char *stream = xasprintf(THERE "%s", name);
+	char quoted[LOG_QUOTE_SIZE];
+	struct buf *names = &end->names[list];
 
-	take_definition(st, slice_str(name), ctl_asking_newest(http, stream));
-	free(stream);
+	buf_printf(
+	    names, "%s%s", names->n > 0 ? ", " : "", log_quote(quoted, name));
 }
 
 static bool
@@ -271,60 +82,194 @@ is_here(struct store *st, const char *name)
 	return e == ERR_OK;
 }
 
+/* Find the server's projections that are not here. */
 static void
-print_name(struct slice name, const char *before, bool *is_begun)
+take_rest(struct ending *end)
 {
-	char quoted[LOG_QUOTE_SIZE];
-
-	printf("%s%s", *is_begun ? ", " : before, log_quote(quoted, name));
-	*is_begun = true;
-}
-
-/* Find those that are not here, and say which of them stay there. */
-static void
-take_rest(struct store *st, struct ctl_http *http, const json_t *list)
-{
-	const char *name, *before = st == NULL ? "projections on the source: "
-					       : "projections not copied: ";
-	const json_t *projection;
-	bool is_begun = false;
+	const struct ctl_context *c = end->context;
+	json_t *all = ctl_asking_projections(c->http), *projection;
+	const char *name;
 	size_t i;
 
-	json_array_foreach(list, i, projection) {
+	json_array_foreach(all, i, projection) {
 		name = ctl_text_of(projection, "name");
 		if (name[0] == '$' || name[0] == '\0')
 			continue;
-		if (st != NULL && !is_here(st, name))
-			take_newest(st, http, name);
-		if (st == NULL || !is_here(st, name))
-			print_name(slice_str(name), before, &is_begun);
+		if (c->store != NULL && !c->is_preserving &&
+		    !is_here(c->store, name))
+			ctl_moved_definitions_fetch(c, name);
+		if (c->store == NULL)
+			list_name(end, ON_SOURCE, slice_str(name));
+		else if (!is_here(c->store, name))
+			list_name(end, NOT_COPIED, slice_str(name));
 	}
-	if (is_begun)
-		putchar('\n');
+	json_decref(all);
+}
+
+static enum err
+translate_number(const struct ctl_readers *r, const char *stream, json_t *value)
+{
+	int64_t number = json_integer_value(value);
+	struct index_name index;
+	char *place;
+	enum err e;
+
+	if (number < 0 || !index_name_parse(slice_str(stream), &index))
+		return ERR_OK;
+	if (r->http == NULL || index_lists_streams(index.kind))
+		return ERR_NO_EVENT;
+	place = xasprintf("%s/%" PRId64, stream, number);
+	e = ctl_readers_find(r, place, &number);
+	free(place);
+	json_integer_set(value, number);
+	return e == ERR_NO_STREAM ? ERR_NO_EVENT : e;
+}
+
+static enum err
+translate_position(const struct ctl_readers *r, json_t *tag)
+{
+	int64_t commit = json_integer_value(json_object_get(tag, "$c")),
+		prepare = json_integer_value(json_object_get(tag, "$p")),
+		here = 0;
+	enum err e;
+
+	if (commit <= 0 || prepare < 0)
+		return ERR_OK;
+	if (r->http == NULL || !ctl_http_is_grpc(r->http))
+		return ERR_NO_EVENT;
+	e = ctl_positions_find(r,
+	    (struct ctl_position){(uint64_t)commit, (uint64_t)prepare}, true,
+	    &here);
+	json_object_set_new(tag, "$c", json_integer(here));
+	json_object_set_new(tag, "$p", json_integer(here));
+	return e == ERR_INVALID ? ERR_NO_EVENT : e;
+}
+
+/* Note in the origin where its checkpoint is here, or that nobody knows. */
+static enum err
+translate(const struct ctl_context *c, json_t *origin)
+{
+	const struct ctl_readers r = {.http = c->http, .store = c->store};
+	struct moved_checkpoint checkpoint;
+	const char *stream;
+	json_t *number;
+	enum err e = moved_checkpoint(c->store, origin, &checkpoint);
+
+	if (e == ERR_OK)
+		e = translate_position(&r, checkpoint.tag);
+	json_object_foreach(
+	    json_object_get(checkpoint.tag, "$s"), stream, number)
+		if (e == ERR_OK)
+			e = translate_number(&r, stream, number);
+	json_object_del(origin, "recomputes");
+	json_object_set_new(origin, "renumbered", json_true());
+	if (e == ERR_NO_EVENT)
+		json_object_set_new(origin, "recomputes", json_true());
+	else if (checkpoint.tag != NULL)
+		json_object_set_new(origin, "translated",
+		    json_pack("{s:I, s:O}", "number",
+			(json_int_t)checkpoint.number, "tag", checkpoint.tag));
+	json_decref(checkpoint.tag);
+	return e == ERR_NO_EVENT ? ERR_OK : e;
+}
+
+/* Unless it has begun to run here.  A move may stop preserving in a later run.
+ */
+static enum err
+translate_if_needed(
+    const struct ctl_context *c, const struct projection *p, json_t *origin)
+{
+	json_t *progress;
+	enum err e;
+
+	if (origin == NULL || c->is_rill ||
+	    (!says(origin, "renumbered") &&
+		(c->is_preserving || c->http == NULL)))
+		return ERR_OK;
+	e = projection_progress(c->store, p, &progress);
+	if (e == ERR_OK && json_object_get(progress, "moved") == NULL &&
+	    json_integer_value(json_object_get(progress, "handled")) == 0)
+		e = translate(c, origin);
+	json_decref(progress);
+	return e;
+}
+
+/* Where a projection is listed that waits to be enabled. */
+static enum list
+choose_list(const struct ctl_context *c, const json_t *definition)
+{
+	const json_t *origin = moved_origin(definition);
+
+	if (c->is_rill)
+		return WAITING;
+	if (origin == NULL || says(origin, "recomputes"))
+		return ANEW;
+	if (says(definition, "wasStopped"))
+		return STOPPED;
+	return c->folder != NULL ? ENABLED : WAITING;
 }
 
 /* A projection_each_f. */
 static void
-print_waiting(void *arg, struct slice name, const struct projection *p)
+finish_one(void *arg, struct slice name, const struct projection *p)
 {
-	if (is_as_it_came(p->definition, p->number))
-		print_name(name, "projections copied, but disabled: ", arg);
+	struct ending *end = arg;
+	const struct ctl_context *c = end->context;
+	struct projection next = {json_deep_copy(p->definition), p->number};
+	json_t *d = next.definition;
+	enum err e = translate_if_needed(c, p, moved_origin(d));
+	enum list list = choose_list(c, d);
+
+	if (ctl_moved_definitions_is_waiting(p)) {
+		list_name(end, list, name);
+		if (c->http != NULL && list != WAITING)
+			list_name(end, WAITING, name);
+		if (list == ENABLED)
+			json_object_set_new(d, "enabled", json_true());
+		else if (!json_equal(d, p->definition))
+			json_object_set_new(
+			    d, "brought", json_integer(p->number + 1));
+	}
+	if (e == ERR_OK && !json_equal(d, p->definition))
+		e = projection_replace(c->store, name, &next);
+	if (e != ERR_OK && e != ERR_WRONG_VERSION)
+		end->outcome = e;
+	projection_fini(&next);
 }
 
-void
-ctl_moved_projections_end(struct store *st, struct ctl_http *http)
+static void
+print_list(enum list list, const struct buf *names)
 {
-	json_t *all = ctl_asking_projections(http);
-	bool is_begun = false;
+	if (names->n > 0 && !buf_failed(names))
+		printf("%s: %.*s\n%s", lists[list].title, (int)names->n,
+		    names->p, lists[list].advice);
+}
 
-	take_rest(st, http, all);
-	json_decref(all);
-	if (st != NULL)
-		projection_list(st, print_waiting, &is_begun);
-	if (is_begun)
-		puts("\nStop them on the source server, then enable them here: "
-		     "in the web UI, or with\n"
-		     "POST /projection/NAME/command/enable.  Events that they "
-		     "emitted on the source\n"
-		     "are not emitted again.");
+enum err
+ctl_moved_projections_end(const struct ctl_context *c)
+{
+	struct ending end = {.context = c};
+	enum list list;
+	enum err e = ERR_OK;
+	bool loses_places;
+
+	if (c->http != NULL)
+		take_rest(&end);
+	if (c->store != NULL &&
+	    (e = projection_list(c->store, finish_one, &end)) == ERR_OK)
+		e = end.outcome;
+	loses_places =
+	    c->is_rill && !c->is_preserving && end.names[WAITING].n > 0;
+	for (list = ON_SOURCE; list < LISTS; list++) {
+		print_list(list, &end.names[list]);
+		buf_fini(&end.names[list]);
+	}
+	if (loses_places)
+		puts("But events are renumbered, so those that read $all, an "
+		     "index or several streams\nmay skip or repeat events.  "
+		     "Migrate into an empty store to avoid that.");
+	if (e != ERR_OK)
+		ctl_text_fail(
+		    0, "the projections are not ready: %s", err_text(e));
+	return e;
 }

@@ -1,37 +1,36 @@
 /*
- * moved_projections - definitions of projections, from another server.
+ * moved_projections - the projections of the source, once its events are here.
  *
- * Event Store keeps each in $projections-NAME. They come disabled: while they
- * run there, what they emit comes over as well.  One that somebody has changed
- * or deleted here stays so.  Of the built-in ones only the query comes.
+ * Their checkpoints and results are copied like other events, and
+ * rill-projector resumes from those: see store/projections/moved.h.
  */
 #ifndef STORE_CTL_MIGRATE_MOVED_PROJECTIONS_H
 #define STORE_CTL_MIGRATE_MOVED_PROJECTIONS_H
 
+#include <stdbool.h>
+#include <stdint.h>
+
 #include "store/base/err.h"
+#include "store/base/slice.h"
 
-struct ctl_http;
-struct event_line;
-struct ctl_part;
-struct store;
+struct ctl_context;
+struct event;
 
-/*
- * Take over the definitions among the events of a page; of a Rill's only the
- * built-in ones, since its others are ordinary events.  Returns what
- * projection_make() does; the user has been told why.
- */
-enum err ctl_moved_projections_take(struct store *, const struct ctl_part *);
+/* Whether this internal event of the source is copied. */
+bool ctl_moved_projections_wants(struct slice stream, const struct event *);
 
 /*
- * The text of a definition that a Rill has, disabled; the caller frees it.
- * NULL: the event is none, or needs no change.
+ * Translate checkpoints if the move renumbers, enable the projections that ran
+ * in a folder, and print what there is to do.  It can be repeated.  Returns
+ * what projection_change() does; the user has been told why.
  */
-char *ctl_moved_projections_disable(const struct event_line *);
+enum err ctl_moved_projections_end(const struct ctl_context *);
 
 /*
- * Take over those that the server has beside them, and print what there is to
- * do.  With st NULL nothing is written.
+ * Print the projections that do not resume with the source's state and place,
+ * and add their number to *differ.  Returns what run_read() does, likewise.
  */
-void ctl_moved_projections_end(struct store *st, struct ctl_http *);
+enum err ctl_moved_projections_compare(
+    const struct ctl_context *, uint64_t *differ);
 
 #endif
