@@ -9,6 +9,7 @@
 #include <assert.h>
 #include <stdbool.h>
 #include <stddef.h>
+#include <stdint.h>
 #include <string.h>
 
 struct slice {
@@ -120,6 +121,18 @@ slice_trim(struct slice a)
 	while (a.n > 0 && slice_is_blank_at(a, a.n - 1))
 		a.n--;
 	return a;
+}
+
+/* FNV-1a, folded for use with small tables.  Clients can make it collide. */
+static inline uint32_t
+slice_hash(struct slice s)
+{
+	uint32_t sum = 2166136261;
+	size_t i;
+
+	for (i = 0; i < s.n; i++)
+		sum = (sum ^ (unsigned char)s.p[i]) * 16777619;
+	return sum ^ sum >> 16;
 }
 
 #endif

@@ -13,9 +13,12 @@
 #define AT_IRREGULAR  16
 #define AT_UNINDEXED  24
 #define AT_RENUMBERED 32
-#define AT_SELECTION  40
-#define AT_OFFSETS    56
-#define AT_PLACE      57
+#define AT_IS_DUE     40
+#define AT_STREAM_ID  48
+#define AT_NUMBER     56
+#define AT_SELECTION  64
+#define AT_OFFSETS    80
+#define AT_PLACE      81
 
 enum err
 tbl_move_get(struct txn *tx, struct move *m)
@@ -40,6 +43,9 @@ tbl_move_get(struct txn *tx, struct move *m)
 	m->irregular_end = be_get64(raw + AT_IRREGULAR);
 	m->unindexed_end = be_get64(raw + AT_UNINDEXED);
 	m->renumbered = be_get64(raw + AT_RENUMBERED);
+	m->backfill.is_due = be_get64(raw + AT_IS_DUE) != 0;
+	m->backfill.stream_id = be_get64(raw + AT_STREAM_ID);
+	m->backfill.number = (int64_t)(be_get64(raw + AT_NUMBER) & INT64_MAX);
 	memcpy(m->selection.b, raw + AT_SELECTION, sizeof(m->selection.b));
 	m->has_offsets = raw[AT_OFFSETS] != 0;
 	memcpy(m->place, place.p, place.n);
@@ -58,6 +64,9 @@ tbl_move_put(struct txn *tx, const struct move *m)
 	be_put64(raw + AT_IRREGULAR, m->irregular_end);
 	be_put64(raw + AT_UNINDEXED, m->unindexed_end);
 	be_put64(raw + AT_RENUMBERED, m->renumbered);
+	be_put64(raw + AT_IS_DUE, m->backfill.is_due);
+	be_put64(raw + AT_STREAM_ID, m->backfill.stream_id);
+	be_put64(raw + AT_NUMBER, (uint64_t)m->backfill.number);
 	memcpy(raw + AT_SELECTION, m->selection.b, sizeof(m->selection.b));
 	raw[AT_OFFSETS] = m->has_offsets;
 	memcpy(raw + AT_PLACE, m->place, place_size);

@@ -12,6 +12,7 @@
 #define STORE_BDB_TBL_MOVE_H
 
 #include <stdbool.h>
+#include <stdbool.h>
 #include <stdint.h>
 
 #include "store/base/guid.h"
@@ -20,6 +21,13 @@
 
 #define MOVE_PLACE_SIZE 64
 
+/* Whether events after this one still lack their ids: see id_backfill.h. */
+struct move_backfill {
+	bool is_due;
+	uint64_t stream_id;
+	int64_t number;
+};
+
 /* Each "end" is the position after the last such event; 0 if there is none. */
 struct move {
 	uint64_t end;           /* of all that was read from the source */
@@ -27,7 +35,8 @@ struct move {
 	uint64_t irregular_end; /* events that the source indexed differently */
 	uint64_t unindexed_end; /* those that $ce- or $et- lacks as a result */
 	uint64_t renumbered; /* how many came after an application's append */
-	bool has_offsets;    /* positions are byte offsets in KurrentDB's log */
+	struct move_backfill backfill;
+	bool has_offsets; /* positions are byte offsets in KurrentDB's log */
 
 	/* Whoever moves needs these to resume; the store only keeps them. */
 	struct guid selection;

@@ -111,16 +111,10 @@ indexing_begin(struct indexing *ix, struct txn *tx, uint64_t position)
 	return e == ERR_UNAVAILABLE || e == ERR_CORRUPT ? ERR_OK : e;
 }
 
-/* FNV-1a */
 static struct head **
 chain_of(struct indexing *ix, const struct index_key *k)
 {
-	uint32_t sum = 2166136261;
-	size_t i;
-
-	for (i = 0; i < k->n; i++)
-		sum = (sum ^ k->raw[i]) * 16777619;
-	return &ix->chains[(sum ^ sum >> 16) % CHAINS];
+	return &ix->chains[slice_hash(slice(k->raw, k->n)) % CHAINS];
 }
 
 static enum err

@@ -230,6 +230,23 @@ rows_claim_ids(
 	return e;
 }
 
+void
+rows_defer_id(struct target *t, int64_t number)
+{
+	t->claimed = number;
+	t->record.forgotten++;
+}
+
+enum err
+rows_restore_id(struct rows *rs, struct target *t, const struct id_row *row)
+{
+	enum err e =
+	    tbl_event_ids_insert(rs->tx, t->record.id, &row->id, row->number);
+
+	t->record.forgotten -= e == ERR_OK;
+	return e == ERR_TAKEN ? ERR_OK : e;
+}
+
 /*
  * Go on as if events with the numbers up to next had been there and were
  * removed: positions are counted by numbers.

@@ -21,6 +21,7 @@
 #include "store/bdb/tbl_counters.h"
 #include "store/streams/target.h"
 
+struct id_row;
 struct new_event;
 
 struct indexing;
@@ -86,6 +87,12 @@ uint64_t rows_next_position(struct rows *, struct slice stream);
  */
 enum err rows_claim_ids(
     struct rows *, struct target *, const struct new_event *, size_t n);
+
+/* Count the id of the event that is added next as forgotten, for now. */
+void rows_defer_id(struct target *, int64_t number);
+
+/* Write the id of an existing event, unless the stream knows it. */
+enum err rows_restore_id(struct rows *, struct target *, const struct id_row *);
 
 /* The stream has no events, and will begin with first, as if all before had
  * been removed. */

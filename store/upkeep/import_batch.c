@@ -21,9 +21,11 @@
 #include "store/streams/document.h"
 #include "store/streams/index_numbering.h"
 #include "store/streams/indexing.h"
+#include "store/streams/link.h"
 #include "store/streams/namesake.h"
 #include "store/streams/rows.h"
 #include "store/streams/target.h"
+#include "store/streams/target_cache.h"
 #include "store/upkeep/event_line.h"
 #include "store/upkeep/first_events.h"
 #include "store/upkeep/import.h"
@@ -40,6 +42,7 @@
 /* What a transaction writes: others who write wait meanwhile. */
 #define FULL_EVENTS 2048
 #define FULL_BYTES  ((size_t)4 << 20)
+#define BULK_FACTOR 4
 
 struct item {
 	uint64_t line;
@@ -66,8 +69,9 @@ struct import_batch {
 	/* The state of the transaction; each try begins anew. */
 	struct wakeup *wakeup;
 	struct rows rows;
-	struct target target; /* is written to; name empty: none */
-	struct page *page;    /* for reading an event that exists */
+	struct target_cache targets;
+	struct target *target; /* the one that is written to */
+	struct page *page;     /* for reading an event that exists */
 	struct import_counts counts;
 	const struct item *bad; /* NULL: all fit */
 	char fault[IMPORT_WHY_SIZE];
@@ -98,6 +102,7 @@ import_batch_free(struct import_batch **bp)
 		new_event_fini(&b->items[i].ne);
 	}
 	free(b->items);
+	target_cache_clear(&b->targets);
 	preserving_fini(&b->preserving);
 	page_free(&b->page);
 	indexing_free(&b->rows.indexing);
@@ -148,6 +153,12 @@ import_batch_add_link(struct import_batch *b, const struct index_link *link)
 	return preserving_add_link(&b->preserving, link);
 }
 
+void
+import_batch_defer_ids(struct import_batch *b)
+{
+	b->preserving.defers_ids = true;
+}
+
 size_t
 import_batch_count(const struct import_batch *b)
 {
@@ -157,7 +168,9 @@ import_batch_count(const struct import_batch *b)
 bool
 import_batch_is_full(const struct import_batch *b)
 {
-	return b->n >= FULL_EVENTS || b->bytes >= FULL_BYTES;
+	size_t factor = b->preserving.defers_ids ? BULK_FACTOR : 1;
+
+	return b->n >= factor * FULL_EVENTS || b->bytes >= factor * FULL_BYTES;
 }
 
 /* Refuse an item in a sentence: its stream's name, and then what fmt says. */
@@ -180,27 +193,27 @@ refuse_item(struct import_batch *b, const struct item *it, const char *fmt, ...)
 	return ERR_OK;
 }
 
-/* Write the record of the stream that was written to, if it got any event. */
-static enum err
-save_stream(struct import_batch *b)
-{
-	struct slice name = b->target.name;
-
-	if (name.n == 0 || b->target.record.id == 0)
-		return ERR_OK;
-	return rows_save(&b->rows, &b->target);
-}
-
 static enum err
 go_to(struct import_batch *b, struct slice name)
 {
+	return target_cache_get(&b->targets, &b->rows, name, &b->target);
+}
+
+/* Accounts and links are checked against the records of other streams. */
+static enum err
+save_consulted(struct import_batch *b, const struct item *it)
+{
+	struct slice name;
+	struct event ev;
+	int64_t number;
 	enum err e;
 
-	if (slice_eq(b->target.name, name))
-		return ERR_OK;
-	if ((e = save_stream(b)) != ERR_OK)
-		return e;
-	return target_load(b->rows.tx, &b->target, name);
+	if (name_is_account(it->stream))
+		return target_cache_save_all(&b->targets, &b->rows);
+	e = event_decode(&ev, slice(it->ne.record, it->ne.record_len));
+	if (e == ERR_OK && link_parse(&ev, &number, &name))
+		e = target_cache_save(&b->targets, &b->rows, name);
+	return e;
 }
 
 /*
@@ -210,7 +223,7 @@ go_to(struct import_batch *b, struct slice name)
 static enum err
 go_on_at(struct import_batch *b, const struct item *it)
 {
-	const struct stream_record *r = &b->target.record;
+	const struct stream_record *r = &b->target->record;
 	uint64_t gap = (uint64_t)(it->number - r->last - 1);
 
 	if (gap > MOST_POSITIONS ||
@@ -219,9 +232,9 @@ go_on_at(struct import_batch *b, const struct item *it)
 		    b, it, "continues at an event number that is too large.");
 	if (r->last >= r->first) {
 		b->counts.missing += gap;
-		return rows_leave_gap(&b->rows, &b->target, it->number);
+		return rows_leave_gap(&b->rows, b->target, it->number);
 	}
-	rows_begin_at(&b->rows, &b->target, it->number);
+	rows_begin_at(&b->rows, b->target, it->number);
 	return ERR_OK;
 }
 
@@ -237,11 +250,11 @@ look_for_namesake(struct import_batch *b, struct item *it)
 	enum err e;
 
 	it->has_namesake = false;
-	if (!name_is_account(b->target.name) ||
+	if (!name_is_account(b->target->name) ||
 	    it->number == EVENT_NUMBER_TOMB ||
-	    b->target.record.last >= b->target.record.first)
+	    b->target->record.last >= b->target->record.first)
 		return ERR_OK;
-	e = namesake_check(b->rows.tx, b->target.name, why);
+	e = namesake_check(b->rows.tx, b->target->name, why);
 	it->has_namesake = e == ERR_TAKEN;
 	return e == ERR_TAKEN ? ERR_OK : e;
 }
@@ -261,6 +274,14 @@ tell_of_namesakes(const struct import_batch *b)
 			    log_quote(quoted, b->items[i].stream));
 }
 
+/* Events of system streams are recognized by their ids while they move in. */
+static bool
+defers_id(const struct import_batch *b, const struct item *it)
+{
+	return b->preserving.defers_ids && !name_is_system(it->stream) &&
+	       it->number != EVENT_NUMBER_TOMB;
+}
+
 /* It changes a copy of the event, since the transaction may run again. */
 static enum err
 add_event(struct import_batch *b, struct item *it, bool is_double)
@@ -270,14 +291,17 @@ add_event(struct import_batch *b, struct item *it, bool is_double)
 	    &ne, it->number, it->created, is_double, it->is_apart};
 	enum err e;
 
-	if ((e = look_for_namesake(b, it)) != ERR_OK)
+	if ((e = save_consulted(b, it)) != ERR_OK ||
+	    (e = look_for_namesake(b, it)) != ERR_OK)
 		return e;
+	if (defers_id(b, it))
+		rows_defer_id(b->target, it->number);
 	b->counts.written++;
 	if (b->preserves && it->position != NO_POSITION &&
 	    !preserving_seek(
 		&b->preserving, &b->rows, it->stream, it->position))
 		b->counts.displaced += index_entry_may_be_of(it->stream);
-	return rows_add(&b->rows, &b->target, &re);
+	return rows_add(&b->rows, b->target, &re);
 }
 
 /* Let the newest metadata take effect on its stream. */
@@ -300,8 +324,8 @@ adopt_settings(struct import_batch *b, const struct item *it)
 		return e;
 	if (!settings_read_leniently(&settings, &ev, &fault))
 		return ERR_CORRUPT;
-	rows_give_id(&b->rows, &b->target);
-	b->target.record.settings = settings;
+	rows_give_id(&b->rows, b->target);
+	b->target->record.settings = settings;
 	return ERR_OK;
 }
 
@@ -319,7 +343,7 @@ skip_item(struct import_batch *b)
 static enum err
 was_same(struct import_batch *b, const struct item *it, bool *same)
 {
-	const struct stream_record *r = &b->target.record;
+	const struct stream_record *r = &b->target->record;
 	int64_t known = EVENT_NUMBER_NONE;
 	enum err e = tbl_event_ids_get(b->rows.tx, r->id, &it->ne.id, &known);
 
@@ -331,7 +355,7 @@ was_same(struct import_batch *b, const struct item *it, bool *same)
 static enum err
 is_same(struct import_batch *b, const struct item *it, bool *same)
 {
-	const struct stream_record *r = &b->target.record;
+	const struct stream_record *r = &b->target->record;
 	struct event ev = {.number = it->number};
 	enum err e;
 
@@ -349,7 +373,7 @@ refuse_late(struct import_batch *b, const struct item *it)
 {
 	struct events_gap gap;
 	enum err e = tbl_events_find_gap(
-	    b->rows.tx, b->target.record.id, it->number, &gap);
+	    b->rows.tx, b->target->record.id, it->number, &gap);
 
 	if (e != ERR_OK)
 		return e == ERR_NO_EVENT ? ERR_CORRUPT : e;
@@ -382,16 +406,24 @@ refuse_document(struct import_batch *b, const struct item *it)
 static enum err
 look_for_double(struct import_batch *b, const struct item *it, bool *is_double)
 {
-	const struct stream_record *r = &b->target.record;
+	const struct stream_record *r = &b->target->record;
+	char meta[STREAM_MAX_META_NAME];
 	int64_t known;
 	enum err e = ERR_TAKEN;
 
 	*is_double = false;
+	if (defers_id(b, it))
+		return ERR_OK;
 	if (r->id != 0 && it->number == r->last + 1)
-		e = rows_claim_ids(&b->rows, &b->target, &it->ne, 1);
+		e = rows_claim_ids(&b->rows, b->target, &it->ne, 1);
 	if (e != ERR_TAKEN)
 		return e;
-	e = target_find_id(b->rows.tx, &b->target, &it->ne.id, &known);
+	/* That asks the metastream whether the stream was deleted. */
+	if (r->settings.truncate_before > 0 && !name_is_meta(it->stream) &&
+	    (e = target_cache_save(
+		 &b->targets, &b->rows, name_meta(meta, it->stream))) != ERR_OK)
+		return e;
+	e = target_find_id(b->rows.tx, b->target, &it->ne.id, &known);
 	*is_double = e == ERR_OK;
 	return e == ERR_NO_EVENT ? ERR_OK : e;
 }
@@ -399,7 +431,7 @@ look_for_double(struct import_batch *b, const struct item *it, bool *is_double)
 static enum err
 place_event(struct import_batch *b, struct item *it)
 {
-	const struct stream_record *r = &b->target.record;
+	const struct stream_record *r = &b->target->record;
 	bool is_tomb = it->number == EVENT_NUMBER_TOMB, is_double;
 	enum err e;
 
@@ -421,7 +453,7 @@ place_event(struct import_batch *b, struct item *it)
 static enum err
 place_next(struct import_batch *b, const struct item *it)
 {
-	const struct stream_record *r = &b->target.record;
+	const struct stream_record *r = &b->target->record;
 
 	if (r->last >= it->number - 1 || r->is_deleted)
 		return skip_item(b);
@@ -436,7 +468,7 @@ place_next(struct import_batch *b, const struct item *it)
 static enum err
 place_last(struct import_batch *b, struct item *it)
 {
-	const struct stream_record *r = &b->target.record;
+	const struct stream_record *r = &b->target->record;
 	enum err e = ERR_NO_EVENT;
 
 	if (r->last != EVENT_NUMBER_NONE)
@@ -474,13 +506,14 @@ skip_or_refuse(struct import_batch *b, struct item *it)
 static enum err
 place_item(struct import_batch *b, struct item *it)
 {
-	const struct stream_record *r = &b->target.record;
+	const struct stream_record *r;
 	bool is_tomb = it->given == EVENT_NUMBER_TOMB;
 	enum err e;
 
 	it->number = it->given;
 	if ((e = go_to(b, it->stream)) != ERR_OK)
 		return e;
+	r = &b->target->record;
 	if (it->given == EVENT_NUMBER_NONE)
 		return place_last(b, it);
 	if (it->is_next)
@@ -531,9 +564,11 @@ write_items(struct txn *tx, void *arg)
 	size_t i;
 	enum err e;
 
-	b->target.name = slice(NULL, 0);
+	target_cache_clear(&b->targets);
 	b->counts = (struct import_counts){0};
 	b->bad = NULL;
+	if (b->preserving.defers_ids)
+		tx->kind = TXN_WRITE_HELD;
 	if ((e = rows_begin(&b->rows, tx)) != ERR_OK)
 		return e;
 	if (b->preserves)
@@ -542,7 +577,7 @@ write_items(struct txn *tx, void *arg)
 	for (i = 0; i < b->n && e == ERR_OK && b->bad == NULL; i++)
 		e = apply_or_leave_out(b, &b->items[i]);
 	if (e == ERR_OK)
-		e = save_stream(b);
+		e = target_cache_save_all(&b->targets, &b->rows);
 	if (e == ERR_OK && b->preserves)
 		e = preserving_end(&b->preserving, &b->rows);
 	for (i = 0; i < b->n && e == ERR_OK; i++)

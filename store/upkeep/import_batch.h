@@ -44,6 +44,12 @@ void import_batch_preserve(struct import_batch *, const struct import_move *);
 enum err import_batch_add_link(
     struct import_batch *, const struct index_link *);
 
+/*
+ * Let a batch that preserves grow larger, and be written without its ids and
+ * without a flush.  The caller must finish with id_backfill.h.
+ */
+void import_batch_defer_ids(struct import_batch *);
+
 /* Of lines. */
 size_t import_batch_count(const struct import_batch *);
 

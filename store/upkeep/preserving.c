@@ -129,6 +129,8 @@ preserving_end(struct preserving *p, struct rows *rs)
 
 	if (rs->is_preserving && (e = advance_move(p, rs)) != ERR_OK)
 		return e;
+	if (p->defers_ids)
+		p->move.backfill = (struct move_backfill){.is_due = true};
 	if (wanted->source[0] != '\0') {
 		p->move.selection = wanted->selection;
 		memcpy(p->move.place, wanted->place, sizeof(wanted->place));

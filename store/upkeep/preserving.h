@@ -31,6 +31,7 @@ struct import_move {
 /* All zero at first. */
 struct preserving {
 	struct import_move wanted;
+	bool defers_ids;    /* see id_backfill.h */
 	struct buf links;   /* of struct index_link */
 	struct page *names; /* of their targets */
 

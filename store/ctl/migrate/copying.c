@@ -22,6 +22,7 @@
 #include "store/node/run.h"
 #include "store/streams/index_settings.h"
 #include "store/upkeep/first_events.h"
+#include "store/upkeep/id_backfill.h"
 #include "store/upkeep/import_batch.h"
 #include "store/upkeep/preserving.h"
 
@@ -114,6 +115,14 @@ tell_of_refusals(struct migration *m)
 		}
 }
 
+static void
+begin_batch(struct migration *m)
+{
+	m->batch = import_batch_new(true);
+	if (m->defers_ids)
+		import_batch_defer_ids(m->batch);
+}
+
 /* Have the batch preserve numbers, and record how far the move has come. */
 static void
 describe_move(struct migration *m)
@@ -150,7 +159,7 @@ write_batch(struct migration *m)
 		ctl_text_fail(0, "%s", why);
 	}
 	import_batch_free(&m->batch);
-	m->batch = import_batch_new(true);
+	begin_batch(m);
 	return e;
 }
 
@@ -417,6 +426,27 @@ goes_on(struct migration *m, const struct ctl_part *page, bool follows)
 }
 
 enum err
+ctl_migration_backfill(struct migration *m)
+{
+	bool is_done = false;
+	uint64_t n = 0;
+	enum err e;
+
+	m->progress.what = "event ids indexed";
+	do {
+		e = id_backfill_step(m->context.store, &n, &is_done);
+		ctl_progress_show(&m->progress, n, m->counts.written, n);
+	} while (e == ERR_OK && !is_done &&
+		 (m->args->follow || !ctl_progress_is_to_stop()));
+	ctl_progress_end(&m->progress);
+	m->is_cut = e == ERR_OK && !is_done;
+	if (e != ERR_OK)
+		ctl_text_fail(
+		    0, "event ids cannot be written: %s", err_text(e));
+	return e;
+}
+
+enum err
 ctl_migration_copy(struct migration *m)
 {
 	bool follows = m->args->follow && m->context.store != NULL;
@@ -432,7 +462,7 @@ ctl_migration_copy(struct migration *m)
 	m->source = ctl_context_open(
 	    &m->context, m->mark.place, follows, m->context.store == NULL);
 	m->context.is_rill = ctl_source_is_rill(m->source);
-	m->batch = import_batch_new(true);
+	begin_batch(m);
 	m->begun_ms = clock_mono_ms();
 	do {
 		e = ctl_source_next(m->source, &page);

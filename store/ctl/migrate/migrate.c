@@ -210,6 +210,8 @@ migrate(struct migration *m)
 	if (e != ERR_OK)
 		return e;
 	e = ctl_migration_copy(m);
+	if (e == ERR_OK && !m->is_cut && m->context.store != NULL)
+		e = ctl_migration_backfill(m);
 	print_counts(m);
 	if (e == ERR_OK && !m->is_cut)
 		e = move_rest(m);

@@ -50,6 +50,7 @@ struct migration {
 	uint64_t end;      /* of its way; 0: where events end */
 	bool is_stopping;  /* it has followed, and goes to that end */
 	bool has_old_page; /* the next was fetched before it was told to stop */
+	bool defers_ids;
 	bool is_complete;
 	bool has_unwritten; /* the batch, or the mark */
 	bool is_cut;        /* it was interrupted before the end */
@@ -66,5 +67,9 @@ enum err ctl_migration_plan(struct migration *);
  * is too large.  Else as ctl_source_next() and import_write().
  */
 enum err ctl_migration_copy(struct migration *);
+
+/* Write the ids that this run or an earlier one has deferred.  As run_write().
+ */
+enum err ctl_migration_backfill(struct migration *);
 
 #endif

@@ -47,19 +47,23 @@ static enum err
 find_sample(struct txn *tx, struct target_state *t)
 {
 	const struct ctl_preflight *p = &t->migration->preflight;
-	uint64_t position = p->sample.commit - 1;
+	struct event ev = {.number = p->sample.number};
+	struct page *pg = page_new();
 	struct stream_record r;
-	int64_t number = 0;
+	int64_t number;
 	enum err e = ERR_NO_STREAM;
 
 	if (p->sample.stream[0] != '\0')
 		e = tbl_streams_get(tx, slice_str(p->sample.stream), &r);
-	if (e == ERR_OK)
+	if (e == ERR_OK && ev.number < r.first)
 		e = tbl_event_ids_get(tx, r.id, &p->sample.id, &number);
-	if (e == ERR_OK && number >= r.first)
-		e = tbl_events_position(tx, r.id, number, &position);
-	t->has_sample =
-	    e == ERR_OK && MESSAGE_POSITION(position) == p->sample.commit;
+	else if (e == ERR_OK &&
+		 (e = tbl_events_get(tx, pg, r.id, &ev)) == ERR_OK &&
+		 (MESSAGE_POSITION(ev.position) != p->sample.commit ||
+		     guid_cmp(&ev.id, &p->sample.id) != 0))
+		e = ERR_NO_EVENT;
+	t->has_sample = e == ERR_OK;
+	page_free(&pg);
 	return e == ERR_NO_STREAM || e == ERR_NO_EVENT ? ERR_OK : e;
 }
 
@@ -131,6 +135,8 @@ ctl_migration_plan(struct migration *m)
 			     (t.is_empty || continues_move(&t));
 	c->is_preserving = m->mark.is_in_move && t.move.renumbered == 0 &&
 			   (t.is_empty || t.counters.floor != 0 || !has_more);
+	m->defers_ids = c->folder != NULL && c->is_preserving &&
+			(t.is_empty || t.move.backfill.is_due);
 	/* A run that continues a renumbering has nothing new to say. */
 	if (!has_more || (m->mark.is_there && m->mark.was_renumbered))
 		return ERR_OK;

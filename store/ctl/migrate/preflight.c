@@ -29,6 +29,7 @@ note_event(struct ctl_preflight *p, const struct ctl_choice *choice,
 		p->first_commit = ev->at.commit;
 	if (p->sample.stream[0] == '\0' && !name_is_system(l->stream)) {
 		memcpy(p->sample.stream, l->stream.p, l->stream.n);
+		p->sample.number = l->event.number;
 		p->sample.id = l->event.id;
 		p->sample.commit = ev->at.commit;
 	}

@@ -28,6 +28,7 @@ struct ctl_preflight {
 	/* The first event of an application; stream is "" if there is none. */
 	struct {
 		char stream[STREAM_MAX_META_NAME + 1];
+		int64_t number;
 		struct guid id;
 		uint64_t commit;
 	} sample;
