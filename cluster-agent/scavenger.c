@@ -17,6 +17,7 @@
 #include "store/base/loop.h"
 #include "store/bdb/compact.h"
 #include "store/bdb/tbl_counters.h"
+#include "store/bdb/tbl_move.h"
 #include "store/node/role.h"
 #include "store/upkeep/tidy.h"
 #include "store/upkeep/upgrade.h"
@@ -199,7 +200,7 @@ static enum err
 tidy_on(struct scavenger *sc)
 {
 	int64_t end = clock_mono_ms() + TIDY_MS;
-	bool is_tidy = false;
+	bool is_tidy = tbl_move_is_loading(sc->env); /* then it can wait */
 	enum err e = ERR_OK;
 
 	while (e == ERR_OK && !is_tidy && clock_mono_ms() < end)

@@ -5,6 +5,7 @@
 
 #include "store/bdb/handles.h"
 #include "store/bdb/tbl.h"
+#include "store/bdb/tbl_bulk.h"
 #include "store/bdb/write_set.h"
 
 /* Whether the call reads a table as it is at the moment: see env_tables.c. */
@@ -86,6 +87,48 @@ enum err
 tbl_insert(struct txn *tx, enum table t, struct slice key, struct slice value)
 {
 	return write_row(tx, t, (struct row){key, value}, DB_NOOVERWRITE);
+}
+
+void
+tbl_bulk_begin(struct tbl_bulk *b, struct txn *tx, enum table t)
+{
+	b->tx = tx;
+	b->table = t;
+	b->error = ERR_OK;
+	b->rows = tbl_dbt(b->memory, sizeof(b->memory));
+	DB_MULTIPLE_WRITE_INIT(b->next, &b->rows);
+}
+
+enum err
+tbl_bulk_end(struct tbl_bulk *b)
+{
+	DBT unused = {0};
+	DB *db;
+
+	if (b->error == ERR_OK &&
+	    (b->error = find_table(b->tx->env, b->table, &db)) == ERR_OK)
+		b->error = env_err(db->put(
+		    db, b->tx->handle, &b->rows, &unused, DB_MULTIPLE_KEY));
+	DB_MULTIPLE_WRITE_INIT(b->next, &b->rows);
+	return b->error;
+}
+
+void
+tbl_bulk_put(struct tbl_bulk *b, struct slice key, struct slice value)
+{
+	void *k, *v;
+
+	DB_MULTIPLE_KEY_RESERVE_NEXT(
+	    b->next, &b->rows, k, (uint32_t)key.n, v, (uint32_t)value.n);
+	if (k == NULL) {
+		if (tbl_bulk_end(b) == ERR_OK)
+			b->error = tbl_put(b->tx, b->table, key, value);
+		return;
+	}
+	memcpy(k, key.p, key.n);
+	memcpy(v, value.p, value.n);
+	if (b->tx->writes != NULL)
+		write_set_put(b->tx->writes, b->table, key, value);
 }
 
 enum err

@@ -2,6 +2,7 @@
 
 #include "store/bdb/tbl.h"
 #include "store/bdb/tbl_all.h"
+#include "store/bdb/tbl_bulk.h"
 #include "store/events/event.h"
 
 #define BULK_SIZE ENV_PAGE_BYTES /* the least that the library accepts */
@@ -80,4 +81,19 @@ tbl_all_read_back(struct txn *tx, uint64_t end, struct all_row *rows, size_t *n)
 			e = tbl_cursor_get(&c, DB_PREV);
 	}
 	return tbl_cursor_end(&c, e);
+}
+
+enum err
+tbl_all_put_many(struct txn *tx, const struct all_row *rows, size_t n)
+{
+	unsigned char key[VARINT_MOST], value[EVENT_KEY_MOST];
+	const struct all_row *row;
+	struct tbl_bulk bulk;
+
+	tbl_bulk_begin(&bulk, tx, TABLE_ALL);
+	for (row = rows; row < rows + n; row++)
+		tbl_bulk_put(&bulk, tbl_number(key, row->position),
+		    slice(value,
+			event_key_put(value, row->stream_id, row->number)));
+	return tbl_bulk_end(&bulk);
 }

@@ -40,4 +40,7 @@ enum err tbl_all_read(
 enum err tbl_all_read_back(
     struct txn *, uint64_t end, struct all_row *rows, size_t *n);
 
+/* Write rows that are known to be new; fastest if they are sorted. */
+enum err tbl_all_put_many(struct txn *, const struct all_row *, size_t n);
+
 #endif

@@ -4,6 +4,7 @@
 
 #include "store/base/varint.h"
 #include "store/bdb/tbl.h"
+#include "store/bdb/tbl_bulk.h"
 #include "store/bdb/tbl_event_ids.h"
 
 #define KEY_MOST (VARINT_MOST + sizeof(struct guid))
@@ -132,4 +133,18 @@ tbl_event_ids_read(
 		e = walk_get(&w, DB_NEXT);
 	}
 	return tbl_cursor_end(&w.cursor, e);
+}
+
+enum err
+tbl_event_ids_put_many(struct txn *tx, const struct id_row *rows, size_t n)
+{
+	unsigned char key[KEY_MOST], value[VARINT_MOST];
+	const struct id_row *row;
+	struct tbl_bulk bulk;
+
+	tbl_bulk_begin(&bulk, tx, TABLE_EVENT_IDS);
+	for (row = rows; row < rows + n; row++)
+		tbl_bulk_put(&bulk, make_key(key, row->stream_id, &row->id),
+		    tbl_number(value, (uint64_t)row->number));
+	return tbl_bulk_end(&bulk);
 }

@@ -46,4 +46,7 @@ struct id_row {
 enum err tbl_event_ids_read(
     struct txn *, struct id_row *last, struct id_row *rows, size_t *n);
 
+/* Write rows that are known to be new; fastest if they are sorted. */
+enum err tbl_event_ids_put_many(struct txn *, const struct id_row *, size_t n);
+
 #endif

@@ -6,6 +6,7 @@
 #include "store/base/varint.h"
 #include "store/bdb/env_tables.h"
 #include "store/bdb/tbl.h"
+#include "store/bdb/tbl_bulk.h"
 #include "store/bdb/tbl_events.h"
 #include "store/events/event.h"
 
@@ -297,43 +298,65 @@ tbl_events_read(
 	return tbl_cursor_end(&r.cursor, e);
 }
 
-/* Move the cursor and read, with a buffer that grows as needed. */
+/* Move the cursor and read many rows, with a buffer that grows as needed. */
 static enum err
-get_growing(struct tbl_cursor *c, struct buf *record, uint32_t flags)
+get_growing(struct tbl_cursor *c, struct buf *rows, uint32_t flags)
 {
+	size_t size = TBL_BULK_BYTES;
 	enum err e;
 
-	for (;;) {
-		c->value = tbl_dbt(record->p, record->size);
-		e = tbl_cursor_get_any(c, flags);
-		if (e != ERR_TOO_LARGE)
-			return e;
-		if (!buf_reserve(record, c->value.size))
+	do {
+		if (!buf_reserve(rows, size))
 			return ERR_NO_MEMORY;
-	}
+		c->value = tbl_dbt(rows->p, size);
+		e = tbl_cursor_get_any(c, flags | DB_MULTIPLE_KEY);
+		size *= 2;
+	} while (e == ERR_TOO_LARGE && size <= PAGE_MAX_BYTES * 4);
+	return e == ERR_TOO_LARGE ? ERR_CORRUPT : e;
+}
+
+static enum err
+visit_rows(struct tbl_cursor *c, const struct tbl_events_walk *w)
+{
+	struct events_row row;
+	struct slice key;
+	enum err e = ERR_OK;
+
+	while (e == ERR_OK && tbl_cursor_take(c, &key, &row.record))
+		if ((e = event_key_read(key, &row.stream_id, &row.number)) ==
+			ERR_OK &&
+		    (row.stream_id != w->stream_id || row.number != w->number))
+			e = w->each(w->arg, &row);
+	return e;
 }
 
 enum err
 tbl_events_each(struct txn *tx, const struct tbl_events_walk *w)
 {
-	struct buf record = {0};
-	struct events_row row;
 	unsigned char key[EVENT_KEY_MOST];
+	uint32_t flags = DB_SET_RANGE;
+	struct buf rows = {0};
 	struct tbl_cursor c;
-	enum err e;
-
-	if (!buf_reserve(&record, FIRST_GUESS))
-		return ERR_NO_MEMORY;
-	e = tbl_cursor_open(
+	enum err e = tbl_cursor_open(
 	    &c, tx, TABLE_EVENTS, make_key(key, w->stream_id, w->number));
-	if (e == ERR_OK)
-		e = get_growing(&c, &record, DB_SET_RANGE);
-	while (e == ERR_OK && (e = row_at(&c, &row)) == ERR_OK) {
-		if (row.stream_id != w->stream_id || row.number != w->number)
-			e = w->each(w->arg, &row);
-		if (e == ERR_OK)
-			e = get_growing(&c, &record, DB_NEXT);
-	}
-	buf_fini(&record);
+
+	for (; e == ERR_OK; flags = DB_NEXT)
+		if ((e = get_growing(&c, &rows, flags)) == ERR_OK)
+			e = visit_rows(&c, w);
+	buf_fini(&rows);
 	return tbl_cursor_end(&c, e);
+}
+
+enum err
+tbl_events_put_many(struct txn *tx, const struct events_row *rows, size_t n)
+{
+	unsigned char key[EVENT_KEY_MOST];
+	const struct events_row *row;
+	struct tbl_bulk bulk;
+
+	tbl_bulk_begin(&bulk, tx, TABLE_EVENTS);
+	for (row = rows; row < rows + n; row++)
+		tbl_bulk_put(&bulk, make_key(key, row->stream_id, row->number),
+		    row->record);
+	return tbl_bulk_end(&bulk);
 }

@@ -104,4 +104,7 @@ struct tbl_events_walk {
 };
 enum err tbl_events_each(struct txn *, const struct tbl_events_walk *);
 
+/* Write rows that are known to be new; fastest if they are sorted. */
+enum err tbl_events_put_many(struct txn *, const struct events_row *, size_t n);
+
 #endif

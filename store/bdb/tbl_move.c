@@ -4,6 +4,7 @@
 
 #include "store/base/be.h"
 #include "store/bdb/tbl.h"
+#include "store/bdb/tbl_counters.h"
 #include "store/bdb/tbl_move.h"
 
 #define KEY "move"
@@ -73,4 +74,25 @@ tbl_move_put(struct txn *tx, const struct move *m)
 	memcpy(raw + AT_PLACE + place_size, m->source, n);
 	return tbl_put(tx, TABLE_COUNTERS, slice_str(KEY),
 	    slice(raw, AT_PLACE + place_size + n));
+}
+
+/* A txn_body_f.  ERR_NO_EVENT: it is not loading. */
+static enum err
+require_loading(struct txn *tx, void *unused)
+{
+	struct counters counters;
+	struct move move;
+	enum err e = tbl_move_get(tx, &move);
+
+	(void)unused;
+	if (e != ERR_OK || (e = tbl_counters_get(tx, &counters)) != ERR_OK)
+		return e;
+	return move.backfill.is_due && counters.floor != 0 ? ERR_OK
+							   : ERR_NO_EVENT;
+}
+
+bool
+tbl_move_is_loading(struct env *env)
+{
+	return txn_run_once(env, TXN_READ, require_loading, NULL) == ERR_OK;
 }

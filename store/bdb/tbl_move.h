@@ -48,4 +48,10 @@ struct move {
 enum err tbl_move_get(struct txn *, struct move *);
 enum err tbl_move_put(struct txn *, const struct move *);
 
+/*
+ * Whether a move is loading events in bulk, and no application has appended
+ * yet. It runs a transaction of its own; false if that fails.
+ */
+bool tbl_move_is_loading(struct env *);
+
 #endif

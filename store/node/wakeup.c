@@ -67,16 +67,12 @@ static uint32_t
 group_of(struct slice stream)
 {
 	struct slice name = name_is_meta(stream) ? name_base(stream) : stream;
-	uint32_t hash = 2166136261;
-	size_t i;
 
 	if (slice_is(name, "$all"))
 		return ALL_GROUP;
 	if (slice_is(name, "$settings"))
 		return SETTINGS_GROUP;
-	for (i = 0; i < name.n; i++)
-		hash = (hash ^ (unsigned char)name.p[i]) * 16777619;
-	return (hash ^ hash >> 16) % GROUPS;
+	return slice_hash(name) % GROUPS;
 }
 
 struct wakeup_mark

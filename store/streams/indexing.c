@@ -197,6 +197,8 @@ indexing_add(struct indexing *ix, const struct indexing_event *ie)
 	ix->is_confirmed = false;
 	if (index_settings_are_in(ie->stream))
 		ix->is_stale = true;
+	if (ix->nheads > 2 * MOST_HEADS)
+		e = indexing_flush(ix);
 	for (i = 0; i < ix->rules.n && e == ERR_OK; i++)
 		e = add_by_rule(ix, &ix->rules.rules[i], ie);
 	if (e == ERR_CORRUPT)

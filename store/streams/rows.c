@@ -10,6 +10,7 @@
 #include "store/events/name.h"
 #include "store/streams/indexing.h"
 #include "store/streams/link.h"
+#include "store/streams/pending_rows.h"
 #include "store/streams/rows.h"
 #include "store/streams/stream.h"
 
@@ -21,10 +22,22 @@ rows_begin(struct rows *rs, struct txn *tx)
 	assert(tx->kind != TXN_READ);
 	rs->tx = tx;
 	rs->skipped = 0;
-	if ((e = tbl_counters_get_for_update(tx, &rs->next)) != ERR_OK ||
-	    rs->indexing == NULL)
+	if ((e = tbl_counters_get_for_update(tx, &rs->next)) != ERR_OK)
 		return e;
+	if (rs->pending != NULL) {
+		pending_rows_fini(rs->pending);
+		rs->pending->first_new_stream = rs->next.stream_id;
+	}
+	if (rs->indexing == NULL)
+		return ERR_OK;
 	return indexing_begin(rs->indexing, tx, rs->next.position);
+}
+
+enum err
+rows_flush(struct rows *rs)
+{
+	return rs->pending == NULL ? ERR_OK
+				   : pending_rows_write(rs->pending, rs->tx);
 }
 
 enum err
@@ -115,7 +128,9 @@ leads_to_event(
 	e = look_up(rs, t, name, &s);
 	if (e == ERR_OK && (number < s.first || number > s.last))
 		return ERR_OK;
-	if (e == ERR_OK)
+	/* A flush for each link would be slow.  This only overlooks a gap. */
+	if (e == ERR_OK && (rs->pending == NULL || s.oldest > 0) &&
+	    (e = rows_flush(rs)) == ERR_OK)
 		e = tbl_events_created(rs->tx, s.id, number, &created);
 	*does = e == ERR_OK && created >= s.oldest;
 	return e == ERR_NO_STREAM || e == ERR_DELETED || e == ERR_NO_EVENT
@@ -146,6 +161,18 @@ describe(struct rows *rs, const struct target *t, const struct rows_event *re,
 	return event_decode(ev, slice(ne->record, ne->record_len));
 }
 
+static enum err
+insert_event(
+    struct rows *rs, const struct all_row *row, const struct new_event *ne)
+{
+	enum err e;
+
+	if (rs->pending != NULL)
+		return pending_rows_add(rs->pending, row, ne);
+	e = tbl_events_insert(rs->tx, row->stream_id, row->number, ne);
+	return e == ERR_OK ? tbl_all_insert(rs->tx, row) : e;
+}
+
 enum err
 rows_add(struct rows *rs, struct target *t, const struct rows_event *re)
 {
@@ -162,9 +189,7 @@ rows_add(struct rows *rs, struct target *t, const struct rows_event *re)
 	if (is_indexed)
 		e = describe(rs, t, re, &ev);
 	if (e == ERR_OK)
-		e = tbl_events_insert(rs->tx, r->id, re->number, re->event);
-	if (e == ERR_OK)
-		e = tbl_all_insert(rs->tx, &row);
+		e = insert_event(rs, &row, re->event);
 	if (e == ERR_OK && re->number > t->claimed)
 		e = add_id(rs->tx, r, re);
 	if (e == ERR_OK && is_indexed)
@@ -237,14 +262,35 @@ rows_defer_id(struct target *t, int64_t number)
 	t->record.forgotten++;
 }
 
-enum err
-rows_restore_id(struct rows *rs, struct target *t, const struct id_row *row)
+static enum err
+restore_id(struct rows *rs, struct target *t, const struct id_row *row)
 {
 	enum err e =
 	    tbl_event_ids_insert(rs->tx, t->record.id, &row->id, row->number);
 
 	t->record.forgotten -= e == ERR_OK;
 	return e == ERR_TAKEN ? ERR_OK : e;
+}
+
+/* If the stream knows no id above the first, the others need no checks. */
+enum err
+rows_restore_ids(
+    struct rows *rs, struct target *t, const struct id_row *rows, size_t n)
+{
+	struct id_row at = rows[0], next;
+	size_t i, found = 1;
+	enum err e = restore_id(rs, t, &rows[0]);
+
+	if (e != ERR_OK || n == 1 ||
+	    (e = tbl_event_ids_read(rs->tx, &at, &next, &found)) != ERR_OK)
+		return e;
+	if (found == 0 || next.stream_id != t->record.id) {
+		t->record.forgotten -= n - 1;
+		return tbl_event_ids_put_many(rs->tx, rows + 1, n - 1);
+	}
+	for (i = 1; i < n && e == ERR_OK; i++)
+		e = restore_id(rs, t, &rows[i]);
+	return e;
 }
 
 /*

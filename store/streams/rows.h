@@ -25,6 +25,7 @@ struct id_row;
 struct new_event;
 
 struct indexing;
+struct pending_rows;
 
 struct rows {
 	struct txn *tx;
@@ -36,6 +37,8 @@ struct rows {
 	 * the indexes are left behind if events are added.
 	 */
 	struct indexing *indexing;
+	/* The caller's.  Unless NULL, events wait there for rows_flush(). */
+	struct pending_rows *pending;
 };
 
 /*
@@ -45,6 +48,9 @@ struct rows {
  */
 enum err rows_begin(struct rows *, struct txn *);
 enum err rows_end(struct rows *);
+
+/* Write the pending events: before any is read, and before rows_end(). */
+enum err rows_flush(struct rows *);
 
 /*
  * Give a new stream its id, unless it has one.  rows_add() and rows_save() do
@@ -91,8 +97,10 @@ enum err rows_claim_ids(
 /* Count the id of the event that is added next as forgotten, for now. */
 void rows_defer_id(struct target *, int64_t number);
 
-/* Write the id of an existing event, unless the stream knows it. */
-enum err rows_restore_id(struct rows *, struct target *, const struct id_row *);
+/* Write the ids of existing events that the stream does not know: n > 0 rows,
+ * sorted, each id once. */
+enum err rows_restore_ids(
+    struct rows *, struct target *, const struct id_row *, size_t n);
 
 /* The stream has no events, and will begin with first, as if all before had
  * been removed. */

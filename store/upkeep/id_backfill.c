@@ -79,6 +79,19 @@ compare_ids(const void *first, const void *second)
 			  : (a->number > b->number) - (a->number < b->number);
 }
 
+static void
+sort_ids(struct backfill *b)
+{
+	size_t i, n = 0;
+
+	qsort(b->ids, b->n, sizeof(*b->ids), compare_ids);
+	for (i = 0; i < b->n; i++)
+		if (n == 0 || b->ids[i].stream_id != b->ids[n - 1].stream_id ||
+		    guid_cmp(&b->ids[i].id, &b->ids[n - 1].id) != 0)
+			b->ids[n++] = b->ids[i];
+	b->n = n;
+}
+
 /* Write the ids of the next stream, but none from the index end on. */
 static enum err
 write_stream_ids(struct backfill *b, struct rows *rs, size_t end)
@@ -91,9 +104,11 @@ write_stream_ids(struct backfill *b, struct rows *rs, size_t end)
 
 	if (e == ERR_OK)
 		e = target_load(rs->tx, &t, slice(name, n));
-	while (e == ERR_OK && b->next < end &&
-	       b->ids[b->next].stream_id == first->stream_id)
-		e = rows_restore_id(rs, &t, &b->ids[b->next++]);
+	for (n = 0; b->next < end && first[n].stream_id == first->stream_id;
+	     n++)
+		b->next++;
+	if (e == ERR_OK)
+		e = rows_restore_ids(rs, &t, first, n);
 	return e == ERR_OK ? rows_save(rs, &t) : e;
 }
 
@@ -127,7 +142,7 @@ id_backfill_step(struct store *st, uint64_t *events, bool *is_done)
 	    b.ids == NULL ? ERR_NO_MEMORY : run_read(st, collect_ids, &b);
 
 	if (e == ERR_OK && b.was_due) {
-		qsort(b.ids, b.n, sizeof(*b.ids), compare_ids);
+		sort_ids(&b);
 		do {
 			e = run_write(st, write_ids, &b);
 			b.written = b.next;

@@ -23,6 +23,7 @@
 #include "store/streams/indexing.h"
 #include "store/streams/link.h"
 #include "store/streams/namesake.h"
+#include "store/streams/pending_rows.h"
 #include "store/streams/rows.h"
 #include "store/streams/target.h"
 #include "store/streams/target_cache.h"
@@ -42,7 +43,14 @@
 /* What a transaction writes: others who write wait meanwhile. */
 #define FULL_EVENTS 2048
 #define FULL_BYTES  ((size_t)4 << 20)
-#define BULK_FACTOR 4
+
+/*
+ * The same where ids are deferred.  Each event or link may lock a page of an
+ * index, and each stream may take a copy of a page in the cache (env_tables.c).
+ */
+#define BULK_ITEMS   65536
+#define BULK_BYTES   ((size_t)24 << 20)
+#define BULK_STREAMS (TARGET_CACHE_SLOTS / 3)
 
 struct item {
 	uint64_t line;
@@ -61,7 +69,9 @@ struct item {
 struct import_batch {
 	struct item *items;
 	size_t n, size;
-	size_t bytes;
+	size_t bytes, links;
+	size_t streams; /* an estimate: how many slots their names have hit */
+	bool is_hit[TARGET_CACHE_SLOTS];
 	bool leaves_out; /* what contradicts the store */
 	bool preserves;
 	struct preserving preserving;
@@ -69,6 +79,7 @@ struct import_batch {
 	/* The state of the transaction; each try begins anew. */
 	struct wakeup *wakeup;
 	struct rows rows;
+	struct pending_rows pending;
 	struct target_cache targets;
 	struct target *target; /* the one that is written to */
 	struct page *page;     /* for reading an event that exists */
@@ -102,6 +113,7 @@ import_batch_free(struct import_batch **bp)
 		new_event_fini(&b->items[i].ne);
 	}
 	free(b->items);
+	pending_rows_fini(&b->pending);
 	target_cache_clear(&b->targets);
 	preserving_fini(&b->preserving);
 	page_free(&b->page);
@@ -114,6 +126,7 @@ enum err
 import_batch_add(struct import_batch *b, const struct event_line *l,
     uint64_t line, bool yields)
 {
+	bool *is_hit = &b->is_hit[slice_hash(l->stream) % TARGET_CACHE_SLOTS];
 	struct item *it;
 	enum err e = ERR_OK;
 
@@ -135,6 +148,8 @@ import_batch_add(struct import_batch *b, const struct event_line *l,
 		return e;
 	it->stream = slice(xstrndup(l->stream.p, l->stream.n), l->stream.n);
 	b->bytes += it->stream.n + it->ne.record_len;
+	b->streams += !*is_hit;
+	*is_hit = true;
 	b->n++;
 	return ERR_OK;
 }
@@ -149,6 +164,7 @@ import_batch_preserve(struct import_batch *b, const struct import_move *move)
 enum err
 import_batch_add_link(struct import_batch *b, const struct index_link *link)
 {
+	b->links++;
 	b->bytes += sizeof(*link) + link->stream.n;
 	return preserving_add_link(&b->preserving, link);
 }
@@ -157,6 +173,7 @@ void
 import_batch_defer_ids(struct import_batch *b)
 {
 	b->preserving.defers_ids = true;
+	b->rows.pending = &b->pending;
 }
 
 size_t
@@ -168,9 +185,10 @@ import_batch_count(const struct import_batch *b)
 bool
 import_batch_is_full(const struct import_batch *b)
 {
-	size_t factor = b->preserving.defers_ids ? BULK_FACTOR : 1;
-
-	return b->n >= factor * FULL_EVENTS || b->bytes >= factor * FULL_BYTES;
+	if (b->preserving.defers_ids)
+		return b->n + b->links >= BULK_ITEMS ||
+		       b->bytes >= BULK_BYTES || b->streams >= BULK_STREAMS;
+	return b->n >= FULL_EVENTS || b->bytes >= FULL_BYTES;
 }
 
 /* Refuse an item in a sentence: its stream's name, and then what fmt says. */
@@ -362,7 +380,8 @@ is_same(struct import_batch *b, const struct item *it, bool *same)
 	if (it->number < r->first)
 		return was_same(b, it, same);
 	page_reset(b->page);
-	e = tbl_events_get(b->rows.tx, b->page, r->id, &ev);
+	if ((e = rows_flush(&b->rows)) == ERR_OK)
+		e = tbl_events_get(b->rows.tx, b->page, r->id, &ev);
 	*same = e == ERR_OK && guid_cmp(&ev.id, &it->ne.id) == 0;
 	return e;
 }
@@ -576,7 +595,7 @@ write_items(struct txn *tx, void *arg)
 		    &b->preserving, &b->rows, position_to_vacate(b));
 	for (i = 0; i < b->n && e == ERR_OK && b->bad == NULL; i++)
 		e = apply_or_leave_out(b, &b->items[i]);
-	if (e == ERR_OK)
+	if (e == ERR_OK && (e = rows_flush(&b->rows)) == ERR_OK)
 		e = target_cache_save_all(&b->targets, &b->rows);
 	if (e == ERR_OK && b->preserves)
 		e = preserving_end(&b->preserving, &b->rows);

@@ -1,6 +1,7 @@
 #include "config.h"
 
 #include <assert.h>
+#include <stdatomic.h>
 #include <stdlib.h>
 
 #include "store/base/alloc.h"
@@ -9,6 +10,7 @@
 #include "store/bdb/env.h"
 #include "store/bdb/env_io.h"
 #include "store/bdb/env_log.h"
+#include "store/bdb/tbl_move.h"
 #include "store/upkeep/keeper.h"
 
 /* How often to look whether a checkpoint is due, and whether logs may go. */
@@ -27,12 +29,19 @@
 #define MOST_KBYTES  32768
 #define MOST_PAGES   8192
 
+/*
+ * While a move loads the store, the disk is the limit and no client waits.  So
+ * checkpoints are rare, and log files are not filled with zeros beforehand.
+ */
+#define LOADING_KBYTES 262144
+
 struct keeper {
 	struct env *env;
 	uint64_t backup_bytes;
 	struct loop keeping, preparing;
 	pthread_mutex_t removal; /* held while files go; guards holds */
 	unsigned int holds;      /* how many want all log files to stay */
+	atomic_bool is_loading;
 };
 
 uint32_t
@@ -90,8 +99,11 @@ keep_on(void *arg)
 		/* After a failure, each try would log it again. */
 		if (++looks % REMOVE_LOOKS != 0 && e != ERR_OK)
 			continue;
+		if (looks % REMOVE_LOOKS == 0)
+			k->is_loading = tbl_move_is_loading(k->env);
 		writes = env_io_writes();
-		e = look(k, kbytes, looks % REMOVE_LOOKS == 0);
+		e = look(k, k->is_loading ? LOADING_KBYTES : kbytes,
+		    looks % REMOVE_LOOKS == 0);
 		kbytes = keeper_next_kbytes(kbytes, env_io_writes() - writes);
 	}
 	look(k, 0, true);
@@ -106,8 +118,9 @@ prepare_on(void *arg)
 	int64_t ms = PREPARE_EVERY_MS;
 
 	while (loop_rest(&k->preparing, ms))
-		ms = env_prepare_log(k->env) == ERR_OK ? PREPARE_EVERY_MS
-						       : PREPARE_AGAIN_MS;
+		ms = k->is_loading || env_prepare_log(k->env) == ERR_OK
+			 ? PREPARE_EVERY_MS
+			 : PREPARE_AGAIN_MS;
 	return NULL;
 }
 
