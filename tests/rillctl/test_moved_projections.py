@@ -244,6 +244,45 @@ def streams_are_replayed_in_the_recorded_order(log, name, count):
     assert emitted(node, name) == [3, 0, 4, 1, 2, 5]
 
 
+@scene("recorded", "unrecorded")
+def many_events_of_two_categories_follow_the_checkpoint(log, name, kind):
+    p = Projection(log, name, query(name, "fromCategories('NAME', 'NAMEb')"))
+    places = {f"$ce-{name}": -1, f"$ce-{name}b": -1}
+    for n in range(700):
+        ((index, places[index]),) = log.write(f"{name}{'b' * (n % 2)}-1", n)["category"]["$s"].items()
+        if kind == "recorded":
+            p.emit(p.stream("order"), f"{places[index]}@{index}".encode(), {"$s": places}, "$>")
+        if n % 2 == 0 and n < 600:
+            p.emit(f"{name}.out", {"n": n}, {"$s": places})
+        if n == 1:
+            p.checkpoint(seen(70), {"$s": places})
+    node = yield
+    resume(node, name, 70, *range(2, 701, 2))
+    assert emitted(node, name) == list(range(0, 701, 2))
+
+
+@scene()
+def output_may_end_within_a_transaction(log, name):
+    p = Projection(log, name, query(name, SELECTORS["type"]))
+    commit = log.end + 1000
+    records = [log.add(f"{name}-1", data={"n": n}, commit=commit) for n in range(3)]
+    log.end = commit + 100
+    for n, record in enumerate(records[:2]):
+        p.emit(f"{name}.out", {"n": n}, {"$c": commit, "$p": record["prepare"], "$causedBy": record["id"]})
+    node = yield
+    resume(node, name, 0, 1, 2, 3)
+    assert emitted(node, name) == [0, 1, 2, 3]
+
+
+@scene()
+def one_that_was_registered_twice_has_the_later_id(log, name):
+    p = Projection(log, name, query(name))
+    p.id = log.add("$projections-$all", "$ProjectionCreated", name.encode())["revision"]
+    p.checkpoint(seen(70), handle(p, [0]))
+    node = yield
+    resume(node, name, 70, 1)
+
+
 @scene()
 def one_that_handles_deletions_resumes(log, name):
     p = Projection(log, name, query(name, "fromCategory('NAME').foreachStream()",

@@ -260,9 +260,8 @@ begin_definition(const struct conversion *c, const struct event *ev)
 
 	guid_print(run, &c->line.event.id);
 	if (is_created || ev->number == 0 || c->context->is_preserving)
-		origin = json_pack("{s:s%, s:o*, s:i}", "name", c->name.p,
-		    c->name.n, "id",
-		    is_created ? json_integer(ev->number) : NULL, "epoch", -1);
+		origin = json_pack(
+		    "{s:s%, s:i}", "name", c->name.p, c->name.n, "epoch", -1);
 	return json_pack("{s:s, s:s, s:b, s:o*}", "run", run, "first", run,
 	    "deleted", 1, "moved", origin);
 }
@@ -294,6 +293,13 @@ add_document(struct import_batch *batch, struct event_line l, const json_t *d)
 	return e;
 }
 
+/* KurrentDB may register a projection twice; it then goes by the later id. */
+static bool
+has_origin(const json_t *definition)
+{
+	return moved_origin(definition) != NULL && !says(definition, "deleted");
+}
+
 static enum err
 convert(
     struct conversion *c, const struct event *ev, struct import_batch *batch)
@@ -305,13 +311,17 @@ convert(
 
 	if (e != ERR_OK || c->is_written || !may_change(c, deletes))
 		return e;
-	d = creates || c->before.definition == NULL
+	d = c->before.definition == NULL ||
+		    (creates && !has_origin(c->before.definition))
 		? begin_definition(c, ev)
 		: json_incref(c->before.definition);
 	if (deletes) {
 		json_object_set_new(d, "deleted", json_true());
 		json_object_set_new(d, "enabled", json_false());
-	} else if (!creates) {
+	} else if (creates) {
+		json_object_set_new(
+		    moved_origin(d), "id", json_integer(ev->number));
+	} else {
 		set_members(d, c);
 		json_object_set_new(d, "properties", parse(ev->metadata));
 		e = set_origin(d, c);
