@@ -107,12 +107,6 @@ fault_of(const struct projection *p, const json_t *progress)
 		   : projection_text(p->definition, "sourceFault");
 }
 
-static bool
-says(const json_t *object, const char *member)
-{
-	return json_is_true(json_object_get(object, member));
-}
-
 /* 0 if it is missing. */
 static int64_t
 number_in(const json_t *object, const char *member)
@@ -128,7 +122,7 @@ projection_find_end(
 	enum err e = projection_progress(r->server->store, p, &progress);
 
 	end->is_faulted = fault_of(p, progress).n > 0;
-	end->is_completed = says(progress, "completed");
+	end->is_completed = projection_flag(progress, "completed");
 	json_decref(progress);
 	return e == ERR_OK || projection_fail(r, e);
 }
@@ -136,17 +130,18 @@ projection_find_end(
 static const char *
 status_of(const struct projection *p, const json_t *progress, bool runs)
 {
-	bool enabled = says(p->definition, "enabled");
+	bool enabled = projection_flag(p->definition, "enabled");
 
 	if (projection_text(p->definition, "sourceFault").n > 0)
 		return "Faulted";
 	if (fault_of(p, progress).n > 0)
 		return enabled ? "Faulted (Enabled)" : "Faulted";
-	if (enabled && says(progress, "completed"))
+	if (enabled && projection_flag(progress, "completed"))
 		return "Completed/Stopped/Writing results";
 	if (!enabled)
-		return says(p->definition, "aborted") ? "Aborted/Stopped"
-						      : "Stopped";
+		return projection_flag(p->definition, "aborted")
+			   ? "Aborted/Stopped"
+			   : "Stopped";
 	return runs ? "Running" : "Stopped (Enabled)";
 }
 

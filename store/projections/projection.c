@@ -49,6 +49,12 @@ projection_text(const json_t *object, const char *member)
 		   : slice("", 0);
 }
 
+bool
+projection_flag(const json_t *object, const char *member)
+{
+	return json_is_true(json_object_get(object, member));
+}
+
 void
 projection_fini(struct projection *p)
 {

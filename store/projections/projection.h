@@ -82,6 +82,9 @@ void projection_fini(struct projection *);
 /* What the text of a member says; empty if it is no text. */
 struct slice projection_text(const struct json_t *object, const char *member);
 
+/* Whether a member is true. */
+bool projection_flag(const struct json_t *object, const char *member);
+
 /*
  * How far it is, see projected.h; the caller drops it.  NULL: it has not begun
  * since it was made or reset.  Else what run_read() returns, or ERR_NO_MEMORY.

@@ -31,6 +31,8 @@ TOLD_OTHERWISE = {
     ("store/projections/projection.c", "read_any", "data"): "own_event_read()",
     ("store/projections/built_in.c", "built_in_set_query", "data"): "own_event_write_json()",
     ("store/ctl/migrate/closing.c", "ctl_closing_write", "now"): "own_event_read()",
+    ("store/ctl/migrate/compare_projections.c", "check_state", "ours"): "parse_state()",
+    ("store/ctl/migrate/compare_projections.c", "check_state", "theirs"): "parse_state()",
     ("store/ctl/migrate/group_parked.c", "add_link", "memory"): "ctl_asking_link()",
     ("store/ctl/migrate/group_parked.c", "ctl_group_parked_relink", "target"):
         "ctl_asking_link()",

@@ -45,12 +45,6 @@ struct conversion {
 	int64_t account;          /* the last number of the owner's stream */
 };
 
-static bool
-says(const json_t *object, const char *member)
-{
-	return json_is_true(json_object_get(object, member));
-}
-
 static json_t *
 parse(struct slice text)
 {
@@ -182,7 +176,8 @@ set_members(json_t *d, const struct conversion *c)
 	    d, json_pack("{s:s, s:s, s:b, s:b, s:n, s:o}", "mode",
 		   ctl_text_of(there, "mode"), "query",
 		   ctl_text_of(there, "query"), "enabled", 0, "wasStopped",
-		   !says(there, "enabled"), "definition", "config", config));
+		   !projection_flag(there, "enabled"), "definition", "config",
+		   config));
 	json_object_del(d, "deleted");
 	/* Event Store 4 and 5 do not have this member. */
 	if (json_object_get(there, "projectionSubsystemVersion") != NULL)
@@ -198,9 +193,10 @@ is_result_state(const json_t *there)
 	    json_object_get(there, "sourceDefinition"), "options");
 
 	return strcmp(ctl_text_of(there, "mode"), "Continuous") == 0 &&
-	       says(options, "producesResults") &&
-	       !says(options, "definesStateTransform") &&
-	       !says(options, "isBiState") && !says(options, "biState") &&
+	       projection_flag(options, "producesResults") &&
+	       !projection_flag(options, "definesStateTransform") &&
+	       !projection_flag(options, "isBiState") &&
+	       !projection_flag(options, "biState") &&
 	       ctl_text_of(options, "resultStreamName")[0] == '\0';
 }
 
@@ -244,7 +240,8 @@ is_of_use(const json_t *there)
 	return strcasecmp(ctl_text_of(there, "handlerType"), "js") == 0 &&
 	       (strcmp(mode, "Continuous") == 0 ||
 		   strcmp(mode, "OneTime") == 0) &&
-	       !says(there, "deleted") && !says(there, "deleting");
+	       !projection_flag(there, "deleted") &&
+	       !projection_flag(there, "deleting");
 }
 
 /*
@@ -297,7 +294,8 @@ add_document(struct import_batch *batch, struct event_line l, const json_t *d)
 static bool
 has_origin(const json_t *definition)
 {
-	return moved_origin(definition) != NULL && !says(definition, "deleted");
+	return moved_origin(definition) != NULL &&
+	       !projection_flag(definition, "deleted");
 }
 
 static enum err
@@ -449,7 +447,7 @@ ctl_moved_definitions_disable(const struct event_line *l)
 	if (!slice_starts(l->stream, PROJECTION_STREAM))
 		return NULL;
 	d = parse(l->event.data);
-	if (says(d, "enabled") || says(d, "deleted") ||
+	if (projection_flag(d, "enabled") || projection_flag(d, "deleted") ||
 	    json_object_get(d, "former") != NULL ||
 	    slice_is(projection_text(d, "mode"), "Transient")) {
 		json_object_set_new(d, "enabled", json_false());

@@ -56,12 +56,6 @@ ctl_moved_projections_wants(struct slice stream, const struct event *ev)
 	    PROJECTION_OUTPUT);
 }
 
-static bool
-says(const json_t *object, const char *member)
-{
-	return json_is_true(json_object_get(object, member));
-}
-
 static void
 list_name(struct ending *end, enum list list, struct slice name)
 {
@@ -183,7 +177,7 @@ translate_if_needed(
 	enum err e;
 
 	if (origin == NULL || c->is_rill ||
-	    (!says(origin, "renumbered") &&
+	    (!projection_flag(origin, "renumbered") &&
 		(c->is_preserving || c->http == NULL)))
 		return ERR_OK;
 	e = projection_progress(c->store, p, &progress);
@@ -202,9 +196,9 @@ choose_list(const struct ctl_context *c, const json_t *definition)
 
 	if (c->is_rill)
 		return WAITING;
-	if (origin == NULL || says(origin, "recomputes"))
+	if (origin == NULL || projection_flag(origin, "recomputes"))
 		return ANEW;
-	if (says(definition, "wasStopped"))
+	if (projection_flag(definition, "wasStopped"))
 		return STOPPED;
 	return c->folder != NULL ? ENABLED : WAITING;
 }
