@@ -182,7 +182,8 @@ export class Runner {
       this.#feed = this.#open(runAs);
       await this.#follow();
     } catch (error) {
-      if (this.#abort.signal.aborted || ![Failed, Unreadable, CannotResume].some((kind) => error instanceof kind)) throw error;
+      const isFault = error instanceof Failed || error instanceof Unreadable || error instanceof CannotResume;
+      if (this.#abort.signal.aborted || !isFault) throw error;
       if (error instanceof Unreadable) await this.#tell();
       await this.#writing;
       await this.#write(NOTHING, { fault: error.message });
