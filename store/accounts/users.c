@@ -514,7 +514,9 @@ begin_store(const struct users *u)
 	    .data = slice_str(ACCOUNT_ADMIN)};
 	enum err e = ERR_OK;
 
-	if (u->as_kurrentdb && (e = write_first(u->store, &exact)) == ERR_OK)
+	/* A move from a server without accounts has made that setting. */
+	if (u->as_kurrentdb && ((e = write_first(u->store, &exact)) == ERR_OK ||
+				   e == ERR_WRONG_VERSION))
 		e = write_first_account(u, &first_ops, u->ops_password);
 	if (e != ERR_OK ||
 	    (e = write_first_account(u, &first_admin, u->admin_password)) !=
