@@ -32,5 +32,7 @@ ENV RILL_CONFIG=/run/rill/rill.json
 # owners. rill switches from root to the owner of its data folder.
 VOLUME /var/lib/rill
 EXPOSE 1112 1113 2113
-HEALTHCHECK --interval=2s --timeout=5s --retries=60 CMD ["rill", "--health-check"]
+# The check fails for as long as a node moves in, and Swarm replaces a container that is
+# unhealthy. The start period ends with the first success.
+HEALTHCHECK --start-period=168h --interval=2s --timeout=5s --retries=60 CMD ["rill", "--health-check"]
 ENTRYPOINT ["rill", "--listen", "0.0.0.0", "--tcp", "1113", "--default-data", "/var/lib/rill"]

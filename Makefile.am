@@ -141,7 +141,9 @@ dist_man_MANS += projector/rill-projector.8
 
 bin_PROGRAMS += launcher/rill
 include launcher/files.am
-launcher_rill_SOURCES = $(launcher_files)
+launcher_rill_SOURCES = $(launcher_files) store/ctl/migrate/chunk.c \
+	store/ctl/migrate/chunk_cursor.c store/ctl/migrate/folder.c \
+	store/ctl/migrate/log_record.c
 launcher_rill_LDADD = store/librill.a $(JANSSON_LIBS) $(NETTLE_LIBS) $(OPENSSL_LIBS) \
 	$(SYSTEMD_LIBS) $(UUID_LIBS) $(YAML_LIBS)
 EXTRA_launcher_rill_DEPENDENCIES = launcher/srcdir

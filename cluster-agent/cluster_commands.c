@@ -271,6 +271,10 @@ check_rebuild(const struct survey *s, struct cluster_call *call)
 			    "A majority of the nodes is up, and will elect a "
 			    "master.");
 	}
+	if (founding_best(s)->store->kind == PB__STORE_VERSION__KIND__KURRENTDB)
+		return REFUSE(call, ERR_INVALID,
+		    "The nodes are still moving in from KurrentDB. Start the "
+		    "missing ones, on empty volumes if theirs are lost.");
 	return ERR_OK;
 }
 

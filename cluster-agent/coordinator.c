@@ -1,5 +1,6 @@
 #include "config.h"
 
+#include <inttypes.h>
 #include <string.h>
 
 #include "cluster-agent/applier.h"
@@ -10,6 +11,7 @@
 #include "cluster-agent/joining.h"
 #include "cluster-agent/master_file.h"
 #include "cluster-agent/membership.h"
+#include "cluster-agent/moved_store.h"
 #include "cluster-agent/own_status.h"
 #include "cluster-agent/peers.h"
 #include "cluster-agent/store_copy.h"
@@ -27,10 +29,11 @@
 #include "store/node/store.h"
 
 #define LOOK_MS       25
-#define TEND_MS       100  /* between two looks at the Raft log */
-#define MAJORITY_MS   2000 /* for the rest to come, before a majority founds */
-#define LEADERLESS_MS 2000 /* then a node that lags serves reads anyway */
-#define COMPLAIN_MS   1000 /* a reason to wait that lasts so long is logged */
+#define TEND_MS       100   /* between two looks at the Raft log */
+#define MAJORITY_MS   2000  /* for the rest to come, before a majority founds */
+#define ALL_LOGS_MS   10000 /* the same, before a majority begins a move */
+#define LEADERLESS_MS 2000  /* then a node that lags serves reads anyway */
+#define COMPLAIN_MS   1000  /* a reason to wait that lasts so long is logged */
 #define COPY_AGAIN_MS 1000
 #define TWIN_MS       2000
 #define UNFORMED_MS   10000       /* without a leader, before the first write */
@@ -135,7 +138,17 @@ explain_wait(const struct coordinator *c, const Pb__NodeStatus *leader)
 {
 	const char *dir = c->joining.dir;
 
-	if (c->step == FOUNDING_OWN_EVENTS)
+	if (c->step == FOUNDING_OWN_EVENTS &&
+	    c->joining.store.kind == PB__STORE_VERSION__KIND__KURRENTDB)
+		log_error("cluster",
+		    "KurrentDB's log beside %s holds events that the cluster "
+		    "at "
+		    "%s may not have, so this node does not join. To join "
+		    "without them, start it on an empty volume; to move in "
+		    "again, stop all nodes, rename that folder on each, and "
+		    "start them together",
+		    dir, leader->listen);
+	else if (c->step == FOUNDING_OWN_EVENTS)
 		log_error("cluster",
 		    "%s holds events that the cluster at %s may not have, so "
 		    "this node does not join, and changes nothing; to join, "
@@ -155,8 +168,67 @@ explain_wait(const struct coordinator *c, const Pb__NodeStatus *leader)
 	else if (c->joining.store.kind == PB__STORE_VERSION__KIND__REPMGR)
 		log_info("cluster", "waiting for the other nodes: a majority "
 				    "must be upgraded before this one serves");
-	else
+	else if (!move_state_has(dir, MOVE_UNREADY))
 		log_info("cluster", "waiting for the other nodes");
+	else if (c->step == FOUNDING_NOT_BEST)
+		log_info("cluster", "waiting for the node at %s to move in",
+		    founding_best(&c->survey)->listen);
+	else
+		log_info("cluster",
+		    "waiting for the other nodes: a move needs a majority "
+		    "that has KurrentDB's data, or else all nodes");
+}
+
+/* ERR_RECOVERY: the move is done, and the agent has to restart. */
+static enum err
+found_cluster(struct coordinator *c)
+{
+	struct joining *j = &c->joining;
+	enum err e;
+
+	if (!move_state_has(j->dir, MOVE_PENDING)) {
+		j->store.has_quorum =
+		    founding_has_log_quorum(&c->survey, c->conf);
+		return joining_found(
+		    j, founding_voters_needed(&c->survey, c->conf));
+	}
+	if (move_state_has(j->dir, MOVE_STAGED))
+		return (e = moved_store_adopt(j->dir)) == ERR_OK ? ERR_RECOVERY
+								 : e;
+	if (c->step == FOUNDING_FOUND_SOON &&
+	    clock_mono_ms() - c->step_ms < ALL_LOGS_MS)
+		return ERR_OK;
+	return moved_store_flag(j->dir, MOVE_CHOSEN, true);
+}
+
+/*
+ * An empty node remembers that there is data to wait for, in case its source
+ * restarts.  A source goes on copying while others restart.
+ */
+static enum err
+follow_move(struct coordinator *c)
+{
+	const struct joining *j = &c->joining;
+
+	if (j->store.kind == PB__STORE_VERSION__KIND__UNTOUCHED &&
+	    founding_hears_of_move(&c->survey, c->conf))
+		return moved_store_flag(j->dir, MOVE_UNREADY, true);
+	if (c->step == FOUNDING_NOT_BEST || c->step == FOUNDING_JOIN)
+		return moved_store_flag(j->dir, MOVE_CHOSEN, false);
+	return ERR_OK;
+}
+
+static void
+warn_of_tail(const Pb__StoreVersion *own, const Pb__StoreVersion *origin)
+{
+	if (own->kind == PB__STORE_VERSION__KIND__KURRENTDB &&
+	    (own->position > origin->position || own->term > origin->term))
+		log_warn("cluster",
+		    "KurrentDB's log here ends at %" PRIu64
+		    ", and the one that "
+		    "was moved in at %" PRIu64 "; what only this node has "
+		    "never reached a majority, and stays in its chunks",
+		    own->position, origin->position);
 }
 
 /* One look of a node that is no member. */
@@ -170,17 +242,21 @@ seek_cluster(struct coordinator *c)
 	const int64_t now = clock_mono_ms();
 	enum err e;
 
-	if (atomic_exchange(&c->node->wants_rebuild, false))
+	if (atomic_exchange(&c->node->wants_rebuild, false) &&
+	    !move_state_has(j->dir, MOVE_PENDING))
 		return joining_found(j, 0);
 	if (step != c->step) {
 		c->step = step;
 		c->step_ms = now;
 		c->has_complained = false;
+		if (step == FOUNDING_JOIN)
+			warn_of_tail(&j->store, leader->cluster->origin);
 	}
+	if ((e = follow_move(c)) != ERR_OK)
+		return e;
 	if (step == FOUNDING_FOUND ||
 	    (step == FOUNDING_FOUND_SOON && now - c->step_ms >= MAJORITY_MS))
-		return joining_found(
-		    j, founding_voters_needed(&c->survey, c->conf));
+		return found_cluster(c);
 	if (step == FOUNDING_JOIN && !joining_needs_copy(j, leader->cluster))
 		return joining_join(j, leader->cluster);
 	/* An untouched cluster may yet be given up for another node's store. */
@@ -385,7 +461,8 @@ serve_clients(struct coordinator *c, const struct consensus_view *v)
 	    (v->is_caught_up ||
 		(!v->needs_copy &&
 		    clock_mono_ms() - c->member_ms >= LEADERLESS_MS))) {
-		e = custody_admit(c->custody);
+		if ((e = moved_store_finish(c->node->conf)) == ERR_OK)
+			e = custody_admit(c->custody);
 		c->has_admitted = true;
 	}
 	advice.serves = c->has_admitted && has_store &&

@@ -15,6 +15,7 @@
 #include "cluster-agent/custodian.h"
 #include "cluster-agent/group_history.h"
 #include "cluster-agent/master_file.h"
+#include "cluster-agent/moved_store.h"
 #include "cluster-agent/raft_log.h"
 #include "cluster-agent/scavenger.h"
 #include "cluster-agent/store_copy.h"
@@ -68,6 +69,7 @@ struct custodian {
 	struct cluster *cluster;  /* NULL: the node is alone */
 	struct store *lone_store; /* NULL in a cluster, which has its own */
 	bool was_copied;          /* the store, from another node */
+	bool is_refused; /* it must not be served; trying again will not help */
 };
 
 /* A lone store must not look like a cluster's: that one could replace it. */
@@ -80,7 +82,8 @@ leave_cluster(struct custodian *c)
 
 	if (has_log || repmgr_store_exists(dir))
 		log_info("cluster", "this node now runs without a cluster");
-	if ((has_log && (e = cluster_leave(dir, c->env)) != ERR_OK) ||
+	if ((e = moved_store_finish(c->conf)) != ERR_OK ||
+	    (has_log && (e = cluster_leave(dir, c->env)) != ERR_OK) ||
 	    (e = txn_run_once(c->env, TXN_WRITE, tbl_cluster_delete, NULL)) !=
 		ERR_OK)
 		return e;
@@ -98,12 +101,16 @@ recover_store(struct custodian *c)
 	int64_t start = clock_mono_ms();
 	enum err e;
 
-	if ((e = store_copy_install(c->conf->data, &c->was_copied)) != ERR_OK)
-		return e;
+	e = moved_store_install(c->conf, &c->was_copied);
 	o.from_backup = c->was_copied;
+	if (e == ERR_OK && (e = env_open(&c->env, &o)) != ERR_OK)
+		return e;
+	if (e != ERR_OK || (e = moved_store_check(c->conf, c->env)) != ERR_OK) {
+		c->is_refused = e == ERR_INVALID;
+		return e;
+	}
 	/* With a checkpoint, what was recovered need not be recovered again. */
-	if ((e = env_open(&c->env, &o)) != ERR_OK ||
-	    (c->cluster == NULL && (e = leave_cluster(c)) != ERR_OK) ||
+	if ((c->cluster == NULL && (e = leave_cluster(c)) != ERR_OK) ||
 	    (e = tbl_counters_check(c->env, &c->end)) != ERR_OK ||
 	    (e = env_checkpoint(c->env, 0)) != ERR_OK ||
 	    (c->was_copied && c->cluster == NULL &&
@@ -334,6 +341,8 @@ custodian_run(const struct conf *conf)
 	if (conf->cluster != NULL && cluster_new(&c->cluster, conf) != ERR_OK)
 		return EX_CONFIG;
 	if ((e = take_office(c)) != ERR_OK) {
+		if (c->is_refused)
+			return EX_CONFIG;
 		if (e == ERR_RECOVERY)
 			advise(conf);
 		else

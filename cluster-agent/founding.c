@@ -7,9 +7,10 @@
 #include "cluster-agent/founding.h"
 #include "store/base/conf_cluster.h"
 
-#define LONE   PB__STORE_VERSION__KIND__LONE
-#define REPMGR PB__STORE_VERSION__KIND__REPMGR
-#define RAFT   PB__STORE_VERSION__KIND__RAFT
+#define LONE      PB__STORE_VERSION__KIND__LONE
+#define REPMGR    PB__STORE_VERSION__KIND__REPMGR
+#define RAFT      PB__STORE_VERSION__KIND__RAFT
+#define KURRENTDB PB__STORE_VERSION__KIND__KURRENTDB
 
 #define COMPARE(a, b) (((a) > (b)) - ((a) < (b)))
 
@@ -38,10 +39,14 @@ is_of_cluster(const Pb__StoreVersion *v, const Pb__Cluster *c)
 int
 founding_compare(const Pb__StoreVersion *a, const Pb__StoreVersion *b)
 {
+	/* A lone store may be a log that was moved in, and written to since. */
+	static const int rank[] = {
+	    [KURRENTDB] = 1, [LONE] = 2, [REPMGR] = 3, [RAFT] = 4};
+
 	if (is_blank(a) || is_blank(b))
 		return is_blank(b) - is_blank(a);
 	if (a->kind != b->kind || a->kind == LONE)
-		return COMPARE(a->kind, b->kind);
+		return COMPARE(rank[a->kind], rank[b->kind]);
 	if (a->term != b->term)
 		return COMPARE(a->term, b->term);
 	if (a->position != b->position)
@@ -58,6 +63,8 @@ is_better_node(const Pb__NodeStatus *a, const Pb__NodeStatus *b)
 		return by_store > 0;
 	if (!a->votes != !b->votes)
 		return a->votes;
+	if (a->move != b->move)
+		return a->move > b->move;
 	if (a->order != b->order)
 		return a->order < b->order;
 	return strcmp(a->listen, b->listen) < 0;
@@ -101,7 +108,7 @@ founding_may_replace(const Pb__StoreVersion *v, const Pb__Cluster *c)
 	if (v->kind == LONE || !has_same_lineage(v, c->origin))
 		return false;
 	/* The best store of a majority has all that was acknowledged. */
-	return (v->kind == REPMGR && !c->is_rebuilt) ||
+	return (v->kind == REPMGR && !c->is_rebuilt) || c->origin->has_quorum ||
 	       founding_compare(v, c->origin) <= 0;
 }
 
@@ -116,7 +123,8 @@ is_expected(const Pb__NodeStatus *node, const struct conf_cluster *conf)
 struct census {
 	size_t nodes, voters;
 	size_t upgraded; /* nodes that have an old cluster's whole store */
-	bool has_repmgr, has_cluster;
+	size_t logs; /* voters with a log of the same KurrentDB as this node */
+	bool has_repmgr, has_cluster, has_move;
 };
 
 static struct census
@@ -137,8 +145,43 @@ take_census(const struct survey *s, const struct conf_cluster *conf)
 		c.has_repmgr |= node->store->kind == REPMGR;
 		c.upgraded +=
 		    node->store->kind == REPMGR && node->store->term > 0;
+		c.has_move |= node->store->kind == KURRENTDB ||
+			      node->move != PB__NODE_STATUS__MOVE__NONE;
+		c.logs += node->store->kind == KURRENTDB && node->votes &&
+			  has_same_lineage(node->store, survey_self(s)->store);
 	}
 	return c;
+}
+
+/* The nodes that count towards a majority. */
+static size_t
+count_witnesses(const struct census *c)
+{
+	if (c->has_repmgr)
+		return c->upgraded;
+	return c->has_move ? c->logs : c->voters;
+}
+
+bool
+founding_has_log_quorum(const struct survey *s, const struct conf_cluster *conf)
+{
+	return take_census(s, conf).logs > conf->size / 2;
+}
+
+bool
+founding_hears_of_move(const struct survey *s, const struct conf_cluster *conf)
+{
+	const Pb__NodeStatus *node;
+	const Pb__StoreVersion *v;
+	size_t i;
+
+	for (i = 0; i < s->nheard; i++) {
+		node = s->nodes[i].status;
+		v = node->cluster != NULL ? node->cluster->origin : node->store;
+		if (v->kind == KURRENTDB && is_expected(node, conf))
+			return true;
+	}
+	return false;
 }
 
 /* The leader that has admitted this node, or else any. */
@@ -174,8 +217,7 @@ founding_decide(const struct survey *s, const struct conf_cluster *conf,
 	}
 	if (c.has_cluster)
 		return FOUNDING_NO_LEADER;
-	if (!has_all &&
-	    (c.has_repmgr ? c.upgraded : c.voters) <= conf->size / 2)
+	if (!has_all && count_witnesses(&c) <= conf->size / 2)
 		return FOUNDING_TOO_FEW;
 	if (founding_best(s) != self)
 		return FOUNDING_NOT_BEST;

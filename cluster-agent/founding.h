@@ -7,6 +7,11 @@
  * nodes votes in it.  A node is in one cluster at a time, so if two were
  * founded, only one gets that far; the members of the other give it up.
  *
+ * A node on KurrentDB's folder ranks by that log, before it has moved it in: by
+ * the last epoch and then by length, as in KurrentDB's elections.  Only the
+ * best of a majority of the logs is sure to have all that was acknowledged, so
+ * with fewer logs than that, all nodes must be heard.
+ *
  * These are only decisions, made from a survey; joining.h carries them out.
  */
 #ifndef CLUSTER_AGENT_FOUNDING_H
@@ -53,6 +58,13 @@ enum founding_step {
 /* For a node without a cluster.  *leader is set if it has to do with one. */
 enum founding_step founding_decide(const struct survey *,
     const struct conf_cluster *, const Pb__NodeStatus **leader);
+
+/* Whether this node's KurrentDB log is heard from a majority of the voters. */
+bool founding_has_log_quorum(
+    const struct survey *, const struct conf_cluster *);
+
+/* Whether a node has KurrentDB's log, or a cluster that began with one. */
+bool founding_hears_of_move(const struct survey *, const struct conf_cluster *);
 
 /* How many voters a cluster that is founded now needs for its first write. */
 unsigned int founding_voters_needed(

@@ -9,6 +9,7 @@
 #include "cluster-agent/applier.h"
 #include "cluster-agent/founding.h"
 #include "cluster-agent/joining.h"
+#include "cluster-agent/moved_store.h"
 #include "cluster-agent/raft_log.h"
 #include "store/base/alloc.h"
 #include "store/base/files.h"
@@ -52,8 +53,10 @@ describe_own_store(struct joining *j)
 	v->position = j->row.position;
 	if (!j->row.is_untouched)
 		v->kind = PB__STORE_VERSION__KIND__LONE;
-	if (e != ERR_OK || !repmgr_store_exists(j->dir))
+	if (e != ERR_OK)
 		return e;
+	if (!repmgr_store_exists(j->dir))
+		return moved_store_describe(j->dir, j->row.is_untouched, v);
 	e = repmgr_store_progress(j->env, j->dir, &old);
 	v->kind = PB__STORE_VERSION__KIND__REPMGR;
 	v->term = old.generation;

@@ -3,6 +3,7 @@
 #include "cluster-agent/cluster_node.h"
 #include "cluster-agent/founding.h"
 #include "cluster-agent/joining.h"
+#include "cluster-agent/moved_store.h"
 #include "cluster-agent/own_status.h"
 #include "cluster-agent/peers.h"
 #include "store/base/conf.h"
@@ -71,6 +72,7 @@ own_status_announce(const struct cluster_node *node, const struct joining *j,
 	s.skipped = (int64_t)j->row.skipped;
 	if (node->consensus == NULL) {
 		s.was_member = j->state.cluster != 0;
+		s.move = moved_store_stage(j->dir);
 	} else {
 		s.cluster = j->row.cluster;
 		describe_member(&s, node->consensus, id);

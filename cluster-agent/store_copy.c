@@ -389,6 +389,32 @@ end_installing(char *folder, int error)
 	return error == 0 ? ERR_OK : ERR_IO;
 }
 
+/* A files_each_f. */
+static bool
+remove_unless_stored(void *arg, const char *name)
+{
+	struct sweep *s = arg;
+
+	if (!is_store_file(name))
+		s->error = files_remove(s->from, name);
+	return s->error == 0;
+}
+
+enum err
+store_copy_adopt(const char *dir, const char *subfolder)
+{
+	char *folder = xasprintf("%s/%s", dir, subfolder);
+	struct sweep s = {.from = folder};
+	int error;
+
+	if ((error = files_each(folder, remove_unless_stored, &s)) == 0 &&
+	    (error = s.error) == 0 &&
+	    (error = files_write(folder, COMPLETE, "")) == 0 &&
+	    (error = move_file(dir, subfolder, dir, FOLDER)) == 0)
+		error = files_flush_names(dir);
+	return end_installing(folder, error);
+}
+
 enum err
 store_copy_install(const char *dir, bool *is_copy)
 {

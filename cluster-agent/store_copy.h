@@ -31,6 +31,12 @@ enum err store_copy_fetch(
     const char *dir, struct channel *, store_copy_go_on_f *, void *arg);
 
 /*
+ * Stage the closed store in a subfolder of the data folder as a complete copy.
+ * The subfolder is gone afterwards.  ERR_IO: logged.
+ */
+enum err store_copy_adopt(const char *dir, const char *subfolder);
+
+/*
  * Before the environment is opened: put a complete copy in place of the store,
  * or remove an incomplete one, also that of an older version.  With *is_copy
  * all of the log has to be recovered, and then store_copy_finish() called.

@@ -29,7 +29,7 @@ static bool
 is_store(const Pb__StoreVersion *v)
 {
 	return v != NULL && is_plain_text(v->id) &&
-	       (unsigned int)v->kind <= PB__STORE_VERSION__KIND__RAFT;
+	       (unsigned int)v->kind <= PB__STORE_VERSION__KIND__KURRENTDB;
 }
 
 bool

@@ -41,6 +41,10 @@ execute(const struct child *c, pid_t parent)
 	if (getppid() != parent)
 		_exit(CANNOT_RUN);
 	dup2(open("/dev/null", O_RDONLY | O_CLOEXEC), STDIN_FILENO);
+	if (c->output != 0)
+		dup2(c->output, STDOUT_FILENO);
+	if (c->errors != 0)
+		dup2(c->errors, STDERR_FILENO);
 	unsetenv("NOTIFY_SOCKET"); /* rill speaks for the whole node */
 	signal(SIGPIPE, SIG_DFL);
 	sigemptyset(&none);

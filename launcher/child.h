@@ -19,7 +19,8 @@ struct child {
 	const char *name;
 	const char *arguments[CHILD_MAX_ARGUMENTS];
 	size_t narguments;
-	pid_t pid; /* and its process group; 0: never started */
+	int output, errors; /* its descriptors 1 and 2; 0: the same as rill's */
+	pid_t pid;          /* and its process group; 0: never started */
 	bool is_running;
 	int status; /* from waitpid(2), once it has exited */
 	int64_t started_ms;

@@ -17,6 +17,7 @@
 #include "launcher/plan.h"
 #include "launcher/temporary_folder.h"
 #include "store/base/files.h"
+#include "store/node/log_fingerprint.h"
 
 #define KURRENTDB_FOLDER  "/var/lib/kurrentdb"
 #define EVENTSTORE_FOLDER "/var/lib/eventstore"
@@ -28,6 +29,20 @@ static const char *
 below(const char *folder, const char *name)
 {
 	return arena_printf("%s/%s", folder, name);
+}
+
+static const char *
+parent_folder(const char *folder)
+{
+	return dirname(arena_printf("%s", folder));
+}
+
+/* Whether it has the name of Rill's folder inside KurrentDB's. */
+static bool
+is_subfolder(const char *folder)
+{
+	return strcmp(basename(arena_printf("%s", folder)), MOVE_DATA_FOLDER) ==
+	       0;
 }
 
 static bool
@@ -45,27 +60,23 @@ holds_node(const char *folder)
 	       files_have(folder, "run/rill.json");
 }
 
-/* A files_each_f. */
-static bool
-note_chunk(void *found, const char *name)
+/* The one of a list that has KurrentDB's data, or NULL. */
+static const char *
+find_chunks(const char *const *folders)
 {
-	if (strncmp(name, "chunk-0", 7) == 0 || strcmp(name, "writer.chk") == 0)
-		*(bool *)found = true;
-	return true;
-}
+	const char *found = NULL;
 
-static void
-refuse_chunks(const char *folder)
-{
-	bool found = false;
-
-	files_each(folder, note_chunk, &found);
-	if (found)
-		console_die(
-		    "%s holds KurrentDB's data, which Rill cannot open and has "
-		    "not touched. Give Rill an empty folder, and copy the "
-		    "events from the running server with `rillctl migrate`",
-		    folder);
+	for (; *folders != NULL; folders++) {
+		if (!log_fingerprint_has_chunks(*folders) &&
+		    !files_have(*folders, "writer.chk"))
+			continue;
+		if (found != NULL)
+			console_die("both %s and %s hold KurrentDB's data; "
+				    "choose one with KURRENTDB_DB",
+			    found, *folders);
+		found = *folders;
+	}
+	return found;
 }
 
 static bool
@@ -74,8 +85,7 @@ is_mount_point(const char *folder)
 	struct statx here, above;
 
 	if (statx(AT_FDCWD, folder, 0, 0, &here) != 0 ||
-	    statx(AT_FDCWD, dirname(arena_printf("%s", folder)), 0, 0,
-		&above) != 0)
+	    statx(AT_FDCWD, parent_folder(folder), 0, 0, &above) != 0)
 		return false;
 	return (here.stx_attributes & STATX_ATTR_MOUNT_ROOT) != 0 ||
 	       here.stx_dev_major != above.stx_dev_major ||
@@ -96,7 +106,7 @@ find_volume(const struct plan *p)
 
 	for (i = 0; folders[i] != NULL; i++) {
 		if (!holds_node(folders[i]) &&
-		    !holds_node(below(folders[i], "rill")))
+		    !holds_node(below(folders[i], MOVE_DATA_FOLDER)))
 			continue;
 		if (used != NULL)
 			console_die("there are two stores, in %s and in %s; "
@@ -109,8 +119,8 @@ find_volume(const struct plan *p)
 		console_warn("WARNING: the store is in %s, not in the volume "
 			     "that is mounted for KurrentDB",
 		    used);
-	for (i = 0; used == NULL && folders[i] != NULL; i++)
-		refuse_chunks(folders[i]);
+	if (used == NULL)
+		used = find_chunks(folders);
 	for (i = 0; used == NULL && folders[i] != NULL; i++)
 		if (is_mount_point(folders[i]))
 			used = folders[i];
@@ -149,30 +159,52 @@ choose_folder(const struct plan *p)
 		return p->named_data != NULL ? p->named_data : find_volume(p);
 	/* Rill 0.3 did not read Db, and may have a store in the other place. */
 	if (own != NULL && holds_node(own) && !holds_node(p->db) &&
-	    !holds_node(below(p->db, "rill")))
+	    !holds_node(below(p->db, MOVE_DATA_FOLDER)))
 		console_die("the setting Db names %s, but there is a store in "
 			    "%s; move the store, or remove the setting",
 		    p->db, own);
 	return p->db;
 }
 
+/* Whether a folder that is no node's has KurrentDB's log, or had it. */
+static bool
+is_moved_from(const char *folder)
+{
+	if (log_fingerprint_has_chunks(folder) ||
+	    files_have(folder, MOVE_DATA_FOLDER "/" MOVE_RECORD))
+		return true;
+	if (!files_have(folder, "writer.chk"))
+		return false;
+	if (!holds_store(below(folder, MOVE_DATA_FOLDER)))
+		console_die("%s has KurrentDB's writer.chk, but none of its "
+			    "chunks; put them back, or choose an empty folder",
+		    folder);
+	return true;
+}
+
 void
 data_folder_choose(struct plan *p)
 {
 	const char *folder;
-	bool is_kurrentdbs;
+	bool is_kurrentdbs, is_moved;
 
 	if (p->is_temporary)
 		return;
 	p->data = folder = choose_folder(p);
 	is_kurrentdbs = folder != p->named_data && folder != p->default_data;
-	if (!holds_node(folder)) {
-		refuse_chunks(folder);
-		if (is_kurrentdbs || (p->given_config == NULL &&
-					 holds_node(below(folder, "rill"))))
-			p->data = below(folder, "rill");
+	is_moved = files_have(folder, MOVE_RECORD) ||
+		   (is_subfolder(folder) &&
+		       log_fingerprint_has_chunks(parent_folder(folder)));
+	if (!is_moved && !holds_node(folder)) {
+		is_moved = is_moved_from(folder);
+		if (is_moved || is_kurrentdbs ||
+		    (p->given_config == NULL &&
+			holds_node(below(folder, MOVE_DATA_FOLDER))))
+			p->data = below(folder, MOVE_DATA_FOLDER);
 	}
-	p->store = p->given_config != NULL ? p->data : choose_store(p);
+	p->move.has_kurrentdbs_data = is_moved;
+	p->store =
+	    p->given_config != NULL || is_moved ? p->data : choose_store(p);
 }
 
 static bool
@@ -281,6 +313,16 @@ real_folder(const char *folder)
 	return arena_printf("%s", path);
 }
 
+/* The agent finds KurrentDB's folder by this path, also if it ends in a link.
+ */
+static const char *
+real_store(const struct plan *p)
+{
+	if (!p->move.has_kurrentdbs_data || !is_subfolder(p->store))
+		return real_folder(p->store);
+	return below(real_folder(parent_folder(p->store)), MOVE_DATA_FOLDER);
+}
+
 void
 data_folder_prepare(struct plan *p)
 {
@@ -296,7 +338,7 @@ data_folder_prepare(struct plan *p)
 	if (!make_path(p->run) || !make_path(p->store) ||
 	    access(p->run, W_OK) != 0)
 		refuse_unwritable(p);
-	p->store = real_folder(p->store);
+	p->store = real_store(p);
 	p->sockets = strlen(p->run) > MAX_SOCKET_FOLDER
 			 ? temporary_folder_make()
 			 : p->run;

@@ -8,7 +8,8 @@ struct plan;
 
 /*
  * Set the plan's data and store, unless they are temporary; nothing is written.
- * Dies if there is no folder to use, or if it holds KurrentDB's own data.
+ * Beside KurrentDB's chunks, they are a subfolder.  Dies if there is no folder
+ * to use.
  */
 void data_folder_choose(struct plan *);
 

@@ -27,11 +27,17 @@ dev_authority(const struct plan *p)
 	return arena_printf("%s/" DEV_CERTIFICATE_FOLDER "/ca.crt", p->data);
 }
 
-static const char *
-admin_login(void)
+static bool
+has_own_password(const struct plan *p)
 {
-	return getenv(CONF_ADMIN_PASSWORD) != NULL ? "admin:PASSWORD"
-						   : "admin:changeit";
+	return getenv(CONF_ADMIN_PASSWORD) != NULL ||
+	       p->move.has_kurrentdbs_data;
+}
+
+static const char *
+admin_login(const struct plan *p)
+{
+	return has_own_password(p) ? "admin:PASSWORD" : "admin:changeit";
 }
 
 /* Node.js does not verify an IP address in place of a name. */
@@ -41,7 +47,7 @@ greet_grpc(const struct plan *p)
 	const char *host = p->local, *login = "", *query = "tls=false";
 
 	if (plan_has_tls(p)) {
-		login = arena_printf("%s@", admin_login());
+		login = arena_printf("%s@", admin_login(p));
 		query = "tls=true";
 	}
 	if (p->is_dev) {
@@ -112,10 +118,9 @@ print_first_steps(const struct plan *p, const char *url)
 		curl = arena_printf(
 		    "%s --cacert %s", curl, shell_quoted(dev_authority(p)));
 	if (plan_says(p, "sign_in", "required"))
-		curl = arena_printf("%s -u %s", curl, admin_login());
+		curl = arena_printf("%s -u %s", curl, admin_login(p));
 	printf("The web UI is at %s/web/.", url);
-	if (!plan_says(p, "sign_in", "off") &&
-	    getenv(CONF_ADMIN_PASSWORD) == NULL)
+	if (!plan_says(p, "sign_in", "off") && !has_own_password(p))
 		printf(" Sign in as admin; a new store's password is changeit. "
 		       "Change it there, or with\n"
 		       "  %s --config %s user passwd admin",

@@ -12,6 +12,7 @@
 #include "launcher/data_folder.h"
 #include "launcher/dev_certificate.h"
 #include "launcher/kurrentdb.h"
+#include "launcher/move_plan.h"
 #include "launcher/network.h"
 #include "launcher/overrides.h"
 #include "launcher/plan.h"
@@ -56,6 +57,7 @@ main(int argc, char **argv)
 	kurrentdb_apply(&plan, &overrides);
 	config_files_read_default(&plan);
 	data_folder_choose(&plan);
+	move_plan_set_defaults(&plan);
 	if (overrides_bool(&overrides, "WhatIf", false))
 		return print_what_if(&plan);
 
@@ -69,5 +71,6 @@ main(int argc, char **argv)
 	if (plan.is_dev)
 		dev_certificate_provide(&plan);
 	config_files_write(&plan);
+	move_plan_prepare(&plan);
 	return supervision_run(&plan);
 }

@@ -34,6 +34,12 @@ plan_has_tls(const struct plan *p)
 }
 
 bool
+plan_has_cluster(const struct plan *p)
+{
+	return json_is_object(json_object_get(p->settings, "cluster"));
+}
+
+bool
 plan_says(const struct plan *p, const char *key, const char *value)
 {
 	const char *set = json_string_value(json_object_get(p->settings, key));

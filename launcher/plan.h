@@ -11,10 +11,12 @@
 #include <stdbool.h>
 
 #include "launcher/programs.h"
+#include "store/node/move_state.h"
 
 #define PLAN_HTTP_PORT   2113
 #define PLAN_TCP_PORT    1113
 #define PLAN_MAX_WORKERS 64
+#define PLAN_MOVE_REPORT "move-report.txt" /* beside the store */
 
 struct plan_tcp {
 	const char *option;  /* [ADDRESS:]PORT or "off"; empty: not asked for */
@@ -22,6 +24,13 @@ struct plan_tcp {
 	bool is_plain;       /* even if the node has a certificate */
 	const char *address; /* numeric; NULL: the protocol is not served */
 	int port;
+};
+
+struct plan_move {
+	bool has_kurrentdbs_data; /* moved in, or still to be */
+	const char *source; /* KurrentDB's folder; NULL: there are no chunks */
+	struct move_record record;
+	bool is_outdated; /* the log has changed since the store was made */
 };
 
 struct plan {
@@ -50,6 +59,7 @@ struct plan {
 	const char *store;        /* that, or one inside it */
 	const char *run;          /* generated files */
 	const char *sockets;      /* the same, unless its path is too long */
+	struct plan_move move;
 
 	const char *given_config;   /* a rill.json to start from, or NULL */
 	json_t *settings;           /* the members of the generated rill.json */
@@ -65,6 +75,7 @@ void plan_default(struct plan *, const char *key, json_t *value);
 void plan_require(struct plan *, const char *key, json_t *value);
 
 bool plan_has_tls(const struct plan *);
+bool plan_has_cluster(const struct plan *);
 
 /* Whether a key of rill.json is set to this string. */
 bool plan_says(const struct plan *, const char *key, const char *value);

@@ -14,6 +14,7 @@
 #include "launcher/console.h"
 #include "launcher/greeting.h"
 #include "launcher/health.h"
+#include "launcher/mover.h"
 #include "launcher/network.h"
 #include "launcher/plan.h"
 #include "launcher/supervision.h"
@@ -31,11 +32,12 @@
 
 #define END ((const char *)NULL) /* for child_add() */
 
-enum { GATEWAY, LIGHTTPD, AGENT, PROJECTOR, CHILDREN };
+enum { GATEWAY, LIGHTTPD, AGENT, PROJECTOR, RILLCTL, STAGING_AGENT, CHILDREN };
 
 struct supervision {
 	const struct plan *plan;
 	struct child children[CHILDREN];
+	struct mover *mover; /* NULL unless its programs are being stopped */
 	int signals, health[HEALTH_LISTENERS];
 	bool is_serving, is_stopping, has_failed;
 	bool had_workers;
@@ -182,7 +184,7 @@ find_dead(const struct supervision *s)
 static bool
 keeps_running(const struct supervision *s)
 {
-	return !s->is_stopping && find_dead(s) == NULL;
+	return !s->is_stopping && !s->has_failed && find_dead(s) == NULL;
 }
 
 static bool
@@ -237,6 +239,29 @@ restore_projector(struct child *c)
 	child_start(c);
 }
 
+/* A cluster's agents choose the source of a move; a lone one waits for it. */
+static void
+start_agent_when_due(struct supervision *s)
+{
+	const struct plan *p = s->plan;
+
+	if (s->children[AGENT].started_ms == 0 &&
+	    (plan_has_cluster(p) || !move_state_has(p->store, MOVE_PENDING) ||
+		move_state_has(p->store, MOVE_STAGED)))
+		child_start(&s->children[AGENT]);
+}
+
+/* Only the agent can read the store, so it gives the advice, and exits. */
+static int
+refuse_outdated_store(struct supervision *s)
+{
+	child_start(&s->children[AGENT]);
+	while (keeps_running(s))
+		await_events(s, TICK_MS);
+	child_remove_pid_file(&s->children[AGENT]);
+	return EXIT_FAILURE;
+}
+
 /* The gateway comes last: a client that finds the port open must be served. */
 static void
 start_programs(struct supervision *s)
@@ -247,7 +272,7 @@ start_programs(struct supervision *s)
 	unlink(p->web_socket);
 	for (i = 0; i < p->workers; i++)
 		unlink(arena_printf("%s-%d", p->worker_socket, i));
-	child_start(&s->children[AGENT]);
+	start_agent_when_due(s);
 	child_start(&s->children[LIGHTTPD]);
 	while (keeps_running(s) && access(p->web_socket, F_OK) != 0)
 		await_events(s, QUICK_TICK_MS);
@@ -314,8 +339,11 @@ await_exit(struct supervision *s, const struct child *c)
 {
 	int64_t deadline = clock_mono_ms() + CHILD_STOP_MS;
 
-	while (child_has_processes(c) && clock_mono_ms() < deadline)
+	while (child_has_processes(c) && clock_mono_ms() < deadline) {
 		await_events(s, QUICK_TICK_MS);
+		if (s->mover != NULL)
+			mover_relay(s->mover);
+	}
 	if (child_has_processes(c)) {
 		console_warn("%s did not stop within %d s; killing it", c->name,
 		    CHILD_STOP_MS / 1000);
@@ -363,6 +391,40 @@ stop_programs(struct supervision *s)
 	await_exit(s, &s->children[AGENT]);
 }
 
+static void
+stop_if_running(struct supervision *s, const struct child *c)
+{
+	if (c->is_running) {
+		child_signal(c, SIGTERM);
+		await_exit(s, c);
+	}
+	child_remove_pid_file(c);
+}
+
+/* The ports are open meanwhile, for probes, but the workers have no store. */
+static void
+await_move(struct supervision *s)
+{
+	struct mover mover = {.plan = s->plan,
+	    .agent = &s->children[STAGING_AGENT],
+	    .rillctl = &s->children[RILLCTL]};
+
+	mover_init(&mover);
+	while (keeps_running(s) && !mover_is_done(&mover)) {
+		s->has_failed = !mover_advance(&mover);
+		start_agent_when_due(s);
+		restore_workers(s);
+		sd_notify(0, "EXTEND_TIMEOUT_USEC=60000000");
+		await_events(s, TICK_MS);
+	}
+	if (s->is_stopping && mover.step != MOVER_IDLE)
+		console_say("the next start resumes the move");
+	s->mover = &mover;
+	stop_if_running(s, mover.rillctl);
+	s->mover = NULL;
+	stop_if_running(s, mover.agent);
+}
+
 int
 supervision_run(const struct plan *p)
 {
@@ -371,7 +433,9 @@ supervision_run(const struct plan *p)
 	    .children = {[GATEWAY].name = "rill-gateway",
 		[LIGHTTPD].name = "lighttpd",
 		[AGENT].name = "rill-agent",
-		[PROJECTOR].name = "rill-projector"}};
+		[PROJECTOR].name = "rill-projector",
+		[RILLCTL].name = "rillctl",
+		[STAGING_AGENT].name = "staging-agent"}};
 	const struct child *dead;
 
 	if (chdir(p->run) != 0)
@@ -383,8 +447,12 @@ supervision_run(const struct plan *p)
 	describe_gateway(&s.children[GATEWAY], p);
 	describe_projector(&s.children[PROJECTOR], p);
 	take_over_signals(&s);
+	if (p->move.is_outdated)
+		return refuse_outdated_store(&s);
 	start_programs(&s);
 	await_first_answer(&s);
+	if (p->move.has_kurrentdbs_data)
+		await_move(&s);
 	if (keeps_running(&s))
 		watch_programs(&s);
 	if (!s.is_stopping && (dead = find_dead(&s)) != NULL)

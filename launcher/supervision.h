@@ -3,7 +3,8 @@
  *
  * The projector and the workers are restarted.  If the agent, lighttpd or the
  * gateway exits, the rest is stopped too, for whatever restarts rill.  Orphans
- * are adopted and reaped, so rill can be process 1.
+ * are adopted and reaped, so rill can be process 1.  A move from KurrentDB's
+ * folder (mover.h) runs between opening the ports and the greeting.
  */
 #ifndef LAUNCHER_SUPERVISION_H
 #define LAUNCHER_SUPERVISION_H

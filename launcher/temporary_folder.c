@@ -1,5 +1,6 @@
 #include "config.h"
 
+#include <errno.h>
 #include <ftw.h>
 #include <glob.h>
 #include <stdio.h>
@@ -11,6 +12,7 @@
 #include "launcher/console.h"
 #include "launcher/run_lock.h"
 #include "launcher/temporary_folder.h"
+#include "store/base/alloc.h"
 
 #define PREFIX "/rill-temporary."
 
@@ -31,6 +33,19 @@ remove_tree(int status, void *folder)
 {
 	(void)status;
 	nftw(folder, remove_entry, 8, FTW_DEPTH | FTW_PHYS);
+}
+
+int
+temporary_folder_remove(const char *folder)
+{
+	char *doomed = xasprintf("%s.removed", folder);
+	int error;
+
+	remove_tree(0, doomed);
+	error = rename(folder, doomed) == 0 || errno == ENOENT ? 0 : errno;
+	remove_tree(0, doomed);
+	free(doomed);
+	return error;
 }
 
 static void

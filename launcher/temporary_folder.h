@@ -10,4 +10,10 @@
  */
 const char *temporary_folder_make(void);
 
+/*
+ * Remove a folder of working files now, if it exists.  It is renamed first, so
+ * that a kill never leaves a part of it in place.  Returns 0 or an errno.
+ */
+int temporary_folder_remove(const char *folder);
+
 #endif

@@ -104,7 +104,8 @@ spec:
           readinessProbe:
             httpGet: {path: /health/live, port: 2113, scheme: HTTPS}
             periodSeconds: 2
-          # Not /health/live, which fails for as long as a node recovers or copies a store.
+          # Not /health/live, which fails for as long as a node recovers or copies a store,
+          # or moves in from KurrentDB's files.
           livenessProbe:
             tcpSocket: {port: 2113}
           resources:

@@ -13,6 +13,7 @@
 #include "fcgi/server/server.h"
 #include "store/base/clock.h"
 #include "store/base/conf.h"
+#include "store/node/move_state.h"
 #include "store/node/role.h"
 #include "store/node/store.h"
 
@@ -29,7 +30,8 @@ is_live_without_cluster(const struct server *s)
 	return s->conf->cluster != NULL &&
 	       s->conf->sign_in == CONF_SIGN_IN_OFF &&
 	       clock_now_ticks() - s->started >=
-		   CLUSTER_WAIT_S * CLOCK_TICKS_PER_S;
+		   CLUSTER_WAIT_S * CLOCK_TICKS_PER_S &&
+	       !move_state_has(s->conf->data, MOVE_UNREADY);
 }
 
 static bool

@@ -13,12 +13,13 @@ RILL = BUILD / "launcher/rill"
 class Launched(Node):
     """A node whose command line has nothing but these flags and variables."""
 
-    def __init__(self, data, flags, variables):
+    def __init__(self, data, flags, variables, under):
         super().__init__(data, tcp=True)
-        self.flags, self.variables = flags, variables
+        self.flags, self.variables, self.under = flags, variables, under
 
     def command(self):
-        return ["env", *(f"{name}={value}" for name, value in self.variables.items()),
+        return [*self.under,
+                "env", *(f"{name}={value}" for name, value in self.variables.items()),
                 RILL, "--port", str(self.port), "--tcp", str(self.tcp_port), *self.flags]
 
     def await_line(self, text):
@@ -29,11 +30,14 @@ class Launched(Node):
 
 @pytest.fixture
 def launch(tmp_path):
-    """launch(*flags, **variables) starts a node, and waits for the line that test set-ups do."""
+    """launch(*flags, **variables) starts a node, and waits for the line that test set-ups do.
+
+    under is a command that runs rill.
+    """
     nodes = []
 
-    def start(*flags, until="IS LEADER... SPARTA!", **variables):
-        node = Launched(tmp_path / f"node{len(nodes)}", flags, variables)
+    def start(*flags, until="IS LEADER... SPARTA!", under=(), **variables):
+        node = Launched(tmp_path / f"node{len(nodes)}", flags, variables, under)
         nodes.append(node)
         node.launch()
         node.await_line(until)

@@ -156,12 +156,12 @@ def test_the_next_start_removes_only_a_killed_nodes_store(launch, tmp_path):
 
 
 @pytest.mark.parametrize("flags", [[], ["--insecure", "--db"]])
-def test_kurrentdbs_own_folder_is_left_alone(launch, tmp_path, flags):
+def test_kurrentdbs_folder_without_its_chunks_is_left_alone(launch, tmp_path, flags):
     (folder := tmp_path / "db").mkdir()
-    (folder / "chunk-000000.000000").touch()
-    node = launch(*flags, folder, until="holds KurrentDB's data")
+    (folder / "writer.chk").touch()
+    node = launch(*flags, folder, until="none of its chunks")
     assert node.process.wait(START_SECONDS) == 1
-    assert os.listdir(folder) == ["chunk-000000.000000"]
+    assert os.listdir(folder) == ["writer.chk"]
 
 
 def test_db_does_not_hide_a_store_that_was_in_use(what_if, node_factory, db):

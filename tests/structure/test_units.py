@@ -78,10 +78,10 @@ APART = {
     },
     "launcher": {
         "greeting": "only prints",
+        "kurrentdb_log": "the only code of rill that reads KurrentDB's records",
         "kurrentdb_network": "the settings for addresses and clusters",
         "programs": "the only code that knows where Rill is installed",
         "setting_table": "a table",
-        "temporary_folder": "the only code of rill that deletes folders",
         "yaml_file": "the only code that sees libyaml",
     },
     "store/base": {
@@ -93,7 +93,6 @@ APART = {
         "http_perform": "how libcurl waits, not what is asked",
     },
     "store/ctl/migrate": {
-        "chunk_cursor": "finds records in one file, and knows nothing of transactions",
         "folder_reader": "prints nothing, and is fuzzed by itself",
         "properties": "a format of its own",
         "group_parked": "copies and compares events, not groups",

@@ -30,6 +30,11 @@ scene_store(char letter)
 		v.id = old;
 		v.term = 1;
 		v.position = v.commit = (uint64_t)(letter - '0');
+	} else if (letter >= 'A' && letter <= 'X') {
+		v.kind = PB__STORE_VERSION__KIND__KURRENTDB;
+		v.id = letter == 'X' ? m : old;
+		v.term = letter <= 'C' ? 2 : 1;
+		v.position = (uint64_t)letter;
 	}
 	return v;
 }

@@ -37,6 +37,9 @@ char *scene_address(size_t n);
  *   l, m   two lone stores with events
  *   1..9   stores of one cluster of 0.3, so far advanced
  *   0      one of that cluster's that was still being copied
+ *   A..C   logs of one KurrentDB cluster, so long
+ *   D      its deposed leader's: longer, but of an earlier epoch
+ *   X      a log of another KurrentDB
  */
 Pb__StoreVersion scene_store(char letter);
 

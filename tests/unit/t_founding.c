@@ -61,6 +61,17 @@ the_best_store_of_a_majority_founds(void **state)
 	    {"2uu", FOUNDING_FOUND},
 	    {"0u2", FOUNDING_NOT_BEST},
 	    {"l11", FOUNDING_NOT_BEST},
+	    /* So does a move from KurrentDB. */
+	    {"BA.", FOUNDING_FOUND_SOON},
+	    {"AB.", FOUNDING_NOT_BEST},
+	    {"AD.", FOUNDING_FOUND_SOON},
+	    {"DAA", FOUNDING_NOT_BEST},
+	    {"Cu.", FOUNDING_TOO_FEW},
+	    {"CX.", FOUNDING_TOO_FEW},
+	    {"uuC..", FOUNDING_TOO_FEW},
+	    {"Auu", FOUNDING_FOUND},
+	    {"uuA", FOUNDING_NOT_BEST},
+	    {"CCl", FOUNDING_NOT_BEST},
 	};
 	struct scene s;
 	size_t i;
@@ -71,6 +82,62 @@ the_best_store_of_a_majority_founds(void **state)
 		if (decide(&s) != cases[i].step)
 			fail_msg("%s: step %d", cases[i].stores, decide(&s));
 	}
+}
+
+static void
+empty_nodes_wait_for_a_log_that_one_of_them_has_heard_of(void **state)
+{
+	struct scene s;
+
+	(void)state;
+	scene_begin(&s, "uuA");
+	assert_true(founding_hears_of_move(&s.survey, &s.conf));
+	scene_begin(&s, "uu.");
+	assert_false(founding_hears_of_move(&s.survey, &s.conf));
+	s.nodes[2].move = PB__NODE_STATUS__MOVE__WAITING;
+	assert_int_equal(decide(&s), FOUNDING_TOO_FEW);
+}
+
+static void
+only_a_better_log_displaces_one_that_is_being_moved(void **state)
+{
+	struct scene s;
+
+	(void)state;
+	scene_begin(&s, "BBA");
+	s.nodes[2].move = PB__NODE_STATUS__MOVE__COPYING;
+	assert_int_equal(founding_best(&s.survey)->id, 2);
+	s.stores[3] = scene_store('C');
+	assert_int_equal(founding_best(&s.survey)->id, 3);
+}
+
+static void
+a_longer_log_yields_only_to_the_best_of_a_majority(void **state)
+{
+	struct scene_cluster room;
+	Pb__Cluster *c = scene_cluster(&room, OURS, "vv");
+	struct scene s;
+
+	(void)state;
+	scene_begin(&s, "ACX");
+	room.origin = scene_store('B');
+	assert_true(founding_may_replace(&s.stores[1], c));
+	assert_false(founding_may_replace(&s.stores[2], c));
+	room.origin.has_quorum = true;
+	assert_true(founding_may_replace(&s.stores[2], c));
+	assert_false(founding_may_replace(&s.stores[3], c));
+}
+
+static void
+a_read_only_replicas_log_makes_no_majority(void **state)
+{
+	struct scene s;
+
+	(void)state;
+	scene_begin(&s, "BAu");
+	assert_true(founding_has_log_quorum(&s.survey, &s.conf));
+	s.nodes[2].votes = false;
+	assert_false(founding_has_log_quorum(&s.survey, &s.conf));
 }
 
 static void
@@ -324,6 +391,13 @@ main(void)
 	const struct CMUnitTest tests[] = {
 	    cmocka_unit_test(with_seeds_only_voters_count_toward_the_size),
 	    cmocka_unit_test(the_best_store_of_a_majority_founds),
+	    cmocka_unit_test(
+		empty_nodes_wait_for_a_log_that_one_of_them_has_heard_of),
+	    cmocka_unit_test(
+		only_a_better_log_displaces_one_that_is_being_moved),
+	    cmocka_unit_test(
+		a_longer_log_yields_only_to_the_best_of_a_majority),
+	    cmocka_unit_test(a_read_only_replicas_log_makes_no_majority),
 	    cmocka_unit_test(a_tie_goes_by_votes_then_order_then_address),
 	    cmocka_unit_test(a_later_term_beats_a_longer_log),
 	    cmocka_unit_test(only_listed_nodes_count_unless_there_are_seeds),

@@ -52,7 +52,7 @@ a_malformed_status_is_refused(void **state)
 	s.nodes[5].tcp_host = too_long;
 	s.nodes[6].role = 3;
 	s.nodes[7].store = NULL;
-	s.stores[8].kind = PB__STORE_VERSION__KIND__RAFT + 1;
+	s.stores[8].kind = PB__STORE_VERSION__KIND__KURRENTDB + 1;
 	s.stores[9].id = two_lines;
 	s.nodes[10].is_leader = true;
 	s.nodes[11].known = known;

@@ -1,0 +1,79 @@
+"""KurrentDB's volumes, and what a node on one shows."""
+
+import hashlib
+import json
+import signal
+import struct
+import uuid
+
+from calls import Client
+from chunks import TICKS_TO_1970, Event, Folder
+from node import START_SECONDS, wait_until
+
+SERVING = "rill: serving"
+MOVING = "moving KurrentDB's data"
+
+
+class Volume(Folder):
+    """A node's folder with real epochs.  Equal histories give equal positions."""
+
+    def __init__(self, path, **formats):
+        self.epochs = []
+        super().__init__(path, **formats)
+
+    def epoch(self):
+        number = len(self.epochs)
+        name = uuid.uuid5(uuid.NAMESPACE_OID, str(number))
+        data = json.dumps({"epochNumber": number, "epochId": str(name)}).encode()
+        self.epochs.append(self.add(lambda position: struct.pack(
+            "<BBqqBBqi", 2, 0, position, TICKS_TO_1970, 1, 2, 0, len(data)) + data))
+
+    def flush(self):
+        super().flush()
+        self.checkpoint("epoch", self.epochs[-1])
+
+    def live(self, history):
+        """Each letter is an event of the stream "log", and "|" an election."""
+        with self:
+            for letter in history:
+                if letter == "|":
+                    self.epoch()
+                else:
+                    self.append("log", Event(data=letter))
+        return self
+
+
+def log_of(node):
+    with Client(f"{node.host}:{node.port}") as client:
+        return [m.event.event for m in client.read("log") if m.HasField("event")]
+
+
+def history_of(node):
+    return "".join(json.loads(e.data) for e in log_of(node))
+
+
+def files_of(folder):
+    return {path.name: (path.stat().st_mtime_ns, hashlib.md5(path.read_bytes()).digest())
+            for path in folder.iterdir() if path.name != "rill"}
+
+
+def is_ready(node):
+    return node.request("GET", "/health/live").status == 204
+
+
+def await_ready(node):
+    node.await_line(SERVING)
+    wait_until(lambda: is_ready(node), START_SECONDS, "the node is ready")
+    return node
+
+
+def pause_at(node, path):
+    """Suspend rill, but not its programs, as soon as a file exists."""
+    def has_come():
+        node.process.send_signal(signal.SIGSTOP)
+        if path.exists():
+            return True
+        node.process.send_signal(signal.SIGCONT)
+        return False
+
+    wait_until(has_come, START_SECONDS, f"{path} exists")
