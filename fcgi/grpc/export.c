@@ -12,6 +12,7 @@
 #include "protocol/export.pb-c.h"
 #include "store/events/message.h"
 #include "store/upkeep/export.h"
+#include "store/upkeep/numbering.h"
 
 #define MOST_BYTES 2048 /* of a message, which has a stream's name */
 
@@ -65,8 +66,29 @@ groups(struct request *r)
 	buf_fini_part(&lines, &r->reply.body);
 }
 
+static void
+indexes(struct request *r)
+{
+	const Pb__ExportRequest *m =
+	    call_message(r, &pb__export_request__descriptor, MOST_BYTES);
+	struct buf lines = {0}, next = {0};
+	struct numbering_page page = {.lines = &lines};
+
+	if (m == NULL ||
+	    !export_read_cursor(r, &page.after, message_text(m->after)))
+		return;
+	page.from = m->from;
+	if (read_lines(r, numbering_read_page, &page)) {
+		numbering_print_cursor(&next, &page.next);
+		answer_lines(r, &lines, buf_slice(&next));
+	}
+	buf_fini_part(&lines, &r->reply.body);
+	buf_fini_part(&next, &r->reply.body);
+}
+
 const struct grpc_method grpc_export_methods[] = {
     {"/rill.Export/EmptyStreams", empty_streams, HANDLER_WAITS, false},
     {"/rill.Export/Groups", groups, HANDLER_WAITS, false},
+    {"/rill.Export/Indexes", indexes, HANDLER_WAITS, false},
     {.path = NULL},
 };

@@ -166,7 +166,7 @@ print_system(struct prometheus *p, const struct snapshot *s)
 static void
 print_open_store(struct prometheus *p, const struct snapshot *s)
 {
-	prometheus_gauge(p, "checkpoints", "Position in $all, in events.");
+	prometheus_gauge(p, "checkpoints", "Position in $all.");
 	prometheus_int(p, "name=\"writer\",read=\"non-flushed\"", s->end);
 	prometheus_int(p, "name=\"replication\",read=\"non-flushed\"", s->end);
 	prometheus_counter(p, "cache_hits_misses", "Lookups in the cache.");

@@ -6,6 +6,7 @@
 #include "config.h"
 
 #include <inttypes.h>
+#include <stdlib.h>
 
 #include "fcgi/http/caching.h"
 #include "fcgi/http/media.h"
@@ -16,8 +17,10 @@
 #include "fcgi/server/uri.h"
 #include "fcgi/service/export.h"
 #include "fcgi/service/read.h"
+#include "store/base/alloc.h"
 #include "store/upkeep/event_line.h"
 #include "store/upkeep/export.h"
+#include "store/upkeep/numbering.h"
 
 #define EVENTS_AT_ONCE 2000
 #define BYTES_AT_ONCE  ((size_t)8 << 20) /* of lines, unless one has more */
@@ -158,8 +161,48 @@ groups(struct request *r)
 		caching_never(r);
 }
 
+static void
+add_next_indexes(struct request *r, const struct numbering_page *page)
+{
+	char *path = xasprintf(
+	    "/admin/export/indexes?from=%" PRIu64 "&after=", page->from);
+	struct buf next = {0};
+
+	numbering_print_cursor(&next, &page->next);
+	if (next.n > 0)
+		add_next(r, path, buf_slice(&next));
+	buf_fini_part(&next, &r->reply.headers);
+	free(path);
+}
+
+static void
+indexes(struct request *r)
+{
+	const struct slice text = request_query(r, "from");
+	struct numbering_page page = {.lines = &r->reply.body};
+	struct read_options options;
+	struct consistent_read read = {
+	    &options, slice("", 0), numbering_read_page, &page, ERR_OK};
+	int64_t from = 0;
+
+	if (!export_check_admin(r) || !options_for_all(r, &options) ||
+	    !export_read_cursor(r, &page.after, request_query(r, "after")))
+		return;
+	if (text.n > 0 && !header_number(text, &from)) {
+		fail_because(
+		    r, ERR_INVALID, "\"from\" must be a position, 0 or more.");
+		return;
+	}
+	page.from = (uint64_t)from;
+	if (!read_or_fail(r, &read))
+		return;
+	caching_never(r);
+	add_next_indexes(r, &page);
+}
+
 const struct resource http_export_routes[] = {
     {"/admin/export/groups", "GET, OPTIONS", {GET(&media_lines, groups)}},
+    {"/admin/export/indexes", "GET, OPTIONS", {GET(&media_lines, indexes)}},
     {"/admin/export/streams", "GET, OPTIONS",
 	{GET(&media_lines, empty_streams)}},
     {"/admin/export/*", "GET, OPTIONS", {GET(&media_lines, events)}},

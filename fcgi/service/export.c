@@ -5,6 +5,7 @@
 #include "store/base/identity.h"
 #include "store/bdb/tbl_subscriptions.h"
 #include "store/subscriptions/moving.h"
+#include "store/upkeep/numbering.h"
 
 bool
 export_check_admin(struct request *r)
@@ -12,6 +13,15 @@ export_check_admin(struct request *r)
 	return identity_is_admin(r->who) ||
 	       fail_because(
 		   r, ERR_DENIED, "Only members of $admins can do this.");
+}
+
+bool
+export_read_cursor(
+    struct request *r, struct numbering_cursor *c, struct slice after)
+{
+	return numbering_parse_cursor(c, after) ||
+	       fail_because(r, ERR_INVALID,
+		   "\"after\" must be the value that the page before gave.");
 }
 
 enum err

@@ -8,7 +8,9 @@
 #include <stdbool.h>
 
 #include "store/base/err.h"
+#include "store/base/slice.h"
 
+struct numbering_cursor;
 struct request;
 struct txn;
 
@@ -17,6 +19,10 @@ struct txn;
  * client is a member of $admins.
  */
 bool export_check_admin(struct request *);
+
+/* Read where a page of indexes starts.  Fails with ERR_INVALID. */
+bool export_read_cursor(
+    struct request *, struct numbering_cursor *, struct slice after);
 
 /* A body of run_read(): print all groups to a struct buf, which is reset. */
 enum err export_all_groups(struct txn *, void *lines);

@@ -70,6 +70,19 @@ tbl_indexes_key_has_kind(const struct index_key *k)
 }
 
 bool
+tbl_indexes_key_is_valid(const struct index_key *k)
+{
+	size_t at;
+
+	if (k->n == 0 || k->n <= (at = prefix_size(k->raw[0])) ||
+	    !tbl_indexes_key_has_kind(k))
+		return false;
+	if (k->raw[at] == HASHED)
+		return k->n == at + 1 + DIGEST_SIZE;
+	return k->raw[at] <= INDEX_NAME_MOST && k->n == at + 1 + k->raw[at];
+}
+
+bool
 tbl_indexes_key_has_rule(
     const struct index_key *k, const struct index_rule *rule)
 {

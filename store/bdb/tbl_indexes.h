@@ -79,6 +79,9 @@ index_key_order(const struct index_key *a, const struct index_key *b)
 /* False: the key is damaged, or a later version has written it. */
 bool tbl_indexes_key_has_kind(const struct index_key *);
 
+/* Whether index_key_make() could have made a key that came from outside. */
+bool tbl_indexes_key_is_valid(const struct index_key *);
+
 /* Whether the index is one of this rule, and so of its kind. */
 bool tbl_indexes_key_has_rule(
     const struct index_key *, const struct index_rule *);

@@ -473,6 +473,12 @@ show_import(void *arg, const struct import *im)
 }
 
 static void
+print_warning(const char *sentence)
+{
+	ctl_text_fail(0, "%s", sentence);
+}
+
+static void
 print_imported(const struct intake *in)
 {
 	uint64_t written = in->im.counts.written,
@@ -491,6 +497,10 @@ print_imported(const struct intake *in)
 		printf("%" PRIu64 " numbers are missing between these events "
 		       "and remain unused\n",
 		    missing);
+	if (in->im.counts.displaced > 0)
+		printf("%" PRIu64
+		       " events have a later position than in the export\n",
+		    in->im.counts.displaced);
 }
 
 static int
@@ -519,6 +529,7 @@ ctl_import(const struct ctl_args *args)
 	struct intake in = {.im = {.fd = STDIN_FILENO,
 				.max_event_bytes = conf->max_event_bytes,
 				.on_progress = show_import,
+				.on_warning = print_warning,
 				.arg = &in},
 	    .progress.what = "lines",
 	    .as_json = args->json};

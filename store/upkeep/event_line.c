@@ -449,6 +449,7 @@ complete_line(struct reading *r, struct event_line_fault *f)
 		set_flag(r, &ev->data, EVENT_DATA_IS_JSON);
 	if ((r->seen & SEEN_METADATA_FLAG) == 0)
 		set_flag(r, &ev->metadata, EVENT_METADATA_IS_JSON);
+	r->line->has_position = (r->seen & SEEN_POSITION) != 0;
 	if ((r->seen & (SEEN_POSITION | SEEN_IN_CATEGORY)) == SEEN_POSITION)
 		r->line->is_apart = true;
 	return true;

@@ -9,7 +9,7 @@
  *   "id"              lower case, with hyphens
  *   "type"
  *   "created"         UTC, YYYY-MM-DDThh:mm:ss.fffffffZ
- *   "position"        in $all; for information
+ *   "position"        in $all; kept only as numbering.h says
  *   "dataIsJson"      whether the event counts as JSON: true or false
  *   "metadataIsJson"
  *   "sentAsJson"      the content type for gRPC and TCP: true or false; only

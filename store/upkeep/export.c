@@ -11,9 +11,11 @@
 #include "store/subscriptions/moving.h"
 #include "store/upkeep/event_line.h"
 #include "store/upkeep/export.h"
+#include "store/upkeep/numbering.h"
 
 #define EVENTS_AT_ONCE  256
 #define STREAMS_AT_ONCE 500
+#define BLOCKS_AT_ONCE  5000
 #define BYTES_AT_ONCE   65536 /* of a stream's lines, before they are written */
 
 struct work {
@@ -24,6 +26,14 @@ struct work {
 	size_t want; /* events at once; fewer if they are long */
 
 	struct subscription_key group; /* the last one that was printed */
+
+	/* Of a whole export, if the header says that the store was moved in. */
+	struct numbering_header header;
+	struct numbering_queue queue;
+	struct buf cursors; /* of the queue's blocks, as lines */
+	struct numbering_cursor cursor;
+	struct buf document;
+	int64_t documents; /* that were printed */
 };
 
 static enum err
@@ -113,38 +123,176 @@ read_all(struct txn *tx, void *arg)
 	return stream_all(tx, w->x->position, w->want, w->page);
 }
 
+/* A tbl_indexes_each_f.  ERR_TOO_LARGE: enough blocks for one snapshot. */
+static enum err
+queue_block(void *arg, const struct index_key *key, const struct index_block *b)
+{
+	struct work *w = arg;
+	const struct numbering_slot slot = {
+	    b->last < w->x->end ? b->last : w->x->end - 1, w->cursors.n};
+
+	w->cursor = (struct numbering_cursor){*key, b->number};
+	numbering_print_cursor(&w->cursors, &w->cursor);
+	buf_add_char(&w->cursors, '\n');
+	buf_add(&w->queue.slots, &slot, sizeof(slot));
+	if (buf_failed(&w->cursors) || buf_failed(&w->queue.slots))
+		return ERR_NO_MEMORY;
+	return w->queue.slots.n / sizeof(slot) % BLOCKS_AT_ONCE == 0
+		   ? ERR_TOO_LARGE
+		   : ERR_OK;
+}
+
+/* If it runs again, it goes on after the last block that it queued. */
+static enum err
+queue_blocks(struct txn *tx, void *arg)
+{
+	struct work *w = arg;
+	const struct tbl_indexes_walk walk = {.key = w->cursor.key,
+	    .number = w->cursor.block,
+	    .each = queue_block,
+	    .arg = w};
+
+	return tbl_indexes_each(tx, &walk);
+}
+
 static void
+add_document(struct work *w, const char *type, uint64_t position)
+{
+	struct event_line l = {.stream = slice_str(NUMBERING_STREAM),
+	    .event = {.number = w->documents++,
+		.position = position,
+		.flags = EVENT_DATA_IS_JSON,
+		.type = slice_str(type),
+		.data = buf_slice(&w->document)}};
+
+	guid_from_name(&l.event.id, l.event.data);
+	event_line_print(&w->lines, &l);
+	buf_fail_with(&w->lines, &w->document);
+}
+
+static enum err
+print_block(struct txn *tx, void *arg)
+{
+	struct work *w = arg;
+
+	buf_reset(&w->document);
+	return numbering_print_block(tx, &w->document, &w->cursor, w->x->end);
+}
+
+/* Add the blocks of indexes that end below a position. */
+static enum err
+add_blocks(struct work *w, uint64_t end)
+{
+	const struct numbering_slot *slot;
+	struct slice rest;
+	enum err e = ERR_OK;
+
+	while (e == ERR_OK && (slot = numbering_take(&w->queue, end)) != NULL) {
+		rest = slice_from(buf_slice(&w->cursors), slot->offset);
+		if (!numbering_parse_cursor(
+			&w->cursor, slice_take(&rest, '\n')))
+			return ERR_CORRUPT;
+		if ((e = run_read(w->store, print_block, w)) == ERR_OK)
+			e = buf_error(&w->document);
+		if (e == ERR_OK && w->document.n > 0)
+			add_document(w, NUMBERING_BLOCK, slot->position);
+		if (e == ERR_OK && w->lines.n >= BYTES_AT_ONCE)
+			e = write_lines(w);
+	}
+	return e;
+}
+
+static enum err
 add_page(struct work *w)
 {
 	size_t i, n = page_count(w->page);
 	struct entry *entry;
+	enum err e;
 
 	for (i = 0; i < n; i++) {
 		entry = page_entry(w->page, i);
 		if (entry->event.position >= w->x->end)
 			break;
+		if ((e = add_blocks(w, entry->event.position)) != ERR_OK)
+			return e;
 		add_event(w, entry->stream, &entry->event);
 	}
 	if (i < n || n < w->want)
 		w->x->position = w->x->end;
+	return write_lines(w);
 }
 
+/* Go on until at least so many events are written, or all. */
 static enum err
-export_all(struct work *w)
+export_events(struct work *w, uint64_t count)
 {
 	enum err e = ERR_OK;
 
-	while (e == ERR_OK && w->x->position < w->x->end) {
+	while (
+	    e == ERR_OK && w->x->position < w->x->end && w->x->events < count) {
 		e = run_read(w->store, read_all, w);
 		if (e == ERR_TOO_LARGE && w->want > 1) {
 			w->want /= 2;
 			e = ERR_OK;
 		} else if (e == ERR_OK) {
-			add_page(w);
-			e = write_lines(w);
+			e = add_page(w);
 		}
 	}
 	return e;
+}
+
+/*
+ * The administrator comes before the emptied streams, which may be many: the
+ * first batch of an import needs that event, see preserving_begin().
+ */
+static enum err
+export_first_events(struct work *w)
+{
+	enum err e;
+
+	w->want = 1;
+	do
+		e = export_events(w, w->x->events + 1);
+	while (e == ERR_OK && w->x->position < w->x->end &&
+	       w->x->events < EVENTS_AT_ONCE &&
+	       !slice_is(page_entry(w->page, 0)->stream, "$user-admin"));
+	w->want = EVENTS_AT_ONCE;
+	return e;
+}
+
+static enum err
+export_moved(struct work *w)
+{
+	enum err e;
+
+	do
+		e = run_read(w->store, queue_blocks, w);
+	while (e == ERR_TOO_LARGE);
+	numbering_print_header(&w->document, &w->header);
+	add_document(w, NUMBERING_HEADER, 0);
+	if (e != ERR_OK || (e = export_first_events(w)) != ERR_OK ||
+	    (e = export_emptied(w)) != ERR_OK ||
+	    (e = export_events(w, UINT64_MAX)) != ERR_OK ||
+	    (e = add_blocks(w, w->x->end)) != ERR_OK)
+		return e;
+	buf_reset(&w->document);
+	buf_add_str(&w->document, "{}");
+	add_document(w, NUMBERING_END, w->x->end - 1);
+	return write_lines(w);
+}
+
+static enum err
+export_all(struct work *w)
+{
+	enum err e = run_read(w->store, numbering_read_header, &w->header);
+
+	if (e != ERR_OK)
+		return e;
+	w->x->end = w->header.end;
+	if (w->header.is_moved && w->x->end > 0)
+		return export_moved(w);
+	e = export_emptied(w);
+	return e == ERR_OK ? export_events(w, UINT64_MAX) : e;
 }
 
 /* A stream, or its metastream: their events are merged in the order of $all. */
@@ -325,12 +473,13 @@ export_run(struct store *st, struct export *x)
 
 	x->events = x->position = 0;
 	if ((e = run_read_end(st, &x->end)) == ERR_OK)
-		e = x->stream.n > 0 ? export_stream(&w) : export_emptied(&w);
-	if (e == ERR_OK && x->stream.n == 0)
-		e = export_all(&w);
+		e = x->stream.n > 0 ? export_stream(&w) : export_all(&w);
 	if (e == ERR_OK)
 		e = export_groups(&w);
 	buf_fini(&w.lines);
+	buf_fini(&w.document);
+	buf_fini(&w.cursors);
+	buf_fini(&w.queue.slots);
 	page_free(&w.page);
 	return e;
 }

@@ -5,6 +5,9 @@
  * left, then the events in the order of $all, and last the consumer groups, see
  * moving.h. Reads are snapshots of some hundred events each.  Nothing may be
  * scavenged meanwhile, or events would be missing between others.
+ *
+ * The whole export of a store that was moved in also has the lines of
+ * numbering.h among its events.
  */
 #ifndef STORE_UPKEEP_EXPORT_H
 #define STORE_UPKEEP_EXPORT_H

@@ -15,11 +15,15 @@
 #include "store/node/run.h"
 #include "store/node/store.h"
 #include "store/node/wakeup.h"
+#include "store/streams/index_entry.h"
 #include "store/streams/rows.h"
 #include "store/subscriptions/moving.h"
 #include "store/upkeep/event_line.h"
+#include "store/upkeep/first_events.h"
 #include "store/upkeep/import.h"
 #include "store/upkeep/import_batch.h"
+#include "store/upkeep/numbering.h"
+#include "store/upkeep/preserving.h"
 
 #define TELL_AFTER  4 /* pauses */
 #define PAUSE_MS    500
@@ -152,6 +156,13 @@ struct input {
 	size_t searched;
 	struct buf memory; /* what a line that was parsed may point to */
 	bool is_over;
+
+	bool has_event; /* one has been read */
+	bool preserves;
+	const char *warning;
+	struct numbering_header header;
+	struct numbering_block block;
+	struct import_move move;
 };
 
 static enum err
@@ -297,6 +308,99 @@ add_group_line(struct import *im, struct slice line)
 	return buf_error(&im->groups);
 }
 
+/* A tbl_streams_each_f. */
+static enum err
+refuse_ordinary(void *unused, struct slice name, const struct stream_record *r)
+{
+	(void)unused;
+	(void)r;
+	return index_entry_may_be_of(name) ? ERR_TAKEN : ERR_OK;
+}
+
+/* ERR_TAKEN: the store cannot keep the export's numbers. */
+static enum err
+check_target(struct txn *tx, void *arg)
+{
+	const struct tbl_streams_walk walk = {.each = refuse_ordinary};
+	struct input *in = arg;
+	struct counters counters;
+	struct move move;
+	enum err e = tbl_move_get(tx, &move);
+
+	in->warning = NULL;
+	if (e == ERR_OK && (e = tbl_counters_get(tx, &counters)) == ERR_OK)
+		return counters.floor != 0 &&
+			       strcmp(move.source, in->move.move.source) == 0
+			   ? ERR_OK
+			   : ERR_TAKEN;
+	if (e != ERR_NO_EVENT || (e = tbl_streams_each(tx, &walk)) != ERR_OK)
+		return e;
+	if ((e = first_events_are_alone(tx)) == ERR_TAKEN)
+		in->warning = "This node has events of its own.  Events whose "
+			      "positions they take will be renumbered in $all.";
+	return e == ERR_TAKEN ? ERR_OK : e;
+}
+
+static enum err
+take_header(struct input *in, struct slice document)
+{
+	struct import *im = in->im;
+	enum err e;
+
+	if (!numbering_parse_header(&in->header, document))
+		return refuse_line(
+		    im, im->lines, "the export's header is malformed");
+	numbering_describe(&in->header, &in->move);
+	guid_print(in->move.move.source, &in->header.store);
+	if ((e = run_read(im->store, check_target, in)) == ERR_TAKEN)
+		in->warning =
+		    "This store is not empty, so the events that it lacks will "
+		    "be renumbered in $all and in the indexes.  To keep their "
+		    "numbers, import into an empty store.";
+	else if (e != ERR_OK)
+		return fail_writing(im->store, e, im->why);
+	in->preserves = e == ERR_OK;
+	if (in->warning != NULL && im->on_warning != NULL)
+		im->on_warning(in->warning);
+	return ERR_OK;
+}
+
+static enum err
+add_links(struct import_batch *b, struct input *in, const struct event *ev)
+{
+	struct numbering_block *block = &in->block;
+	enum err e = ERR_OK;
+	size_t i;
+
+	if (!numbering_parse_block(block, ev->data) ||
+	    block->links[block->n - 1].position > ev->position)
+		return refuse_line(in->im, in->im->lines,
+		    "its index entries are malformed or out of order");
+	for (i = 0; i < block->n && e == ERR_OK; i++)
+		e = import_batch_add_link(b, &block->links[i]);
+	return e;
+}
+
+/* The numbering is never stored as events, and counts only after a header. */
+static enum err
+add_parsed(struct import_batch *b, struct input *in, const struct event_line *l)
+{
+	struct import *im = in->im;
+
+	if (in->preserves && l->has_position &&
+	    l->event.position >= in->header.end)
+		return refuse_line(im, im->lines,
+		    "its position is past the end that the header gives");
+	if (slice_is(l->stream, NUMBERING_STREAM))
+		return in->preserves && slice_is(l->event.type, NUMBERING_BLOCK)
+			   ? add_links(b, in, &l->event)
+			   : ERR_OK;
+	if (l->event.data.n + l->event.metadata.n > im->max_event_bytes)
+		return refuse_line(im, im->lines,
+		    "its data and metadata exceed max_event_bytes");
+	return import_batch_add(b, l, im->lines, false);
+}
+
 static enum err
 add_line(struct import_batch *b, struct input *in, struct slice line)
 {
@@ -313,11 +417,14 @@ add_line(struct import_batch *b, struct input *in, struct slice line)
 		    place_of(line, fault.at).column, fault.why);
 		return ERR_INVALID;
 	}
-	if (l.event.data.n + l.event.metadata.n > im->max_event_bytes)
-		return refuse_line(im, im->lines,
-		    "its data and metadata exceed max_event_bytes");
-	if ((e = import_batch_add(b, &l, im->lines, false)) != ERR_OK)
+	if (!in->has_event && slice_is(l.stream, NUMBERING_STREAM) &&
+	    slice_is(l.event.type, NUMBERING_HEADER))
+		return take_header(in, l.event.data);
+	in->has_event = true;
+	if ((e = add_parsed(b, in, &l)) != ERR_OK && e != ERR_INVALID)
 		snprintf(im->why, sizeof(im->why), "Out of memory.");
+	if (e == ERR_OK && l.has_position)
+		in->move.move.end = l.event.position + 1;
 	return e;
 }
 
@@ -348,7 +455,10 @@ copy_batches(struct input *in)
 		b = import_batch_new(false);
 		e = fill_batch(b, in);
 		written = ERR_OK;
-		if (import_batch_count(b) > 0)
+		if (in->preserves)
+			import_batch_preserve(b, &in->move);
+		if (import_batch_count(b) > 0 ||
+		    (in->preserves && in->move.move.end > 0))
 			written =
 			    import_write(im->store, b, &im->counts, im->why);
 		if (im->on_progress != NULL)
@@ -401,5 +511,6 @@ import_run(struct import *im)
 	buf_fini(&in.bytes);
 	buf_fini(&in.text);
 	buf_fini(&in.memory);
+	buf_fini(&in.block.names);
 	return e;
 }

@@ -4,7 +4,9 @@
  * An event keeps its stream, number, id, time and bytes, and gets a new
  * position; metadata has the effect that it had when it was appended.  What is
  * there already is passed over, so an import that was broken off is simply made
- * again.
+ * again.  An export that starts with the header of numbering.h keeps its
+ * positions and index numbers, if the store has no applications' streams or has
+ * only taken exports of the same store.
  *
  * Lines may have been through an editor: a byte order mark before them, UTF-16,
  * blank lines, CRLF or no end of the last one make no difference.  An event
@@ -49,6 +51,8 @@ struct import {
 	int fd;                 /* to read from */
 	size_t max_event_bytes; /* data and metadata of an event */
 	import_progress_f *on_progress;
+	void (*on_warning)(
+	    const char *sentence); /* before anything is written */
 	void *arg;
 
 	/* How far it is. */

@@ -595,6 +595,8 @@ write_items(struct txn *tx, void *arg)
 		    &b->preserving, &b->rows, position_to_vacate(b));
 	for (i = 0; i < b->n && e == ERR_OK && b->bad == NULL; i++)
 		e = apply_or_leave_out(b, &b->items[i]);
+	if (b->bad != NULL) /* the lines after it will need their positions */
+		b->preserving.wanted.move.end = 0;
 	if (e == ERR_OK && (e = rows_flush(&b->rows)) == ERR_OK)
 		e = target_cache_save_all(&b->targets, &b->rows);
 	if (e == ERR_OK && b->preserves)

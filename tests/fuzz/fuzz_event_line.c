@@ -5,6 +5,7 @@
 
 #include "store/events/name.h"
 #include "store/upkeep/event_line.h"
+#include "store/upkeep/numbering.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t n);
 
@@ -59,6 +60,22 @@ check_fault(const struct event_line_fault *fault, size_t n)
 		assert(*p >= ' ' && *p <= '~');
 }
 
+static void
+check_numbering(struct slice text)
+{
+	struct numbering_block block = {.n = 0};
+	struct numbering_header header;
+	struct numbering_cursor cursor;
+
+	if (numbering_parse_header(&header, text))
+		assert(header.floor < EVENT_POSITION_END);
+	if (numbering_parse_cursor(&cursor, text) && text.n > 0)
+		assert(tbl_indexes_key_has_kind(&cursor.key));
+	if (numbering_parse_block(&block, text))
+		assert(tbl_indexes_key_is_valid(&block.links[block.n - 1].key));
+	buf_fini(&block.names);
+}
+
 int
 LLVMFuzzerTestOneInput(const uint8_t *data, size_t n)
 {
@@ -67,6 +84,7 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t n)
 	struct event_line l = {.is_next = false};
 	struct event_line_fault fault = {.why = ""};
 
+	check_numbering(slice(data, n));
 	if (event_line_parse(&l, line, &memory, &fault))
 		check_line(&l);
 	else

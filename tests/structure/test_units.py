@@ -95,6 +95,7 @@ APART = {
     "store/ctl/migrate": {
         "folder_reader": "prints nothing, and is fuzzed by itself",
         "properties": "a format of its own",
+        "rill_indexes": "fetches and compares indexes, not events",
         "group_parked": "copies and compares events, not groups",
         "compare": "counts and prints, and asks nobody",
         "moved": "compares, and copies nothing",

@@ -11,6 +11,7 @@
 #include "store/base/conf.h"
 #include "store/base/log.h"
 #include "store/ctl/args.h"
+#include "store/ctl/migrate/asking.h"
 #include "store/ctl/migrate/closing.h"
 #include "store/ctl/migrate/migration.h"
 #include "store/ctl/migrate/moved.h"
@@ -135,6 +136,8 @@ describe_move(struct migration *m)
 	if (!m->context.is_rill)
 		move.floor += END_MARGIN;
 	move.move.has_offsets = !m->context.is_rill;
+	if (m->context.is_rill)
+		numbering_describe(&m->indexes.header, &move);
 	ctl_mark_describe(&m->mark, &move.move);
 	import_batch_preserve(m->batch, &move);
 }
@@ -323,6 +326,68 @@ take_events(struct migration *m, struct ctl_part *part)
 	return e;
 }
 
+static bool
+copies_indexes(const struct migration *m)
+{
+	return m->context.is_rill && m->context.is_preserving &&
+	       m->context.store != NULL;
+}
+
+static enum err
+take_link(void *migration, const struct index_link *link)
+{
+	struct migration *m = migration;
+	enum err e = import_batch_add_link(m->batch, link);
+
+	m->has_unwritten = true;
+	if (e == ERR_OK && import_batch_is_full(m->batch))
+		e = write_batch(m);
+	return e;
+}
+
+static enum err
+fetch_indexes(struct migration *m)
+{
+	const uint64_t way = ctl_source_way(m->mark.place);
+
+	m->indexes = (struct ctl_rill_indexes){.folder = m->args->conf->data,
+	    .from = way,
+	    .sink = {.context = &m->context,
+		.choice = &m->choice,
+		.patience_ms = m->args->follow ? -1 : CTL_ASKING_PATIENCE_MS,
+		.end = way,
+		.take = take_link,
+		.arg = m}};
+	return ctl_rill_indexes_fetch(&m->indexes);
+}
+
+static enum err
+catch_up_indexes(struct migration *m)
+{
+	enum err e = write_batch(m);
+
+	if (e != ERR_OK ||
+	    (e = ctl_rill_indexes_catch_up(&m->indexes)) != ERR_OK)
+		return e;
+	if (m->mark.end < m->indexes.sink.end) {
+		m->mark.end = m->indexes.sink.end;
+		m->has_unwritten = true;
+	}
+	return write_batch(m);
+}
+
+static enum err
+take_indexes(struct migration *m, const struct ctl_part *page)
+{
+	enum err e = ctl_rill_indexes_advance(&m->indexes, page);
+
+	if (e == ERR_OK && m->args->follow &&
+	    ctl_rill_indexes_is_due(&m->indexes) &&
+	    (page->n == 0 || m->mark.end >= ctl_source_all(m->source)))
+		return catch_up_indexes(m);
+	return e;
+}
+
 static enum err
 take_page(struct migration *m, struct ctl_part *page)
 {
@@ -335,6 +400,8 @@ take_page(struct migration *m, struct ctl_part *page)
 		e = ctl_moved_groups_sift(&m->context, page, &m->left);
 	if (e == ERR_OK)
 		e = take_events(m, page);
+	if (e == ERR_OK && copies_indexes(m))
+		e = take_indexes(m, page);
 	if (e == ERR_OK && page->n > 0 && page->next[0] != '\0')
 		e = move_mark(m, page->next);
 	if (e == ERR_OK && m->moved != NULL && (e = write_batch(m)) == ERR_OK)
@@ -456,6 +523,8 @@ ctl_migration_copy(struct migration *m)
 	m->links.choice = &m->choice;
 	if (m->context.store != NULL && (e = refresh_links(m)) != ERR_OK)
 		return e;
+	if (copies_indexes(m) && (e = fetch_indexes(m)) != ERR_OK)
+		return e;
 	if (m->args->verify && m->context.store != NULL)
 		m->moved =
 		    ctl_moved_new(&m->context, &m->choice, m->mark.place);
@@ -483,6 +552,13 @@ ctl_migration_copy(struct migration *m)
 		tell_if_open(m);
 	if (e == ERR_OK && m->context.store != NULL && !m->is_cut)
 		e = take_emptied(m);
+	if (e == ERR_OK && copies_indexes(m) && !m->is_cut)
+		e = catch_up_indexes(m);
+	if (m->indexes.is_old && m->counts.written > 0)
+		puts("A Rill before 0.4 does not list the $et- and $bc- "
+		     "indexes whose events were all\nscavenged.  If it has "
+		     "any, they start again at 0 here.");
+	ctl_rill_indexes_fini(&m->indexes);
 	ctl_progress_end(&m->progress);
 	ctl_source_close(&m->source);
 	import_batch_free(&m->batch);

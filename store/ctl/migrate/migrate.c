@@ -99,6 +99,9 @@ print_comparison(struct migration *m)
 		    &m->context, takes_groups(m), &m->differ);
 	if (e == ERR_OK && m->args->nstreams == 0)
 		e = ctl_moved_projections_compare(&m->context, &m->differ);
+	if (e == ERR_OK)
+		e = ctl_rill_indexes_compare(
+		    &m->context, &m->choice, &m->differ);
 	if (!ctl_moved_is_whole(m->moved))
 		puts("Some events copied by earlier runs were not compared; to "
 		     "compare them all, run --verify without --follow.");

@@ -1,0 +1,53 @@
+"""Replicas have the positions and index numbers that the master preserved."""
+
+import json
+import uuid
+
+from calls import Client
+from node import START_SECONDS, wait_until
+
+FAR, FLOOR = 2**40, 2**41
+
+
+def line(stream, number, kind, position, data):
+    return json.dumps({"stream": stream, "number": number, "type": kind, "data": data,
+                       "position": position, "id": str(uuid.uuid4())}) + "\n"
+
+
+EXPORT = "".join([
+    line("$migration-numbering", 0, "$header", 0, {
+        "store": str(uuid.uuid4()), "end": FAR + 1, "eventsEnd": FAR + 1, "floor": FLOOR,
+        "irregularEnd": 0, "unindexedEnd": 0, "byteOffsets": True}),
+    line("order-1", 1, "Placed", FAR, {}),
+    line("$migration-numbering", 1, "$index", FAR, {
+        "index": "$ce-order", "entries": [[200, 900, "order-1", 0], [500, FAR, "order-1", 1]]})])
+
+
+def entries(node):
+    with Client(f"{node.host}:{node.port}", START_SECONDS) as client:
+        return [(m.event.event.number, m.event.event.commit - 1)
+                for m in client.read("$ce-order") if m.HasField("event")]
+
+
+def test_a_replica_that_takes_over_goes_on_with_the_numbers(lab, tmp_path):
+    (tmp_path / "export").write_text(EXPORT)
+    master, others = lab.master, lab.followers
+    status, output = master.rillctl("import", tmp_path / "export")
+    assert status == 0, output
+    master.stop()
+    others[0].store_event("order-1", {})
+    for node in others:
+        wait_until(lambda node=node: entries(node) == [(200, 900), (500, FAR), (501, FLOOR)],
+                   START_SECONDS, "the node has the numbers")
+        assert node.rillctl("verify")[0] == 0
+
+
+def test_gossip_tells_positions_from_events(lab, tmp_path):
+    def members():
+        return lab.master.request("GET", "/gossip").json()["members"]
+
+    (tmp_path / "export").write_text(EXPORT)
+    assert lab.master.rillctl("import", tmp_path / "export")[0] == 0
+    wait_until(lambda: {m["lastCommitPosition"] for m in members()} == {FAR},
+               START_SECONDS, "all have the event")
+    assert all(0 < FAR - m["skippedPositions"] < 20 for m in members())
