@@ -46,7 +46,7 @@ TOLD_OTHERWISE = {
     ("store/node/submit.c", "forward_batch", "answer"): "exchange()",
     ("store/node/submit.c", "ask_for_status", "request"): "exchange()",
     ("store/node/submit.c", "ask_for_status", "answer"): "exchange()",
-    ("store/bdb/tbl_events.c", "tbl_events_each", "record"): "get_growing()",
+    ("store/bdb/tbl_events.c", "tbl_events_each", "rows"): "get_growing()",
     ("store/bdb/txn.c", "try_body", "writes"): "replicate_writes()",
     ("store/node/agent_link.c", "agent_link_propose", "answer"): "read_outcome()",
     ("store/upkeep/backup.c", "look_at_cluster", "packed"): "tbl_cluster_get()",

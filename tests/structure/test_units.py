@@ -98,12 +98,14 @@ APART = {
         "rill_indexes": "fetches and compares indexes, not events",
         "group_parked": "copies and compares events, not groups",
         "compare": "counts and prints, and asks nobody",
-        "moved": "compares, and copies nothing",
+        "mark": "all steps use it, by migration.h",
+        "preflight": "all steps use it, by migration.h",
     },
     "store/node": {
         "batch": "what runs in the transaction, and may run again",
     },
     "store/streams": {
+        "index_rewrite": "knows blocks, and nothing of links",
         "interleave": "only sorts, and is tested by itself",
         "repeat": "the rules for event ids, of which there are two sets",
     },

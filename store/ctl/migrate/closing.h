@@ -41,7 +41,8 @@ enum err ctl_closing_write(struct store *);
 
 /*
  * KurrentDB compares names exactly: have this store do so if that is the other
- * server, unless the setting was made here before.  Returns as above.
+ * server or http is NULL, unless the setting was made here before.  Returns as
+ * above.
  */
 enum err ctl_closing_keep_case(struct ctl_http *, struct store *);
 

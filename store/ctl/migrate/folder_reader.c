@@ -35,6 +35,7 @@ struct ctl_folder_reader {
 	struct ctl_cursor log;
 	size_t next_chunk;
 	bool is_at_end;
+	bool is_before_20;
 	size_t page_bytes;
 
 	/* In use while the log's cursor rests on a commit record. */
@@ -308,6 +309,8 @@ step_in_log(struct ctl_folder_reader *r, struct ctl_part *page)
 	r->is_at_end = record->position >= r->folder->end;
 	if (r->is_at_end || record->position < r->from.commit)
 		return true;
+	if (record->type == CTL_LOG_SYSTEM)
+		r->is_before_20 = record->is_old_epoch;
 	if (record->type == CTL_LOG_COMMIT)
 		return enter_transaction(r);
 	if ((record->flags & CTL_LOG_COMMITTED) == 0)
@@ -361,6 +364,7 @@ ctl_folder_reader_next(struct ctl_folder_reader *r, struct ctl_part *page)
 		ctl_part_fini(page);
 		return false;
 	}
+	page->is_before_20 = r->is_before_20;
 	if (page->n > 0)
 		ctl_part_set_next(page);
 	return true;

@@ -160,6 +160,15 @@ decode_commit(struct ctl_log_record *r, struct fields *f)
 	return check_fields(r, f);
 }
 
+/* An epoch names its leader from version 20 on. */
+static bool
+lacks_leader(struct slice epoch)
+{
+	static const char member[] = "\"leaderInstanceId\"";
+
+	return memmem(epoch.p, epoch.n, member, sizeof(member) - 1) == NULL;
+}
+
 const char *
 ctl_log_record_decode(struct ctl_log_record *r, struct slice bytes)
 {
@@ -173,6 +182,7 @@ ctl_log_record_decode(struct ctl_log_record *r, struct slice bytes)
 	if (type > CTL_LOG_SYSTEM)
 		return type <= LAST_V3_TYPE ? LOG_V3 : NEWER;
 	r->type = (enum ctl_log_type)type;
+	r->is_old_epoch = type == CTL_LOG_SYSTEM && lacks_leader(bytes);
 	if (type == CTL_LOG_SYSTEM)
 		return f.version == 0 ? NULL : LOG_V3;
 	if (f.version > NEWEST_RECORD)

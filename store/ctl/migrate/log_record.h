@@ -15,6 +15,7 @@
 #ifndef STORE_CTL_MIGRATE_LOG_RECORD_H
 #define STORE_CTL_MIGRATE_LOG_RECORD_H
 
+#include <stdbool.h>
 #include <stdint.h>
 
 #include "store/base/slice.h"
@@ -36,6 +37,7 @@ struct ctl_log_record {
 	uint64_t position;
 	uint64_t transaction; /* the position of its first record */
 	int64_t number;       /* N above */
+	bool is_old_epoch;    /* of a server before version 20 */
 
 	/* Zero unless it is a prepare. */
 	unsigned int flags;

@@ -193,6 +193,18 @@ preview_plan(struct migration *m)
 	return (e = open_store(m)) == ERR_OK ? ctl_migration_plan(m) : e;
 }
 
+/*
+ * A store that takes only some streams keeps its own accounts.  A folder's
+ * version is known only to the run that reads it from the start.
+ */
+static bool
+may_set_case(const struct migration *m)
+{
+	return m->args->nstreams == 0 &&
+	       (m->context.folder == NULL ||
+		   (!m->mark.is_there && !m->preflight.is_before_20));
+}
+
 static enum err
 migrate(struct migration *m)
 {
@@ -207,8 +219,7 @@ migrate(struct migration *m)
 	    (m->context.folder != NULL || ctl_asking_is_shut(m->context.http));
 	if (m->args->closed && m->context.store != NULL)
 		e = ctl_closing_write(m->context.store);
-	/* A store that takes only some streams keeps its own accounts. */
-	if (e == ERR_OK && m->args->nstreams == 0 && m->context.store != NULL)
+	if (e == ERR_OK && m->context.store != NULL && may_set_case(m))
 		e = ctl_closing_keep_case(m->context.http, m->context.store);
 	if (e != ERR_OK)
 		return e;

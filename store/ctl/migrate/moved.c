@@ -52,7 +52,7 @@ ctl_moved_new(const struct ctl_context *context,
 	m->until = ctl_source_way(until);
 	m->page = page_new();
 	if (until[0] != '\0')
-		m->past = ctl_context_open(context, "", false, true);
+		m->past = ctl_context_open(context, "", false, false);
 	return m;
 }
 

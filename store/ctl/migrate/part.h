@@ -59,6 +59,7 @@ struct ctl_part {
 	struct ctl_part_event *events; /* the oldest first */
 	size_t n;
 	bool is_rills;             /* with all that a Rill knows of them */
+	bool is_before_20;         /* a folder's server, at this point */
 	char from[CTL_PART_PLACE]; /* its place in $all */
 	char next[CTL_PART_PLACE]; /* where $all goes on; "": it does not say */
 	struct buf memory;         /* what the events may point to */

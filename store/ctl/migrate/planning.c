@@ -101,13 +101,13 @@ continues_move(const struct target_state *t)
 static void
 warn_of_shift(const struct migration *m, const struct target_state *t)
 {
-	uint64_t next = t->counters.position + m->args->closed;
+	uint64_t next =
+	    t->counters.position + (m->args->closed && t->move.end == 0);
+	bool makes_room =
+	    t->is_new && !m->args->closed && m->args->nstreams == 0;
 
-	if (t->move.end > 0
-		? !m->mark.is_there || t->counters.position <= t->move.end
-		: t->is_new && !m->args->closed && m->args->nstreams == 0)
-		return;
-	if (m->preflight.first_commit > 0 && m->preflight.first_commit <= next)
+	if (!makes_room && m->preflight.first_commit > t->move.end &&
+	    m->preflight.first_commit <= next)
 		fprintf(stderr,
 		    "This node's own events take up positions of the source, "
 		    "so "

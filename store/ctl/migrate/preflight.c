@@ -41,6 +41,7 @@ ctl_preflight_note(struct ctl_preflight *p, const struct ctl_choice *choice,
 {
 	size_t i;
 
+	p->is_before_20 = page->is_before_20;
 	for (i = 0; i < page->n; i++)
 		if (page->events[i].line.stream.n > 0)
 			note_event(p, choice, &page->events[i]);

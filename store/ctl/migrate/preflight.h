@@ -24,6 +24,7 @@ struct ctl_preflight {
 	uint64_t oversized; /* misfits that a higher limit would admit */
 	uint64_t bytes, largest;
 	uint64_t first_commit; /* 0: unknown */
+	bool is_before_20;     /* the server that last wrote a folder */
 
 	/* The first event of an application; stream is "" if there is none. */
 	struct {
