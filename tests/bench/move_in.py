@@ -32,7 +32,7 @@ from parts.dialogues import IN_FLIGHT  # noqa: E402
 SINGLE = chunks.DATA | chunks.FIRST | chunks.LAST | chunks.COMMITTED
 HEAD = struct.Struct("<iBBqHqiq")
 LENGTH = struct.Struct("<i")
-SAMPLE_SECONDS = 0.25
+SAMPLE_SECONDS = 0.1
 
 
 class FastLog(chunks.Log):
@@ -104,18 +104,23 @@ def new_node(options):
             node.stop()
 
 
-def kib_beside_cache(pid):
-    """Resident memory without the cache, the largest of Berkeley DB's regions."""
+def status_of(pid):
+    """Resident KiB: private and of files, and shared."""
     try:
-        text = pathlib.Path(f"/proc/{pid}/smaps").read_text()
+        text = pathlib.Path(f"/proc/{pid}/status").read_text()
     except OSError:
-        return 0
-    regions = re.findall(r"/__db\.\d+\nSize:\s*(\d+).*?\nRss:\s*(\d+)", text, re.S)
-    _, cache = max(((int(size), int(rss)) for size, rss in regions), default=(0, 0))
-    return sum(map(int, re.findall(r"\nRss:\s*(\d+)", text))) - cache
+        text = ""
+    kib = {name: int(n) for name, n in re.findall(r"Rss(\w+):\s*(\d+)", text)}
+    return kib.get("Anon", 0) + kib.get("File", 0), kib.get("Shmem", 0)
 
 
-def move(node, folder, count):
+def kib_beside_cache(pids, cache_mb):
+    """Berkeley DB's regions are shared, so they count once."""
+    own, shared = zip(*map(status_of, pids))
+    return sum(own) + max(max(shared) - cache_mb * 1024, 0)
+
+
+def move(node, folder, count, cache_mb):
     """Returns the seconds, and the peak memory in MB."""
     agent = node.pid_of("rill-agent")
     pids, peak, begun = [agent, *children(agent)], 0, time.monotonic()
@@ -124,7 +129,7 @@ def move(node, folder, count):
              "migrate", folder, "--json"],
             stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True) as mover:
         while mover.returncode is None:
-            peak = max(peak, sum(map(kib_beside_cache, [mover.pid, *pids])))
+            peak = max(peak, kib_beside_cache([mover.pid, *pids], cache_mb))
             with contextlib.suppress(subprocess.TimeoutExpired):
                 report, errors = mover.communicate(timeout=SAMPLE_SECONDS)
     if mover.returncode != 0 or json.loads(report)["written"] < count:
@@ -160,7 +165,7 @@ def main():
     options, rates = parse_options(), []
     for count in options.events:
         with source_folder(count, options) as folder, new_node(options) as node:
-            seconds, peak = move(node, folder, count)
+            seconds, peak = move(node, folder, count, options.cache_mb)
         rates.append(count / seconds)
         print(f"{count:,} events: {seconds:.1f} s, {rates[-1]:,.0f}/s, "
               f"{peak:.0f} MB beside the cache", flush=True)

@@ -88,3 +88,12 @@ def test_a_transaction_with_more_events_than_its_commit_has_bytes_stays_in_order
         folder.append("b", *events(5))
     move(node, folder)
     assert stored_ids(node) == ids(folder.events)
+
+
+@pytest.mark.parametrize("is_version_5", [False, True])
+def test_names_are_case_sensitive_from_version_20_on(node, tmp_path, is_version_5):
+    with Folder(tmp_path / "db") as folder:
+        if is_version_5:
+            folder.epoch(b'{"epochNumber":1}')
+        folder.append("order-1", Event())
+    assert ("now case-sensitive" in move(node, folder)) != is_version_5

@@ -150,7 +150,6 @@ def test_a_move_that_is_killed_gives_the_same_store(tmp_path, source):
 
 def test_a_large_folder_survives_kills_and_knows_its_ids(tmp_path):
     with chunks.Folder(tmp_path / "db") as log:
-        log.epoch()
         for n in range(12_000):
             added, = log.append(f"order-{n % 2 * CHANCE.randrange(20_000)}", chunks.Event())
             log.append("$ce-order", chunks.link(added))

@@ -119,9 +119,9 @@ class Log:
         self.records += framed(encode(position))
         return position
 
-    def epoch(self):
+    def epoch(self, data=b'{"leaderInstanceId":""}'):
         return self.add(lambda position: struct.pack(
-            "<BBqqBBqi2s", 2, 0, position, TICKS_TO_1970, 1, 2, 0, 2, b"{}"))
+            "<BBqqBBqi", 2, 0, position, TICKS_TO_1970, 1, 2, 0, len(data)) + data)
 
     def header(self, first, last, scavenged):
         version = self.chunk_version
