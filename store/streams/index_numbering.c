@@ -76,6 +76,21 @@ next_link(struct numbering *w)
 	return e == ERR_NO_EVENT ? ERR_OK : e;
 }
 
+/* KurrentDB follows a link to a link one step further than Rill does. */
+static enum err
+match_target(struct txn *tx, const struct index_entry *entry,
+    const struct index_link *link)
+{
+	struct stream_record r;
+	enum err e = tbl_streams_get(tx, link->stream, &r);
+
+	if (e != ERR_OK)
+		return e == ERR_NO_STREAM ? ERR_NO_EVENT : e;
+	return r.id == entry->stream_id && link->event == entry->number
+		   ? ERR_OK
+		   : ERR_NO_EVENT;
+}
+
 /* ERR_NO_EVENT: the index has something else under the link's number. */
 static enum err
 match_link(
@@ -97,7 +112,9 @@ match_link(
 		return ERR_NO_EVENT;
 	if (index_entry_is_hole(entry))
 		return link->stream.n == 0 ? ERR_OK : ERR_NO_EVENT;
-	return entry->position == link->position ? ERR_OK : ERR_NO_EVENT;
+	if (entry->position != link->position)
+		return ERR_NO_EVENT;
+	return link->is_indirect ? match_target(tx, entry, link) : ERR_OK;
 }
 
 static bool
@@ -155,7 +172,7 @@ make_entry(struct numbering *w, struct index_entry *entry)
 static enum err
 merge_link(struct numbering *w, struct index_rewrite *r, bool is_first)
 {
-	struct index_entry entry;
+	struct index_entry entry = {.stream_id = 0};
 	int64_t number;
 	enum err e;
 
@@ -171,9 +188,10 @@ merge_link(struct numbering *w, struct index_rewrite *r, bool is_first)
 	if (r->old != NULL && r->old->position == w->link.position) {
 		entry = *r->old;
 		index_rewrite_advance(r);
-	} else if ((e = make_entry(w, &entry)) != ERR_OK) {
-		return e;
 	}
+	if ((index_entry_is_hole(&entry) || w->link.is_indirect) &&
+	    (e = make_entry(w, &entry)) != ERR_OK)
+		return e;
 	e = index_rewrite_put(r, w->link.number, &entry);
 	return e == ERR_OK ? next_link(w) : e;
 }

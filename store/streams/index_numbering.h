@@ -32,6 +32,7 @@ struct index_link {
 	/* What the entry shows: see index_entry.h. */
 	struct slice stream; /* a valid name; empty for a hole */
 	int64_t event;
+	bool is_indirect; /* the indexed event is itself a link to that */
 };
 
 /*

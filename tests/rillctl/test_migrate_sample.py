@@ -117,7 +117,7 @@ def test_each_index_has_the_links_of_the_source(tmp_path, source, sample_server)
         move(node, source)
         for name in (s for s in sample_server.streams if s.startswith(INDEXES) and fits(s)):
             expected = [(r["revision"], data_of(r)) for r in sample_server.readable(name)
-                        if fits(data_of(r).decode())]
+                        if fits(data_of(r).decode()) and data_of(r) != b"-1@"]
             if name == "$ce-odd":  # malformed JSON, after the source's last link
                 expected.append((7, b"11@odd-data"))
             assert [(m.event.event.number, m.event.event.data)

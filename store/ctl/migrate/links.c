@@ -31,18 +31,27 @@ ctl_links_refresh(struct txn *tx, void *links)
 	return e;
 }
 
-/* $c is the commit position of the event that the projection was handling. */
-static uint64_t
-position_of_cause(const struct ctl_part_event *ev)
+/*
+ * Of the event that the projection was handling, $c is the commit position and
+ * $o, in a category, the stream.
+ */
+static void
+read_cause(const struct ctl_part_event *ev, struct index_link *link)
 {
-	struct json_value metadata;
+	struct json_value metadata, origin;
 	int64_t commit;
 
-	if (!json_parse(&metadata, ev->line.event.metadata, NULL) ||
-	    !json_int(json_member(metadata, "$c").text, &commit) ||
-	    commit <= 0 || (uint64_t)commit >= ev->at.commit)
-		return 0;
-	return (uint64_t)commit - 1;
+	if (!json_parse(&metadata, ev->line.event.metadata, NULL))
+		return;
+	if (json_int(json_member(metadata, "$c").text, &commit) && commit > 0 &&
+	    (uint64_t)commit < ev->at.commit)
+		link->position = (uint64_t)commit - 1;
+	origin = json_member(metadata, "$o");
+	link->is_indirect =
+	    origin.kind == JSON_STRING && link->stream.n > 0 &&
+	    !name_is_meta(link->stream) &&
+	    !json_says(
+		slice(origin.text.p + 1, origin.text.n - 2), link->stream);
 }
 
 /* In $et-, a link to metadata names the stream that it describes. */
@@ -66,9 +75,8 @@ parse_link(const struct ctl_links *l, const struct ctl_part_event *ev,
 	if (!index_name_parse(ev->omitted, &p->index) ||
 	    (uint64_t)event->number >= EVENT_POSITION_END)
 		return false;
-	*link = (struct index_link){.number = event->number,
-	    .position = position_of_cause(ev),
-	    .stream = event->data};
+	*link =
+	    (struct index_link){.number = event->number, .stream = event->data};
 	if (!slice_is(event->type, "$@") &&
 	    !link_parse_leniently(event, &link->event, &link->stream))
 		return false;
@@ -77,6 +85,7 @@ parse_link(const struct ctl_links *l, const struct ctl_part_event *ev,
 		link->stream = slice("", 0);
 	else if (means_metastream(p))
 		link->stream = name_meta(p->metastream, link->stream);
+	read_cause(ev, link);
 	p->index.rule = l->rules[p->index.kind].id;
 	index_key_make(&link->key, &p->index);
 	return true;
