@@ -87,23 +87,6 @@ export_empty_streams(struct txn *tx, void *names)
 	return e == ERR_TOO_LARGE ? ERR_OK : e;
 }
 
-static enum err
-export_emptied(struct work *w)
-{
-	struct export_names names = {.lines = &w->lines};
-	char after[STREAM_MAX_META_NAME];
-	enum err e;
-
-	do {
-		memcpy(after, names.last, names.last_len);
-		names.after = slice(after, names.last_len);
-		e = run_read(w->store, export_empty_streams, &names);
-		if (e == ERR_OK)
-			e = write_lines(w);
-	} while (e == ERR_OK && !names.is_over);
-	return e;
-}
-
 static void
 add_event(struct work *w, struct slice stream, const struct event *ev)
 {
@@ -242,21 +225,25 @@ export_events(struct work *w, uint64_t count)
 }
 
 /*
- * The administrator comes before the emptied streams, which may be many: the
- * first batch of an import needs that event, see preserving_begin().
+ * If positions are to be kept, the first events must be in an import's first
+ * batch (preserving_begin()), however many emptied streams there are.
  */
 static enum err
-export_first_events(struct work *w)
+export_emptied(struct work *w)
 {
+	struct export_names names = {.lines = &w->lines};
+	char after[STREAM_MAX_META_NAME];
 	enum err e;
 
-	w->want = 1;
-	do
-		e = export_events(w, w->x->events + 1);
-	while (e == ERR_OK && w->x->position < w->x->end &&
-	       w->x->events < EVENTS_AT_ONCE &&
-	       !slice_is(page_entry(w->page, 0)->stream, "$user-admin"));
-	w->want = EVENTS_AT_ONCE;
+	do {
+		memcpy(after, names.last, names.last_len);
+		names.after = slice(after, names.last_len);
+		e = run_read(w->store, export_empty_streams, &names);
+		if (e == ERR_OK)
+			e = write_lines(w);
+		if (e == ERR_OK && w->header.is_moved)
+			e = export_events(w, EVENTS_AT_ONCE);
+	} while (e == ERR_OK && !names.is_over);
 	return e;
 }
 
@@ -270,7 +257,7 @@ export_moved(struct work *w)
 	while (e == ERR_TOO_LARGE);
 	numbering_print_header(&w->document, &w->header);
 	add_document(w, NUMBERING_HEADER, 0);
-	if (e != ERR_OK || (e = export_first_events(w)) != ERR_OK ||
+	if (e != ERR_OK || (e = write_lines(w)) != ERR_OK ||
 	    (e = export_emptied(w)) != ERR_OK ||
 	    (e = export_events(w, UINT64_MAX)) != ERR_OK ||
 	    (e = add_blocks(w, w->x->end)) != ERR_OK)
