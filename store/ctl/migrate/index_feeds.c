@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "store/base/json_string.h"
+#include "store/bdb/tbl_all.h"
 #include "store/bdb/tbl_events.h"
 #include "store/bdb/tbl_streams.h"
 #include "store/ctl/http.h"
@@ -134,11 +135,18 @@ parse_feed_line(struct feed *f, struct slice line)
 	       (uint64_t)link->number <= NUMBERING_MAX_POSITION;
 }
 
-/* The lowest position that the link's entry can have had. */
-static uint64_t
-least_position(const struct feed *f)
+/* The link's event is gone: take the lowest position that it can have had. */
+static enum err
+guess_position(struct txn *tx, struct feed *f)
 {
-	return f->next_position + (uint64_t)(f->link.number - f->next_number);
+	struct all_row unused;
+	enum err e;
+
+	f->link.position =
+	    f->next_position + (uint64_t)(f->link.number - f->next_number);
+	while ((e = tbl_all_get(tx, f->link.position, &unused)) == ERR_OK)
+		f->link.position++;
+	return e == ERR_NO_EVENT ? ERR_OK : e;
 }
 
 /* A list of streams shows their first readable events, but stores event 0. */
@@ -155,7 +163,7 @@ locate_first_event(struct txn *tx, void *feed)
 	if (e == ERR_OK && r.first == 0 && r.last >= 0)
 		return tbl_events_position(tx, r.id, 0, &f->link.position);
 	if (f->link.position < f->end || (e == ERR_OK && r.last >= 0))
-		f->link.position = least_position(f);
+		return guess_position(tx, f);
 	return ERR_OK;
 }
 
