@@ -106,7 +106,8 @@ advise_on_change(const struct conf *conf, const struct since_move *s)
 		log_error("move",
 		    "Rill has taken no appends since the move, except to "
 		    "system streams. To move in again, run `mv -T %s %s.old` "
-		    "and start the node",
+		    "and start the node; changes to accounts, metadata and "
+		    "groups stay in the old folder",
 		    dir, dir);
 	} else {
 		log_error("move",

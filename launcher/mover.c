@@ -25,8 +25,10 @@
 
 /* What a store takes on the disk. */
 #define BYTES_FACTOR    1.5 /* for pages that are not full */
-#define BYTES_PER_EVENT 350
-#define SPARE_MIB       256 /* for the transaction log and the cache */
+#define BYTES_PER_EVENT 400
+#define PAGE_BYTES      4096
+#define OVERFLOW_BYTES  900 /* a larger event gets whole pages of its own */
+#define SPARE_MIB       384 /* for the transaction log and the cache */
 
 #define END ((const char *)NULL) /* for child_add() */
 
@@ -181,13 +183,22 @@ check_complete(const struct mover *m, const json_t *result)
 	       json_is_true(json_object_get(result, "complete"));
 }
 
+/* Only the events' mean size is known. */
+static double
+estimate_store_bytes(const json_t *result)
+{
+	const double bytes = (double)result_number(result, "bytes");
+	const double events = (double)result_number(result, "written");
+
+	if (bytes > events * OVERFLOW_BYTES)
+		return bytes + events * (PAGE_BYTES + BYTES_PER_EVENT);
+	return bytes * BYTES_FACTOR + events * BYTES_PER_EVENT;
+}
+
 static bool
 check_room(const struct mover *m, const json_t *result)
 {
-	const double bytes =
-	    (double)result_number(result, "bytes") * BYTES_FACTOR +
-	    (double)result_number(result, "written") * BYTES_PER_EVENT;
-	const double needed = bytes / MIB + SPARE_MIB;
+	const double needed = estimate_store_bytes(result) / MIB + SPARE_MIB;
 	struct statvfs disk;
 	double available;
 

@@ -450,9 +450,9 @@ supervision_run(const struct plan *p)
 	if (p->move.is_outdated)
 		return refuse_outdated_store(&s);
 	start_programs(&s);
-	await_first_answer(&s);
 	if (p->move.has_kurrentdbs_data)
 		await_move(&s);
+	await_first_answer(&s);
 	if (keeps_running(&s))
 		watch_programs(&s);
 	if (!s.is_stopping && (dead = find_dead(&s)) != NULL)

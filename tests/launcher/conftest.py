@@ -45,6 +45,8 @@ def launch(tmp_path):
 
     yield start
     for node in nodes:
+        node.process.terminate()
+    for node in nodes:
         node.stop()
 
 

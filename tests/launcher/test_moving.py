@@ -21,7 +21,7 @@ import pytest
 import tcp
 from calls import Client, event
 from chunks import Event
-from node import SOURCE, START_SECONDS, children, rillctl
+from node import SOURCE, START_SECONDS, children, rillctl, wait_until
 from skips import machine_cannot
 from users import call, knows
 from volumes import (MOVING, SERVING, Volume, await_ready, files_of, history_of, is_ready,
@@ -133,7 +133,8 @@ def test_no_client_is_served_during_the_move(start, db):
     node = start(until=MOVING)
     pause_at(node, db / COPYING)
     try:
-        assert node.answers() and not is_ready(node)
+        wait_until(node.answers, START_SECONDS, "it answers /ping")
+        assert not is_ready(node)
         with pytest.raises(TimeoutError):
             node.request("GET", "/streams/log/0", seconds=0.3)
         with Client(f"{node.host}:{node.port}", seconds=0.3) as client:

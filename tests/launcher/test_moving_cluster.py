@@ -50,6 +50,8 @@ def test_a_short_log_and_an_empty_volume_wait_for_the_third_node(start, dbs):
     Volume(dbs[0]).live("a")
     Volume(dbs[2]).live("abc")
     nodes = [start(0), start(1, until=TOO_FEW)]
+    for node in nodes:
+        wait_until(node.answers, START_SECONDS, "it answers /ping")
     status, said = rillctl(dbs[0] / "rill/run/rill.json", "rebuild-cluster")
     assert status != 0 and "still moving in" in said
     assert not any(map(is_ready, nodes))
