@@ -8,6 +8,7 @@
 #include "store/base/json_string.h"
 #include "store/bdb/tbl_all.h"
 #include "store/bdb/tbl_counters.h"
+#include "store/bdb/tbl_events.h"
 #include "store/bdb/tbl_streams.h"
 #include "store/events/page.h"
 #include "store/streams/index_entry.h"
@@ -194,28 +195,42 @@ numbering_print_index(struct buf *b, const struct index_key *key)
 	buf_add_char(b, '"');
 }
 
+/* ERR_NO_EVENT: no link to the entry's event stands at its position. */
 static enum err
-print_entry(struct txn *tx, struct buf *b, uint64_t number,
-    const struct index_entry *entry)
+find_link(struct txn *tx, const struct index_entry *entry)
+{
+	struct all_row unused;
+	uint64_t position;
+	enum err e =
+	    tbl_events_position(tx, entry->stream_id, entry->number, &position);
+
+	if (e == ERR_OK && position == entry->position)
+		return ERR_NO_EVENT;
+	/* A gap in the stream's numbers has no position to read. */
+	if (e == ERR_OK || e == ERR_NO_EVENT || e == ERR_CORRUPT)
+		e = tbl_all_get(tx, entry->position, &unused);
+	return e;
+}
+
+static enum err
+print_target(struct txn *tx, struct buf *b, const struct index_entry *entry)
 {
 	char name[STREAM_MAX_META_NAME];
 	int64_t event = entry->number;
 	size_t n;
-	enum err e;
+	enum err e = tbl_streams_name(tx, entry->stream_id, name, &n);
 
-	buf_printf(b, "[%" PRIu64 ",%" PRIu64, number, entry->position);
-	if (!index_entry_is_hole(entry)) {
-		if ((e = tbl_streams_name(tx, entry->stream_id, name, &n)) !=
-		    ERR_OK)
-			return e;
-		if (event != EVENT_NUMBER_TOMB && name_is_meta(slice(name, n)))
-			event &= ~INDEX_ENTRY_NOTICE;
-		buf_add_char(b, ',');
-		json_quote(b, slice(name, n));
-		buf_printf(b, ",%" PRId64, event);
-	}
-	buf_add_char(b, ']');
-	return ERR_OK;
+	if (e != ERR_OK)
+		return e;
+	if (event != EVENT_NUMBER_TOMB && name_is_meta(slice(name, n)))
+		event &= ~INDEX_ENTRY_NOTICE;
+	buf_add_char(b, ',');
+	json_quote(b, slice(name, n));
+	buf_printf(b, ",%" PRId64, event);
+	if (!name_is_meta(slice(name, n)) &&
+	    (e = find_link(tx, entry)) == ERR_OK)
+		buf_add_str(b, ",true");
+	return e == ERR_NO_EVENT ? ERR_OK : e;
 }
 
 /* Cut a block off at a position, and before holes that later blocks imply. */
@@ -262,8 +277,11 @@ numbering_print_block(struct txn *tx, struct buf *b,
 	for (i = 0; i < block.n && e == ERR_OK; i++) {
 		if (index_entry_is_hole(&entries[i]) && i + 1 < block.n)
 			continue;
-		e = print_entry(tx, b, c->block * INDEX_BLOCK + i, &entries[i]);
-		buf_add_str(b, i + 1 < block.n ? "," : "]}");
+		buf_printf(b, "[%" PRIu64 ",%" PRIu64,
+		    c->block * INDEX_BLOCK + i, entries[i].position);
+		if (!index_entry_is_hole(&entries[i]))
+			e = print_target(tx, b, &entries[i]);
+		buf_add_str(b, i + 1 < block.n ? "]," : "]]}");
 	}
 	return e;
 }
@@ -299,9 +317,11 @@ parse_entry(struct index_link *link, struct json_value v, struct buf *names)
 		return true;
 	if (v.kind == JSON_STRING)
 		link->stream = json_keep(names, v.text);
-	return name_check(link->stream, &why) && json_iter_next(&it, &v) &&
-	       json_int(v.text, &link->event) && link->event >= 0 &&
-	       !json_iter_next(&it, &v);
+	if (!name_check(link->stream, &why) || !json_iter_next(&it, &v) ||
+	    !json_int(v.text, &link->event) || link->event < 0)
+		return false;
+	link->is_indirect = json_iter_next(&it, &v);
+	return !link->is_indirect || slice_is(v.text, "true");
 }
 
 bool

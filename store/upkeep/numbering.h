@@ -9,9 +9,10 @@
  *   {"index":"$ce-order","entries":[[5,547,"order-1",0],[8,733]]}
  *
  * An entry is its number, its position, and the stream and number of the event
- * that it shows, which may be gone.  Holes are left out, except that one at the
- * end of the index has a number and a position.  An index whose name the table
- * does not keep, or which has a rule, is named by its key in hexadecimal.
+ * that it shows, which may be gone; then true, if it shows that through a
+ * stored link.  Holes are left out, except that one at the end of the index has
+ * a number and a position.  An index whose name the table does not keep, or
+ * which has a rule, is named by its key in hexadecimal.
  *
  * Correcting an index rewrites it from there on (index_numbering.h), so a block
  * should be applied as soon as the events have reached its last position.

@@ -70,6 +70,8 @@ def scavenged_log():
             gone.append(record["id"])
         if n % 1000 == 0:
             log.close_chunk()
+    pick = log.link("login-1", log.link("picks", log[0]))
+    log.link("$ce-login", log[0], metadata={"$c": pick["commit"], "$o": "login-1"})
     log.add("$$order-1", "$metadata", {"$maxCount": 700})
     return [record for record in log if record["id"] not in gone]
 
@@ -89,6 +91,7 @@ def moved(tmp_path_factory):
         node.lines = run(node, "export").splitlines(keepends=True)
         entries = node.numbering["$ce-order"]
         assert (len(entries), entries[0][0], entries[-1][0]) == (2400, 1000, 3679)
+        assert node.numbering["$ce-login"][0][2] == b"0@order-0"
         yield node
 
 
@@ -299,8 +302,8 @@ def test_verify_names_an_index_with_other_numbers(moved, node, tmp_path):
         migrate(node, address(former))
         import_lines(former, [moved.lines[0], json.dumps({
             **json.loads(moved.lines[0]), "type": "$index", "position": 99,
-            "data": {"index": "$ce-login", "entries": [[7, 99, "login-1", 0]]}})])
-        assert 'entry 7 of index "$ce-login" is different here' in migrate(
+            "data": {"index": "$ce-other", "entries": [[7, 99, "login-1", 0]]}})])
+        assert 'entry 7 of index "$ce-other" is different here' in migrate(
             node, address(former), "--verify", status=65)
 
 

@@ -50,6 +50,7 @@ ctl_index_feeds_pass(const struct ctl_index_sink *sink, struct index_link link)
 {
 	if (link.stream.n > 0 && !ctl_choice_selects(sink->choice, link.stream))
 		link.stream = slice("", 0);
+	link.is_indirect = link.is_indirect && link.stream.n > 0;
 	return sink->take(sink->arg, &link);
 }
 
@@ -127,6 +128,7 @@ parse_feed_line(struct feed *f, struct slice line)
 	    !json_int(json_member(v, "position").text, &position))
 		return false;
 	link->position = (uint64_t)position;
+	link->is_indirect = false;
 	link->stream = ev.data = json_keep(&f->text, data.text);
 	return (f->kind == INDEX_CATEGORY_STREAMS ||
 		   link_parse(&ev, &link->event, &link->stream)) &&
@@ -142,6 +144,8 @@ guess_position(struct txn *tx, struct feed *f)
 	struct all_row unused;
 	enum err e;
 
+	/* An earlier run may have guessed the same for another stream. */
+	f->link.is_indirect = true;
 	f->link.position =
 	    f->next_position + (uint64_t)(f->link.number - f->next_number);
 	while ((e = tbl_all_get(tx, f->link.position, &unused)) == ERR_OK)
