@@ -185,6 +185,10 @@ write_at(int fd, const void *p, size_t n, off_t offset)
 	int error = done < 0 ? errno : ENOSPC;
 
 	writes++;
+	/* Only the log is written in such pieces.  Give its flush a head start.
+	 */
+	if (done >= MEGABYTE)
+		sync_file_range(fd, offset, done, SYNC_FILE_RANGE_WRITE);
 	if (done == (ssize_t)n || env == NULL || !is_log(fd, "writing", error))
 		return done;
 	env_panic(env);

@@ -170,3 +170,9 @@ env_prepare_log(struct env *env)
 	log_warn("store", "creating the next log file: %s", strerror(r));
 	return env_err(r);
 }
+
+enum err
+env_clean_cache(struct env *env)
+{
+	return env_err(env->handle->memp_trickle(env->handle, 50, NULL));
+}

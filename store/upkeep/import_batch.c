@@ -314,7 +314,13 @@ add_event(struct import_batch *b, struct item *it, bool is_double)
 		return e;
 	if (defers_id(b, it))
 		rows_defer_id(b->target, it->number);
-	b->counts.written++;
+	/* An account that replaces the store's own counts as already present.
+	 */
+	if (it->position < b->preserving.vacated &&
+	    first_events_are_in(it->stream))
+		b->counts.skipped++;
+	else
+		b->counts.written++;
 	if (b->preserves && it->position != NO_POSITION &&
 	    !preserving_seek(
 		&b->preserving, &b->rows, it->stream, it->position))

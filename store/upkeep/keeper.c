@@ -79,6 +79,8 @@ look(struct keeper *k, uint32_t kbytes, bool removes)
 {
 	enum err e = env_checkpoint(k->env, kbytes);
 
+	if (e == ERR_OK && k->is_loading)
+		e = env_clean_cache(k->env);
 	if (e == ERR_OK && removes)
 		e = remove_logs(k);
 	if (e != ERR_OK && e != ERR_RECOVERY)

@@ -51,9 +51,11 @@ preserving_begin(struct preserving *p, struct rows *rs, uint64_t first_position)
 	if (rs->is_preserving && !indexing_is_complete(rs->indexing))
 		return ERR_BEHIND;
 	p->least_end = rs->next.position;
+	p->vacated = 0;
 	if (!is_first || first_position >= rs->next.position)
 		return ERR_OK;
 	e = first_events_remove(rs);
+	p->vacated = p->least_end - rs->next.position;
 	return e == ERR_TAKEN ? ERR_OK : e;
 }
 

@@ -38,6 +38,7 @@ struct preserving {
 	/* Each try of the transaction sets these. */
 	struct move move;
 	uint64_t least_end;
+	uint64_t vacated; /* how many first events made way */
 };
 void preserving_fini(struct preserving *);
 

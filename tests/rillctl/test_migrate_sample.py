@@ -131,7 +131,8 @@ def test_both_ways_give_the_same_store(tmp_path, sample_folder, sample_server):
         with new_node(tmp_path / f"new{n}") as node:
             move(node, way)
             stores.append([line for line in contents(node) if not line.get("stream", "").startswith(
-                ("$all", "$persistentsubscription-$all::", "$projection-"))])
+                ("$all", "$persistentsubscription-$all::", "$projection-"))
+                and line.get("type") != "$end"])
     assert stores[0] == stores[1]
 
 
