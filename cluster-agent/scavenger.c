@@ -91,6 +91,20 @@ has_role(const struct scavenger *sc)
 	return view.kind != ROLE_NONE;
 }
 
+/*
+ * Midway through a move, old metadata hides events that later metadata shows
+ * again.  Moved projections also need hidden events until they have resumed.
+ */
+static bool
+is_moving_in(const struct scavenger *sc)
+{
+	struct counters now;
+
+	return txn_run_once(sc->env, TXN_READ, tbl_counters_read, &now) ==
+		   ERR_OK &&
+	       now.floor != 0;
+}
+
 static bool
 is_due(const struct scavenger *sc)
 {
@@ -108,7 +122,8 @@ is_due(const struct scavenger *sc)
 		mark_note(sc->dir, FILE_NAME, json_object(), "scavenge");
 	free(path);
 	return hours > 0 && age >= hours * 3600 &&
-	       clock_mono_ms() >= sc->first_ms && may_scavenge(sc);
+	       clock_mono_ms() >= sc->first_ms && may_scavenge(sc) &&
+	       !is_moving_in(sc);
 }
 
 /* A tidy_go_on_f.  Tidying makes way for a pass. */

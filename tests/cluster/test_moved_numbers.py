@@ -4,6 +4,7 @@ import json
 import uuid
 
 from calls import Client
+from chunks import Event, Folder, link
 from node import START_SECONDS, wait_until
 
 FAR, FLOOR = 2**40, 2**41
@@ -51,3 +52,16 @@ def test_gossip_tells_positions_from_events(lab, tmp_path):
     wait_until(lambda: {m["lastCommitPosition"] for m in members()} == {FAR},
                START_SECONDS, "all have the event")
     assert all(0 < FAR - m["skippedPositions"] < 20 for m in members())
+
+
+def test_a_folder_moves_into_a_running_cluster(lab, tmp_path):
+    """Its one transaction is many entries of the Raft log."""
+    with Folder(tmp_path / "db") as folder:
+        moved = folder.append("order-1", *(Event(data=bytes(10_000)) for _ in range(2000)))
+        folder.append("$ce-order", *map(link, moved))
+    status, output = lab.master.rillctl("migrate", folder.path)
+    assert status == 0, output
+    for node in lab.followers:
+        wait_until(lambda node=node: entries(node) == [(e.number, e.commit - 1) for e in moved],
+                   START_SECONDS, "the node has the numbers")
+        assert node.rillctl("verify")[0] == 0

@@ -10,6 +10,8 @@
 #include "cluster-agent/scavenger.h"
 #include "store/base/alloc.h"
 #include "store/base/clock.h"
+#include "store/base/files.h"
+#include "store/bdb/tbl_counters.h"
 #include "tests/unit/fixture_store.h"
 
 #define WAIT_MS 20000
@@ -167,6 +169,38 @@ one_that_is_overdue_is_made_after_the_grace(void **state)
 	scavenger_stop(&sc);
 }
 
+static enum err
+set_floor(struct txn *tx, void *unused)
+{
+	struct counters c;
+	enum err e = tbl_counters_get_for_update(tx, &c);
+
+	(void)unused;
+	c.floor = c.position;
+	return e == ERR_OK ? tbl_counters_put(tx, &c) : e;
+}
+
+/* An overdue pass would come before the first tidying. */
+static void
+after_a_move_it_waits_for_an_append(void **state)
+{
+	int64_t end = clock_mono_ms() + WAIT_MS, age;
+	struct fixture *f = *state;
+	struct scavenger *sc;
+
+	hide_events(f, "s", 10);
+	assert_int_equal(
+	    txn_run_once(f->env, TXN_WRITE, set_floor, NULL), ERR_OK);
+	set_age(f, 2 * 3600 + 10);
+	sc = start(f, 2);
+	while (!files_have(f->dir, "tidied") && clock_mono_ms() < end)
+		clock_sleep_ms(5);
+	assert_int_equal(events_in_file(f, &age), -1);
+	assert_int_equal(fixture_fill(f, "t", 1, 100).outcome, ERR_OK);
+	wait_for_pass(f, 10);
+	scavenger_stop(&sc);
+}
+
 /* Whether it was made would show in the file, which a pass writes. */
 static void
 it_is_not_made_before(void **state)
@@ -246,6 +280,7 @@ main(void)
 	    FIXTURE_TEST(it_is_made_when_the_last_one_is_long_ago),
 	    FIXTURE_TEST(one_that_is_overdue_is_made_after_the_grace),
 	    FIXTURE_TEST(it_is_not_made_before),
+	    FIXTURE_TEST(after_a_move_it_waits_for_an_append),
 	    FIXTURE_TEST(a_new_stores_clock_begins_to_run),
 	    FIXTURE_TEST(it_tidies_between_passes),
 	};
