@@ -28,11 +28,11 @@ static enum err
 find_target(struct txn *tx, const struct index_link *link, uint64_t *position)
 {
 	struct stream_record r;
-	enum err e = ERR_NO_STREAM;
+	enum err e;
 
-	if (link->stream.n > 0)
-		e = tbl_streams_get(tx, link->stream, &r);
-	if (e == ERR_OK)
+	if (link->stream.n == 0)
+		return ERR_NO_EVENT;
+	if ((e = tbl_streams_get(tx, link->stream, &r)) == ERR_OK)
 		e = tbl_events_position(tx, r.id, link->event, position);
 	return e == ERR_NO_STREAM ? ERR_NO_EVENT : e;
 }

@@ -51,10 +51,8 @@ find_sample(struct txn *tx, struct target_state *t)
 	struct page *pg = page_new();
 	struct stream_record r;
 	int64_t number;
-	enum err e = ERR_NO_STREAM;
+	enum err e = tbl_streams_get(tx, slice_str(p->sample.stream), &r);
 
-	if (p->sample.stream[0] != '\0')
-		e = tbl_streams_get(tx, slice_str(p->sample.stream), &r);
 	if (e == ERR_OK && ev.number < r.first)
 		e = tbl_event_ids_get(tx, r.id, &p->sample.id, &number);
 	else if (e == ERR_OK &&
@@ -83,7 +81,9 @@ inspect_target(struct txn *tx, void *arg)
 	if ((e = tbl_move_get(tx, &t->move)) != ERR_OK && e != ERR_NO_EVENT)
 		return e;
 	e = tbl_counters_get(tx, &t->counters);
-	return e == ERR_OK ? find_sample(tx, t) : e;
+	if (e != ERR_OK || t->migration->preflight.sample.stream[0] == '\0')
+		return e;
+	return find_sample(tx, t);
 }
 
 /* The same log may come under another name: first a folder, then its server. */
