@@ -4,7 +4,6 @@ RILL_KILLS is how many moves are killed at a random moment; RILL_SEED chooses th
 """
 
 import base64
-import contextlib
 import fcntl
 import hashlib
 import os
@@ -21,11 +20,11 @@ import pytest
 import tcp
 from calls import Client, event
 from chunks import Event
-from node import SOURCE, START_SECONDS, children, rillctl, wait_until
+from node import SOURCE, START_SECONDS, rillctl, wait_until
 from skips import machine_cannot
 from users import call, knows
 from volumes import (MOVING, SERVING, Volume, await_ready, files_of, history_of, is_ready,
-                     log_of, pause_at)
+                     kill, log_of, pause_at)
 
 LONG = "abcdefghij" * 300
 COPYING = "rill/moving/store/events.db"
@@ -103,7 +102,8 @@ def test_without_kurrentdbs_settings_anonymous_clients_stay_out(launch, db):
     assert call(node, "GET", "/streams/log/0").status == 200
     for name in files_of(db):
         (db / name).unlink()
-    for flags, status in ([db], 401), ([db / "rill"], 401), (["--set", "sign_in=optional", db], 200):
+    opened = ["--set", "sign_in=optional", db]
+    for flags, status in ([db], 401), ([db / "rill"], 401), (opened, 200):
         node.stop()
         node = await_ready(launch("--no-projector", *flags, until=""))
         assert node.request("GET", "/streams/log/0").status == status
@@ -149,24 +149,25 @@ def test_no_client_is_served_during_the_move(start, db):
         assert tcp.data_of(connection.read("log").events)[0] == b'"a"'
 
 
-def interrupt(start, db):
+def pause_midway(start, db):
     node = start(until=MOVING)
     pause_at(node, db / COPYING)
-    node.process.terminate()
-    assert node.stop(signal.SIGCONT) == 0, node.output
-    assert SERVING not in node.output
+    return node
 
 
 def test_sigterm_stops_the_move_and_the_next_start_resumes_it(start, db):
     Volume(db).live(LONG)
-    interrupt(start, db)
+    node = pause_midway(start, db)
+    node.process.terminate()
+    assert node.stop(signal.SIGCONT) == 0, node.output
+    assert SERVING not in node.output
     node = start()
     assert "resuming the move" in node.output and history_of(node) == LONG
 
 
 def test_an_unfinished_move_starts_over_if_the_log_has_changed(start, db):
     Volume(db).live(LONG)
-    interrupt(start, db)
+    kill(pause_midway(start, db))
     Volume(db).live("xyz")
     node = start()
     assert "starts over" in node.output and history_of(node) == "xyz"
@@ -174,13 +175,9 @@ def test_an_unfinished_move_starts_over_if_the_log_has_changed(start, db):
 
 def test_an_unfinished_move_is_not_served_without_its_chunks(start, refusal, db):
     volume = Volume(db).live(LONG)
-    interrupt(start, db)
+    kill(pause_midway(start, db))
     volume.file(0).unlink()
     assert "is not finished" in refusal()
-
-
-def family_of(pid):
-    return [pid] + [each for child in children(pid) for each in family_of(child)]
 
 
 def test_a_killed_move_goes_on(start, db):
@@ -194,10 +191,7 @@ def test_a_killed_move_goes_on(start, db):
         shutil.rmtree(db / "rill")
         killed = start(until="")
         time.sleep(chance.uniform(0, seconds))
-        killed.process.send_signal(signal.SIGSTOP)
-        for pid in family_of(killed.process.pid):
-            with contextlib.suppress(ProcessLookupError):
-                os.kill(pid, signal.SIGKILL)
+        kill(killed)
         node = start()
         assert history_of(node) == LONG
         assert rillctl(db / "rill/run/rill.json", "verify")[0] == 0

@@ -5,7 +5,7 @@ import json
 import pytest
 
 from node import START_SECONDS, free_port, rillctl, wait_until
-from volumes import MOVING, Volume, await_ready, history_of, is_ready
+from volumes import MOVING, Volume, await_ready, history_of, is_ready, kill
 
 TOO_FEW = "a move needs a majority"
 
@@ -82,5 +82,5 @@ def test_the_last_epoch_is_found_whatever_the_checkpoints_say(start, dbs, checkp
     volume = Volume(dbs[0], chunk_size=4096).live("|".join(["a" * 50] * 3))
     for name, position in checkpoints(volume).items():
         volume.checkpoint(name, position)
-    start(0, until="recovered")
+    kill(start(0, until="recovered"))
     assert json.loads((dbs[0] / "rill/move.json").read_text())["epochs"] == epochs

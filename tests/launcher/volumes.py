@@ -1,14 +1,16 @@
 """KurrentDB's volumes, and what a node on one shows."""
 
+import contextlib
 import hashlib
 import json
+import os
 import signal
 import struct
 import uuid
 
 from calls import Client
 from chunks import TICKS_TO_1970, Event, Folder
-from node import START_SECONDS, wait_until
+from node import START_SECONDS, children, wait_until
 
 SERVING = "rill: serving"
 MOVING = "moving KurrentDB's data"
@@ -77,3 +79,15 @@ def pause_at(node, path):
         return False
 
     wait_until(has_come, START_SECONDS, f"{path} exists")
+
+
+def family_of(pid):
+    return [pid] + [each for child in children(pid) for each in family_of(child)]
+
+
+def kill(node):
+    """With all its programs, as a container is killed."""
+    node.process.send_signal(signal.SIGSTOP)
+    for pid in family_of(node.process.pid):
+        with contextlib.suppress(ProcessLookupError):
+            os.kill(pid, signal.SIGKILL)
