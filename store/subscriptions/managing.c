@@ -38,8 +38,11 @@ find_start(const struct handling *h, int64_t *start)
 		*start = end;
 	else if (*start > 0 && h->origin.source.is_all &&
 		 *start >
-		     end - h->task->settings.numbers[SUBSCRIPTION_AS_KURRENTDB])
+		     h->origin.source.beyond -
+			 h->task->settings.numbers[SUBSCRIPTION_AS_KURRENTDB])
 		return ERR_GROUP_SETTINGS;
+	if (h->origin.source.is_all && *start > end)
+		*start = end; /* it was a position of a move's source */
 	return ERR_OK;
 }
 

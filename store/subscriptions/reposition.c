@@ -66,6 +66,14 @@ find_place(struct handling *h, int64_t *place)
 
 	*place =
 	    to->kind == REPOSITION_END ? origin_end(&h->origin) : to->value;
+	/* After a move, the source's last positions lie beyond the last event.
+	 */
+	if (to->kind != REPOSITION_TIME && h->origin.source.is_all &&
+	    *place > origin_end(&h->origin) &&
+	    *place <= h->origin.source.beyond) {
+		*place = origin_end(&h->origin);
+		return ERR_OK;
+	}
 	if (to->kind == REPOSITION_END || to->kind == REPOSITION_PLACE)
 		return *place > origin_end(&h->origin) ? ERR_GROUP_SETTINGS
 						       : ERR_OK;

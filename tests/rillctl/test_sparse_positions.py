@@ -175,3 +175,14 @@ def test_the_first_append_counts_as_one_event(node):
     before = Scrape(node).value("rill_events_written_total")
     node.client.append("order-1", event())
     assert Scrape(node).value("rill_events_written_total") == before + 1
+
+
+def test_a_group_starts_at_and_seeks_to_the_end_of_the_source(node):
+    group = "/subscriptions/%24all/late"
+    assert node.request("PUT", group, f'{{"startFrom": {LOG.end}}}',
+                        {**ADMIN, "Content-Type": "application/json"}).status == 201
+    assert node.request("POST", f"{group}/seek?position=C:{LOG.end}/P:{LOG.end}", "",
+                        ADMIN).status == 200
+    node.client.append("order-2", event())
+    entries = node.request("GET", f"{group}/10", headers=ADMIN).json()["entries"]
+    assert [entry["title"] for entry in entries] == ["0@order-2"]
