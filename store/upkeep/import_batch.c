@@ -475,13 +475,38 @@ place_event(struct import_batch *b, struct item *it)
 	return e == ERR_OK && b->bad == NULL ? adopt_settings(b, it) : e;
 }
 
+/* Do what the source's scavenger has done since these events were copied. */
+static enum err
+remove_events(struct import_batch *b)
+{
+	const struct stream_record *r = &b->target->record;
+	struct event ev;
+	enum err e = rows_flush(&b->rows);
+
+	while (e == ERR_OK && r->first <= r->last) {
+		ev.number = r->first;
+		page_reset(b->page);
+		e = tbl_events_get(b->rows.tx, b->page, r->id, &ev);
+		if (e == ERR_OK)
+			e = rows_remove_first(&b->rows, b->target, ev.position,
+			    event_record_size(&ev));
+		else if (e == ERR_NO_EVENT)
+			e = rows_remove_gap(&b->rows, b->target);
+	}
+	return e == ERR_NO_EVENT ? ERR_CORRUPT : e;
+}
+
 static enum err
 place_next(struct import_batch *b, const struct item *it)
 {
 	const struct stream_record *r = &b->target->record;
+	enum err e;
 
 	if (r->last >= it->number - 1 || r->is_deleted)
 		return skip_item(b);
+	if (b->rows.is_preserving && !name_is_system(it->stream) &&
+	    (e = remove_events(b)) != ERR_OK)
+		return e;
 	if (r->last >= r->first)
 		return refuse_item(b, it,
 		    "ends at number %" PRId64 " and cannot continue at %" PRId64

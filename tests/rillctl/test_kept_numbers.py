@@ -329,3 +329,16 @@ def test_a_move_from_the_last_release_keeps_them(node, tmp_path, scheme):
             place(each, "order-2")
         assert readable(node) == readable(former)
     run(node, "verify")
+
+
+def test_a_stream_that_the_source_empties_between_runs_keeps_its_numbers(node, tmp_path):
+    with new_node(tmp_path / "old") as old:
+        place(old, "order-1", 2)
+        migrate(node, address(old))
+        place(old, "order-1", 3)
+        old.client.delete("order-1")
+        run(old, "scavenge")
+        migrate(node, address(old), "--verify")
+    place(node, "order-1")
+    assert [e.number for e in read(node, "order-1")] == [5]
+    run(node, "verify")

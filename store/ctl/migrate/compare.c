@@ -94,7 +94,8 @@ count_more(struct txn *tx, void *arg)
 	enum err e = tbl_streams_get(tx, s->name, &r);
 
 	s->more = 0;
-	if (e == ERR_OK && r.last > s->last && !ctl_choice_shares(s->name))
+	if (e == ERR_OK && s->n > 0 && r.last > s->last &&
+	    !ctl_choice_shares(s->name))
 		s->more = (uint64_t)(r.last - s->last);
 	return e == ERR_NO_STREAM ? ERR_OK : e;
 }
