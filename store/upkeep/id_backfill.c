@@ -1,5 +1,6 @@
 #include "config.h"
 
+#include <pthread.h>
 #include <stdlib.h>
 
 #include "store/bdb/tbl_event_ids.h"
@@ -10,19 +11,24 @@
 #include "store/streams/stream.h"
 #include "store/upkeep/id_backfill.h"
 
-#define SORTED_AT_ONCE (1 << 19) /* 16 MiB */
+/* A part ends with a stream if it can, since a second pass over a stream's ids
+ * is slower. */
+#define USUAL_PART     ((size_t)1 << 16)
+#define SORTED_AT_ONCE ((size_t)1 << 20) /* 32 MiB */
 
 /* The limits of one transaction. */
 #define MOST_IDS     16384
 #define MOST_STREAMS 2048
 
+/* One part is written while another thread reads and sorts the next. */
 struct backfill {
+	struct store *store;
 	struct id_row *ids;
 	size_t n;
 	size_t written, next; /* before and after the current transaction */
 	uint64_t end;         /* events below it are committed */
-	bool was_due;
-	struct move_backfill reached;
+	struct move_backfill from, reached;
+	enum err outcome; /* of reading */
 };
 
 /* A tbl_events_each_f.  ERR_TOO_LARGE ends the walk. */
@@ -34,6 +40,8 @@ collect_id(void *arg, const struct events_row *row)
 	struct event ev;
 	enum err e;
 
+	if (b->n >= USUAL_PART && row->stream_id != b->reached.stream_id)
+		return ERR_TOO_LARGE;
 	if (tbl_events_is_gap(row, &gap))
 		return ERR_OK;
 	if ((e = event_decode(&ev, row->record)) != ERR_OK ||
@@ -51,15 +59,13 @@ collect_ids(struct txn *tx, void *arg)
 {
 	struct tbl_events_walk walk = {.each = collect_id, .arg = arg};
 	struct backfill *b = arg;
-	struct move move;
-	enum err e = tbl_move_get(tx, &move);
+	enum err e = stream_end(tx, &b->end);
 
-	b->n = 0;
-	b->was_due = move.backfill.is_due;
-	if (!b->was_due || (e = stream_end(tx, &b->end)) != ERR_OK)
-		return e == ERR_NO_EVENT ? ERR_OK : e;
-	walk.stream_id = move.backfill.stream_id;
-	walk.number = move.backfill.number;
+	if (e != ERR_OK)
+		return e;
+	b->n = b->written = 0;
+	walk.stream_id = b->from.stream_id;
+	walk.number = b->from.number;
 	e = tbl_events_each(tx, &walk);
 	b->reached.is_due = e == ERR_TOO_LARGE;
 	return e == ERR_TOO_LARGE ? ERR_OK : e;
@@ -125,7 +131,7 @@ write_ids(struct txn *tx, void *arg)
 	b->next = b->written;
 	for (i = 0; i < MOST_STREAMS && b->next < end && e == ERR_OK; i++)
 		e = write_stream_ids(b, &rows, end);
-	if (b->next < b->n)
+	if (b->next < b->n || b->reached.is_due)
 		tx->kind = TXN_WRITE_HELD; /* the last one flushes the log */
 	if (e != ERR_OK || b->next < b->n ||
 	    (e = tbl_move_get(tx, &move)) != ERR_OK)
@@ -134,22 +140,65 @@ write_ids(struct txn *tx, void *arg)
 	return tbl_move_put(tx, &move);
 }
 
-enum err
-id_backfill_step(struct store *st, uint64_t *events, bool *is_done)
+static void *
+prepare_part(void *arg)
 {
-	struct backfill b = {.ids = malloc(SORTED_AT_ONCE * sizeof(*b.ids))};
-	enum err e =
-	    b.ids == NULL ? ERR_NO_MEMORY : run_read(st, collect_ids, &b);
+	struct backfill *b = arg;
 
-	if (e == ERR_OK && b.was_due) {
-		sort_ids(&b);
-		do {
-			e = run_write(st, write_ids, &b);
-			b.written = b.next;
-		} while (e == ERR_OK && b.written < b.n);
+	if (b->from.is_due &&
+	    (b->outcome = run_read(b->store, collect_ids, b)) == ERR_OK)
+		sort_ids(b);
+	return NULL;
+}
+
+static enum err
+write_part(struct backfill *b, struct backfill *next)
+{
+	pthread_t thread;
+	enum err e;
+
+	next->from = b->reached;
+	if (pthread_create(&thread, NULL, prepare_part, next) != 0)
+		return ERR_NO_MEMORY;
+	do {
+		e = run_write(b->store, write_ids, b);
+		b->written = b->next;
+	} while (e == ERR_OK && b->written < b->n);
+	pthread_join(thread, NULL);
+	return e == ERR_OK ? next->outcome : e;
+}
+
+static enum err
+read_due(struct txn *tx, void *backfill)
+{
+	struct move move;
+	enum err e = tbl_move_get(tx, &move);
+
+	*(struct move_backfill *)backfill = move.backfill;
+	return e == ERR_NO_EVENT ? ERR_OK : e;
+}
+
+enum err
+id_backfill_run(struct store *st, id_backfill_go_on_f *go_on, void *arg)
+{
+	struct backfill parts[2] = {{.store = st}, {.store = st}};
+	enum err e = run_read(st, read_due, &parts[0].from);
+	uint64_t done = 0;
+	size_t i;
+
+	if (e != ERR_OK || !parts[0].from.is_due)
+		return e;
+	if ((parts[0].ids =
+		    calloc(2 * SORTED_AT_ONCE, sizeof(struct id_row))) == NULL)
+		return ERR_NO_MEMORY;
+	parts[1].ids = parts[0].ids + SORTED_AT_ONCE;
+	prepare_part(&parts[0]);
+	e = parts[0].outcome;
+	for (i = 0; e == ERR_OK && parts[i].from.is_due && go_on(arg, done);
+	     i = 1 - i) {
+		e = write_part(&parts[i], &parts[1 - i]);
+		done += parts[i].n;
 	}
-	*events += b.written;
-	*is_done = e == ERR_OK && !b.reached.is_due;
-	free(b.ids);
+	free(parts[0].ids);
 	return e;
 }

@@ -16,10 +16,13 @@
 
 struct store;
 
+/* Called between parts, with the number of ids so far.  False: stop. */
+typedef bool id_backfill_go_on_f(void *arg, uint64_t ids);
+
 /*
- * Do the next part, up to half a million events, and add their count to
- * *events. The move's row records the progress.  Returns what run_write() does.
+ * Write the ids that are due, if any.  The move's row records the progress, so
+ * the next call resumes.  Returns what run_write() does.
  */
-enum err id_backfill_step(struct store *, uint64_t *events, bool *is_done);
+enum err id_backfill_run(struct store *, id_backfill_go_on_f *, void *arg);
 
 #endif

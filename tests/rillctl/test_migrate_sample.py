@@ -166,3 +166,15 @@ def test_a_large_folder_survives_kills_and_knows_its_ids(tmp_path):
         for line in CHANCE.sample([each for each in expected if "id" in each], 20):
             retry = node.append(line["stream"], {}, event_id=line["id"])
             assert retry.headers["location"].endswith(f"/{line['number']}")
+
+
+def test_ids_are_known_across_the_parts_of_their_backfill(tmp_path):
+    with chunks.Folder(tmp_path / "db", chunk_size=64 << 20) as log:
+        moved = [log.append(f"order-{n}", *(chunks.Event() for _ in range(count)))
+                 for n, count in enumerate([70_000, 2])]
+    with new_node(tmp_path / "new") as node:
+        move(node, types.SimpleNamespace(url=log.path))
+        for each in moved[0][-1], *moved[1]:
+            retry = node.append(each.stream, {}, event_id=str(each.id))
+            assert retry.headers["location"].endswith(f"/{each.number}")
+        assert rillctl(node.data / "run/rill.json", "verify")[0] == 0

@@ -108,8 +108,8 @@ tell_of_refusals(struct migration *m)
 	const char *why;
 	size_t i;
 
-	for (i = 0; i < import_batch_count(m->batch); i++)
-		if ((why = import_batch_refusal(m->batch, i)) != NULL) {
+	for (i = 0; i < import_batch_count(m->flight.batch); i++)
+		if ((why = import_batch_refusal(m->flight.batch, i)) != NULL) {
 			m->refused++;
 			if (may_tell(m))
 				ctl_text_fail(0, "not copied: %s", why);
@@ -142,27 +142,72 @@ describe_move(struct migration *m)
 	import_batch_preserve(m->batch, &move);
 }
 
-static enum err
-write_batch(struct migration *m)
+static void *
+write_in_flight(void *arg)
 {
-	char why[IMPORT_WHY_SIZE];
-	enum err e;
+	struct migration *m = arg;
+	struct batch_in_flight *f = &m->flight;
 
-	if (import_batch_count(m->batch) == 0 && !m->has_unwritten)
+	f->outcome =
+	    import_write(m->context.store, f->batch, &m->counts, f->why);
+	return NULL;
+}
+
+/* Wait until the batch in flight is written.  The caller frees *done. */
+static enum err
+await_batch(struct migration *m, struct import_batch **done)
+{
+	struct batch_in_flight *f = &m->flight;
+
+	if ((*done = f->batch) == NULL)
 		return ERR_OK;
-	m->has_unwritten = false;
-	if (m->mark.is_in_move)
-		describe_move(m);
-	e = import_write(m->context.store, m->batch, &m->counts, why);
-	if (e == ERR_OK) {
+	if (f->has_thread)
+		pthread_join(f->thread, NULL);
+	if (f->outcome == ERR_OK) {
 		tell_of_refusals(m);
 	} else {
 		/* It ends the migration, so it is told however much was. */
 		ctl_progress_end(&m->progress);
-		ctl_text_fail(0, "%s", why);
+		ctl_text_fail(0, "%s", f->why);
 	}
-	import_batch_free(&m->batch);
-	begin_batch(m);
+	f->batch = NULL;
+	return f->outcome;
+}
+
+/* Start to write the batch.  Only a bulk load goes on meanwhile. */
+static enum err
+send_batch(struct migration *m)
+{
+	struct batch_in_flight *f = &m->flight;
+	struct import_batch *done;
+	enum err e = await_batch(m, &done);
+
+	if (e == ERR_OK &&
+	    (import_batch_count(m->batch) > 0 || m->has_unwritten)) {
+		m->has_unwritten = false;
+		if (m->mark.is_in_move)
+			describe_move(m);
+		f->batch = m->batch;
+		begin_batch(m);
+		f->has_thread =
+		    m->defers_ids &&
+		    pthread_create(&f->thread, NULL, write_in_flight, m) == 0;
+		if (!f->has_thread)
+			write_in_flight(m);
+	}
+	import_batch_free(&done);
+	return e;
+}
+
+static enum err
+write_batch(struct migration *m)
+{
+	struct import_batch *done = NULL;
+	enum err e = send_batch(m);
+
+	if (e == ERR_OK)
+		e = await_batch(m, &done);
+	import_batch_free(&done);
 	return e;
 }
 
@@ -307,7 +352,7 @@ pass_event(struct migration *m, const struct ctl_part_event *ev)
 		m->mark.end = ev->at.commit;
 	m->has_unwritten = true;
 	if (e == ERR_OK && (sets_rule || import_batch_is_full(m->batch)))
-		e = write_batch(m);
+		e = sets_rule ? write_batch(m) : send_batch(m);
 	return e == ERR_OK && sets_rule ? refresh_links(m) : e;
 }
 
@@ -492,21 +537,25 @@ goes_on(struct migration *m, const struct ctl_part *page, bool follows)
 	return m->end == 0 || way < m->end;
 }
 
+/* An id_backfill_go_on_f. */
+static bool
+may_backfill(void *arg, uint64_t ids)
+{
+	struct migration *m = arg;
+
+	ctl_progress_show(&m->progress, ids, m->counts.written, ids);
+	m->is_cut = ctl_progress_is_to_stop() && !m->args->follow;
+	return !m->is_cut;
+}
+
 enum err
 ctl_migration_backfill(struct migration *m)
 {
-	bool is_done = false;
-	uint64_t n = 0;
 	enum err e;
 
 	m->progress.what = "event ids indexed";
-	do {
-		e = id_backfill_step(m->context.store, &n, &is_done);
-		ctl_progress_show(&m->progress, n, m->counts.written, n);
-	} while (e == ERR_OK && !is_done &&
-		 (m->args->follow || !ctl_progress_is_to_stop()));
+	e = id_backfill_run(m->context.store, may_backfill, m);
 	ctl_progress_end(&m->progress);
-	m->is_cut = e == ERR_OK && !is_done;
 	if (e != ERR_OK)
 		ctl_text_fail(
 		    0, "event ids cannot be written: %s", err_text(e));
@@ -561,6 +610,8 @@ ctl_migration_copy(struct migration *m)
 	ctl_rill_indexes_fini(&m->indexes);
 	ctl_progress_end(&m->progress);
 	ctl_source_close(&m->source);
+	import_batch_free(&m->batch);
+	await_batch(m, &m->batch); /* a failure may have left one in flight */
 	import_batch_free(&m->batch);
 	return e;
 }

@@ -7,6 +7,7 @@
 #define STORE_CTL_MIGRATE_MIGRATION_H
 
 #include <limits.h>
+#include <pthread.h>
 #include <stdbool.h>
 #include <stdint.h>
 
@@ -21,6 +22,15 @@
 #include "store/ctl/progress.h"
 #include "store/upkeep/import.h"
 
+/* A batch that a thread writes, and counts, while the next one is filled. */
+struct batch_in_flight {
+	struct import_batch *batch; /* NULL: none */
+	pthread_t thread;
+	bool has_thread;
+	enum err outcome;
+	char why[IMPORT_WHY_SIZE];
+};
+
 struct migration {
 	const struct ctl_args *args;
 	struct ctl_address address;
@@ -34,6 +44,7 @@ struct migration {
 	struct ctl_links links;
 	struct ctl_rill_indexes indexes;
 	struct import_batch *batch; /* waits to be written */
+	struct batch_in_flight flight;
 
 	struct ctl_progress progress;
 	char rate[60]; /* in the bar */

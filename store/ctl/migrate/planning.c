@@ -108,7 +108,7 @@ warn_of_shift(const struct migration *m, const struct target_state *t)
 
 	if (!makes_room && m->preflight.first_commit > t->move.end &&
 	    m->preflight.first_commit <= next)
-		fprintf(stderr,
+		printf(
 		    "This node's own events take up positions of the source, "
 		    "so "
 		    "events will be\nrenumbered in $all by up to %" PRIu64
@@ -143,12 +143,10 @@ ctl_migration_plan(struct migration *m)
 	if (c->is_preserving)
 		warn_of_shift(m, &t);
 	else if (!has_positions)
-		fprintf(stderr,
-		    "AtomPub does not show positions.\n" RENUMBERED
-		    ", or migrate from the data folder or over gRPC.\n");
+		printf("AtomPub does not show positions.\n" RENUMBERED
+		       ", or migrate from the data folder or over gRPC.\n");
 	else
-		fprintf(stderr,
-		    "%s\n" RENUMBERED ", or migrate into an empty store.\n",
+		printf("%s\n" RENUMBERED ", or migrate into an empty store.\n",
 		    m->mark.is_in_move ? "This store has taken appends since "
 					 "the last run.  For new events:"
 				       : "This store is not empty.");
