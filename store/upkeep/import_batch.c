@@ -292,12 +292,16 @@ tell_of_namesakes(const struct import_batch *b)
 			    log_quote(quoted, b->items[i].stream));
 }
 
-/* Events of system streams are recognized by their ids while they move in. */
+/*
+ * Events of system streams are recognized by their ids while they move in.
+ * After a soft deletion, an id must lead to its newer event (target.h).
+ */
 static bool
 defers_id(const struct import_batch *b, const struct item *it)
 {
-	return b->preserving.defers_ids && !name_is_system(it->stream) &&
-	       it->number != EVENT_NUMBER_TOMB;
+	return b->preserving.defers_ids &&
+	       b->target->record.settings.truncate_before == 0 &&
+	       !name_is_system(it->stream) && it->number != EVENT_NUMBER_TOMB;
 }
 
 /* It changes a copy of the event, since the transaction may run again. */

@@ -317,8 +317,10 @@ move_mark(struct migration *m, const char *place)
 		return ERR_OK;
 	m->has_unwritten = true;
 	/* A folder's next page comes at once, and large batches are faster. */
+	if (m->mark.is_in_move && m->context.folder != NULL)
+		return ERR_OK;
 	if (m->mark.is_in_move)
-		return m->context.folder != NULL ? ERR_OK : write_batch(m);
+		return m->defers_ids ? send_batch(m) : write_batch(m);
 	before = import_batch_count(m->batch);
 	if ((e = ctl_mark_add(&m->mark, m->batch)) != ERR_OK)
 		return e;

@@ -221,6 +221,9 @@ migrate(struct migration *m)
 		e = ctl_closing_write(m->context.store);
 	if (e == ERR_OK && m->context.store != NULL && may_set_case(m))
 		e = ctl_closing_keep_case(m->context.http, m->context.store);
+	/* What an interrupted run has left must not delay the switch-over. */
+	if (e == ERR_OK && m->context.store != NULL && m->args->follow)
+		e = ctl_migration_backfill(m);
 	if (e != ERR_OK)
 		return e;
 	e = ctl_migration_copy(m);

@@ -135,7 +135,7 @@ ctl_migration_plan(struct migration *m)
 			     (t.is_empty || continues_move(&t));
 	c->is_preserving = m->mark.is_in_move && t.move.renumbered == 0 &&
 			   (t.is_empty || t.counters.floor != 0 || !has_more);
-	m->defers_ids = c->folder != NULL && c->is_preserving &&
+	m->defers_ids = !m->args->follow && c->is_preserving &&
 			(t.is_empty || t.move.backfill.is_due);
 	/* A run that continues a renumbering has nothing new to say. */
 	if (!has_more || (m->mark.is_there && m->mark.was_renumbered))
