@@ -163,7 +163,7 @@ def test_a_large_folder_survives_kills_and_knows_its_ids(tmp_path):
             kill_move(node, folder, seconds / 2)
         move(node, folder, "--verify")
         assert contents(node) == expected
-        for line in CHANCE.sample([each for each in expected if "id" in each], 20):
+        for line in CHANCE.sample([each for each in expected if each["stream"][0] != "$"], 20):
             retry = node.append(line["stream"], {}, event_id=line["id"])
             assert retry.headers["location"].endswith(f"/{line['number']}")
 

@@ -60,7 +60,9 @@ def wait_until(claim, seconds, what):
 def children(pid):
     """The pids of a process's living children."""
     found = []
-    for status in pathlib.Path("/proc").glob("[0-9]*/stat"):
+    # Not glob(), which raises ProcessLookupError if a process exits meanwhile.
+    for name in filter(str.isdigit, os.listdir("/proc")):
+        status = pathlib.Path("/proc", name, "stat")
         try:
             fields = status.read_text().rpartition(")")[2].split()
         except OSError:
