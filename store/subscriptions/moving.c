@@ -241,13 +241,15 @@ find_place(struct handling *h, struct json_value v, int64_t *place)
 	if (v.kind != JSON_STRING)
 		return e;
 	json_unescape(&text, v.text);
-	for (; i < text.n && i < 18 && text.p[i] >= '0' && text.p[i] <= '9';
-	     i++)
-		number = 10 * number + (text.p[i] - '0');
+	while (i < text.n && text.p[i] >= '0' && text.p[i] <= '9')
+		i++;
+	if (i > 0 && !json_int(slice(text.p, i), &number))
+		i = 0;
 	*place = number;
 	if (buf_failed(&text))
 		e = ERR_NO_MEMORY;
-	else if (i > 0 && i == text.n && !origin_gives_ids(&h->origin))
+	else if (i > 0 && i == text.n && number < EVENT_NUMBER_TOMB &&
+		 !origin_gives_ids(&h->origin))
 		e = ERR_OK;
 	else if (i > 0 && i < text.n && text.p[i] == '@' &&
 		 origin_gives_ids(&h->origin))

@@ -178,3 +178,14 @@ def test_ids_are_known_across_the_parts_of_their_backfill(tmp_path):
             retry = node.append(each.stream, {}, event_id=str(each.id))
             assert retry.headers["location"].endswith(f"/{each.number}")
         assert rillctl(node.data / "run/rill.json", "verify")[0] == 0
+
+
+def test_an_export_of_the_moved_store_has_the_same_groups(tmp_path, sample_folder):
+    """The next message of one is a tombstone, whose number has 19 digits."""
+    with new_node(tmp_path / "first") as first, new_node(tmp_path / "second") as second:
+        move(first, types.SimpleNamespace(url=sample_folder))
+        for node, action in (first, "export"), (second, "import"):
+            status, output = rillctl(node.data / "run/rill.json", action, tmp_path / "lines")
+            assert status == 0, output
+        groups = [[line for line in contents(node) if "group" in line] for node in (first, second)]
+    assert groups[0] == groups[1] and len(groups[0]) == 16
