@@ -70,7 +70,12 @@ struct tbl_cursor {
 	unsigned char raw[TBL_KEY_MOST];
 };
 
-/* Open a cursor that is to read from a key on. */
+/*
+ * Open a cursor that is to read from a key on.  In a read, close it before any
+ * other call, unless its table has versions.  Each such call has its own
+ * locker, so it can queue behind a writer that waits for the cursor, and the
+ * library does not see that deadlock.
+ */
 enum err tbl_cursor_open(
     struct tbl_cursor *, struct txn *, enum table, struct slice from);
 

@@ -298,9 +298,10 @@ tbl_events_read(
 	return tbl_cursor_end(&r.cursor, e);
 }
 
-/* Move the cursor and read many rows, with a buffer that grows as needed. */
+/* Read many rows from the cursor's key on, with a buffer that grows as needed.
+ */
 static enum err
-get_growing(struct tbl_cursor *c, struct buf *rows, uint32_t flags)
+get_growing(struct tbl_cursor *c, struct buf *rows)
 {
 	size_t size = TBL_BULK_BYTES;
 	enum err e;
@@ -309,42 +310,48 @@ get_growing(struct tbl_cursor *c, struct buf *rows, uint32_t flags)
 		if (!buf_reserve(rows, size))
 			return ERR_NO_MEMORY;
 		c->value = tbl_dbt(rows->p, size);
-		e = tbl_cursor_get_any(c, flags | DB_MULTIPLE_KEY);
+		e = tbl_cursor_get_any(c, DB_SET_RANGE | DB_MULTIPLE_KEY);
 		size *= 2;
 	} while (e == ERR_TOO_LARGE && size <= PAGE_MAX_BYTES * 4);
 	return e == ERR_TOO_LARGE ? ERR_CORRUPT : e;
 }
 
+/* *row is left at the last one. */
 static enum err
-visit_rows(struct tbl_cursor *c, const struct tbl_events_walk *w)
+visit_rows(struct tbl_cursor *c, const struct tbl_events_walk *w,
+    struct events_row *row)
 {
-	struct events_row row;
 	struct slice key;
 	enum err e = ERR_OK;
 
-	while (e == ERR_OK && tbl_cursor_take(c, &key, &row.record))
-		if ((e = event_key_read(key, &row.stream_id, &row.number)) ==
-			ERR_OK &&
-		    (row.stream_id != w->stream_id || row.number != w->number))
-			e = w->each(w->arg, &row);
+	while (e == ERR_OK && tbl_cursor_take(c, &key, &row->record))
+		if ((e = event_key_read(key, &row->stream_id, &row->number)) ==
+		    ERR_OK)
+			e = w->each(w->arg, row);
 	return e;
 }
 
 enum err
 tbl_events_each(struct txn *tx, const struct tbl_events_walk *w)
 {
-	unsigned char key[EVENT_KEY_MOST];
-	uint32_t flags = DB_SET_RANGE;
+	struct events_row row = {
+	    .stream_id = w->stream_id, .number = w->number};
+	unsigned char key[EVENT_KEY_MOST + 1];
 	struct buf rows = {0};
 	struct tbl_cursor c;
-	enum err e = tbl_cursor_open(
-	    &c, tx, TABLE_EVENTS, make_key(key, w->stream_id, w->number));
+	size_t n;
+	enum err e;
 
-	for (; e == ERR_OK; flags = DB_NEXT)
-		if ((e = get_growing(&c, &rows, flags)) == ERR_OK)
-			e = visit_rows(&c, w);
+	do {
+		n = event_key_put(key, row.stream_id, row.number);
+		key[n++] = 0; /* the least key above it */
+		if ((e = tbl_cursor_open(
+			 &c, tx, TABLE_EVENTS, slice(key, n))) == ERR_OK)
+			e = get_growing(&c, &rows);
+		tbl_cursor_close(&c); /* the callback may read: see tbl.h */
+	} while (e == ERR_OK && (e = visit_rows(&c, w, &row)) == ERR_OK);
 	buf_fini(&rows);
-	return tbl_cursor_end(&c, e);
+	return e == ERR_NO_EVENT ? ERR_OK : e;
 }
 
 enum err

@@ -385,15 +385,18 @@ tbl_indexes_each(struct txn *tx, const struct tbl_indexes_walk *w)
 	struct tbl_cursor c;
 	enum err e;
 
-	c.value = tbl_dbt(b.raw, sizeof(b.raw));
-	e = tbl_cursor_begin(&c, tx, TABLE_INDEXES,
-	    w->key.n > 0 ? make_key(key, &w->key, w->number + 1)
-			 : slice(supplement, sizeof(supplement)));
-	while (e == ERR_OK) {
-		if ((e = take_block(&c, &k, &b)) == ERR_OK)
-			e = w->each(w->arg, &k, &b);
+	k = w->key;
+	b.number = w->number;
+	do {
+		c.value = tbl_dbt(b.raw, sizeof(b.raw));
+		e = tbl_cursor_begin(&c, tx, TABLE_INDEXES,
+		    k.n > 0 ? make_key(key, &k, b.number + 1)
+			    : slice(supplement, sizeof(supplement)));
 		if (e == ERR_OK)
-			e = tbl_cursor_get(&c, DB_NEXT);
-	}
-	return tbl_cursor_end(&c, e);
+			e = take_block(&c, &k, &b);
+		tbl_cursor_close(&c); /* the callback may read: see tbl.h */
+		if (e == ERR_OK && b.number == UINT64_MAX)
+			return ERR_CORRUPT;
+	} while (e == ERR_OK && (e = w->each(w->arg, &k, &b)) == ERR_OK);
+	return e == ERR_NO_EVENT ? ERR_OK : e;
 }

@@ -1,5 +1,6 @@
 """Positions and index numbers outlast exports, backups and moves from Rill to Rill."""
 
+import concurrent.futures
 import contextlib
 import json
 import signal
@@ -342,3 +343,13 @@ def test_a_stream_that_the_source_empties_between_runs_keeps_its_numbers(node, t
     place(node, "order-1")
     assert [e.number for e in read(node, "order-1")] == [5]
     run(node, "verify")
+
+
+def test_exporting_the_indexes_does_not_block_appends(former):
+    """A read beside an open cursor would queue behind the writer that waits for it."""
+    with concurrent.futures.ThreadPoolExecutor() as pool:
+        writing = pool.submit(lambda: [place(former, "order-2") for _ in range(500)])
+        while not writing.done():
+            assert former.request("GET", "/admin/export/indexes", headers=ADMIN).status == 200
+        writing.result()
+    assert len(read(former, "order-2")) == 503
