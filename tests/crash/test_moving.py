@@ -21,9 +21,8 @@ LINES = os.environ.get("RILL_LINES")
 LONGEST = 4 if LINES else 0.8  # seconds before the next kill
 SECONDS = 600  # to bring over what there is in the end
 
-# What each store has of its own: its first accounts, and the marks.
-OWN = re.compile(r'\{"stream":"(\$migration-|\$\$\$migration-|'
-                 r'(\$\$)?\$user(s|-admin)","number":0,)')
+# The source's first accounts replace the target's, and get the numbers after those.
+FIRST_NUMBER = re.compile(r'(\$user(?:s|-admin)",)"number":\d+,')
 
 
 class Mover:
@@ -63,11 +62,11 @@ def kill_one(pids):
 
 
 def lines(node):
-    """Of an export, but for positions, which are a store's own."""
+    """Of an export, with their positions."""
     status, output = node.rillctl("export")
     assert status == 0, output
-    return [re.sub(r'"position":\d+,', "", line)
-            for line in output.splitlines() if not OWN.match(line)]
+    return [FIRST_NUMBER.sub(r"\1", line) for line in output.splitlines()
+            if not line.startswith('{"stream":"$migration-')]
 
 
 def test_all_comes_over_whatever_is_killed(parts, tmp_path, capsys):
