@@ -5,6 +5,7 @@
 
 #include "store/base/clock.h"
 #include "store/base/conf.h"
+#include "store/bdb/regions.h"
 #include "store/ctl/store.h"
 #include "store/ctl/text.h"
 #include "store/node/control.h"
@@ -32,6 +33,27 @@ ctl_store_has_agent(const struct conf *conf)
 	return alive;
 }
 
+/*
+ * A process that cannot reach the shared memory has the agent restart with
+ * files in its place.  That would end a hold, so it must happen first.
+ */
+static enum err
+reach_regions(const struct conf *conf)
+{
+	struct store *st;
+	enum err e;
+
+	if (!regions_are_out_of_reach(conf->data))
+		return ERR_OK;
+	if ((e = ctl_store_open(&st, conf)) == ERR_OK) {
+		e = store_await(st, store_deadline(st));
+		store_close(&st);
+	}
+	if (e != ERR_OK)
+		ctl_text_fail(0, "%s", err_text(e));
+	return e;
+}
+
 /* The agent lets others in a moment before it listens, so it is asked again. */
 enum err
 ctl_store_hold(
@@ -41,7 +63,7 @@ ctl_store_hold(
 	char why[CONTROL_WHY_SIZE];
 	enum err e;
 
-	if (!ctl_store_has_agent(conf))
+	if (!ctl_store_has_agent(conf) || reach_regions(conf) != ERR_OK)
 		return ERR_UNAVAILABLE;
 	while (
 	    (e = control_hold(out, conf->data, what, why)) == ERR_UNAVAILABLE &&

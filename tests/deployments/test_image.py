@@ -46,7 +46,8 @@ def test_kurrentdbs_volume_is_moved_in_by_its_owner(compose, tmp_path, file, own
     for path in volume.path, *volume.path.iterdir():
         os.chown(path, owner, owner)
     db = compose(file).up()["db"]
-    assert "from KurrentDB" in db.execute("rillctl", "export").stdout
+    export = db.execute("rillctl", "export")
+    assert export.returncode == 0 and "from KurrentDB" in export.stdout, export.stderr
     assert (volume.path / "rill/events.db").stat().st_uid == owner
 
 
