@@ -15,7 +15,6 @@
 #include "store/node/run.h"
 #include "store/node/store.h"
 #include "store/node/wakeup.h"
-#include "store/streams/index_entry.h"
 #include "store/streams/rows.h"
 #include "store/subscriptions/moving.h"
 #include "store/upkeep/event_line.h"
@@ -308,20 +307,10 @@ add_group_line(struct import *im, struct slice line)
 	return buf_error(&im->groups);
 }
 
-/* A tbl_streams_each_f. */
-static enum err
-refuse_ordinary(void *unused, struct slice name, const struct stream_record *r)
-{
-	(void)unused;
-	(void)r;
-	return index_entry_may_be_of(name) ? ERR_TAKEN : ERR_OK;
-}
-
 /* ERR_TAKEN: the store cannot keep the export's numbers. */
 static enum err
 check_target(struct txn *tx, void *arg)
 {
-	const struct tbl_streams_walk walk = {.each = refuse_ordinary};
 	struct input *in = arg;
 	struct counters counters;
 	struct move move;
@@ -333,7 +322,7 @@ check_target(struct txn *tx, void *arg)
 			       strcmp(move.source, in->move.move.source) == 0
 			   ? ERR_OK
 			   : ERR_TAKEN;
-	if (e != ERR_NO_EVENT || (e = tbl_streams_each(tx, &walk)) != ERR_OK)
+	if (e != ERR_NO_EVENT || (e = preserving_check_empty(tx)) != ERR_OK)
 		return e;
 	if ((e = first_events_are_alone(tx)) == ERR_TAKEN)
 		in->warning = "This node has events of its own.  Events whose "

@@ -10,6 +10,23 @@
 #include "store/upkeep/first_events.h"
 #include "store/upkeep/preserving.h"
 
+/* A tbl_streams_each_f. */
+static enum err
+refuse_ordinary(void *unused, struct slice name, const struct stream_record *r)
+{
+	(void)unused;
+	(void)r;
+	return index_entry_may_be_of(name) ? ERR_TAKEN : ERR_OK;
+}
+
+enum err
+preserving_check_empty(struct txn *tx)
+{
+	const struct tbl_streams_walk walk = {.each = refuse_ordinary};
+
+	return tbl_streams_each(tx, &walk);
+}
+
 void
 preserving_fini(struct preserving *p)
 {

@@ -28,6 +28,9 @@ struct import_move {
 	uint64_t floor;   /* see tbl_counters.h; 0: just the end */
 };
 
+/* ERR_TAKEN: the store has a stream of an application.  Else as txn.h. */
+enum err preserving_check_empty(struct txn *);
+
 /* All zero at first. */
 struct preserving {
 	struct import_move wanted;

@@ -16,8 +16,8 @@
 #include "store/ctl/text.h"
 #include "store/events/message.h"
 #include "store/node/run.h"
-#include "store/streams/index_entry.h"
 #include "store/upkeep/first_events.h"
+#include "store/upkeep/preserving.h"
 
 #define RENUMBERED                                                            \
 	"Positions in $all, and numbers in $ce-, $et-, $bc-, $category- and " \
@@ -33,15 +33,6 @@ struct target_state {
 	bool is_new;     /* it has only its first events */
 	bool has_sample; /* the preflight's, at the source's position */
 };
-
-/* A tbl_streams_each_f. */
-static enum err
-require_system(void *unused, struct slice name, const struct stream_record *r)
-{
-	(void)unused;
-	(void)r;
-	return index_entry_may_be_of(name) ? ERR_TAKEN : ERR_OK;
-}
 
 static enum err
 find_sample(struct txn *tx, struct target_state *t)
@@ -68,11 +59,10 @@ find_sample(struct txn *tx, struct target_state *t)
 static enum err
 inspect_target(struct txn *tx, void *arg)
 {
-	const struct tbl_streams_walk walk = {.each = require_system};
 	struct target_state *t = arg;
 	enum err e;
 
-	if ((e = tbl_streams_each(tx, &walk)) != ERR_OK && e != ERR_TAKEN)
+	if ((e = preserving_check_empty(tx)) != ERR_OK && e != ERR_TAKEN)
 		return e;
 	t->is_empty = e == ERR_OK;
 	if ((e = first_events_are_alone(tx)) != ERR_OK && e != ERR_TAKEN)
