@@ -421,7 +421,8 @@ append_list(struct request *r, decode_f *decode, pending_answer_f *answer)
 		return;
 	}
 	assign_events(r);
-	r->pending->change = (struct change){r->pending->list.appends, NULL};
+	r->pending->change =
+	    (struct change){.appends = r->pending->list.appends};
 	pending_leave(r, answer);
 }
 

@@ -7,6 +7,8 @@
 #include "store/base/json.h"
 #include "store/base/json_string.h"
 #include "store/base/place.h"
+#include "store/events/query.h"
+#include "store/streams/condition.h"
 
 #define MOST_GROUPS 100 /* whose messages a request may answer for */
 
@@ -18,6 +20,7 @@ struct reading {
 	struct append **next;   /* where one more item goes */
 	size_t nitems, ngroups; /* that there are */
 	bool has_done;
+	struct json_value after; /* without text: there is none */
 };
 
 /* Refuse the document for what stands at a place in it. */
@@ -221,6 +224,34 @@ read_done(struct reading *rd, struct json_value array)
 }
 
 static enum err
+read_condition(struct reading *rd, struct json_value v)
+{
+	const char *why = "\"failIfEventsMatch\" must appear only once.";
+	struct query *q;
+
+	if (rd->list->condition != NULL || (q = query_read(v, &why)) == NULL)
+		return refuse_at(rd, v.text, why);
+	rd->list->condition = condition_new(q, -1);
+	return ERR_OK;
+}
+
+static enum err
+read_after(struct reading *rd)
+{
+	struct condition *c = rd->list->condition;
+
+	if (rd->after.kind == JSON_NULL)
+		return ERR_OK;
+	if (c == NULL)
+		return refuse_at(rd, rd->after.text,
+		    "\"after\" needs a query in \"failIfEventsMatch\".");
+	if (!json_int(rd->after.text, &c->after) || c->after < -1)
+		return refuse_at(rd, rd->after.text,
+		    "\"after\" must be a position in $all, or -1.");
+	return ERR_OK;
+}
+
+static enum err
 read_document(struct reading *rd, struct json_value document)
 {
 	struct json_iter it;
@@ -234,17 +265,22 @@ read_document(struct reading *rd, struct json_value document)
 			e = read_items(rd, v);
 		else if (json_name_is(name, "done"))
 			e = read_done(rd, v);
+		else if (json_name_is(name, "failifeventsmatch"))
+			e = read_condition(rd, v);
+		else if (json_name_is(name, "after"))
+			rd->after = v;
 		else
 			e = refuse_at(rd, name,
-			    "The document can only have the members \"append\" "
-			    "and \"done\".");
+			    "The document can only have the members "
+			    "\"append\", "
+			    "\"done\", \"failIfEventsMatch\" and \"after\".");
 	}
 	if (e == ERR_OK && rd->body->n == 0)
 		e = refuse_at(rd, document.text,
 		    "There are no events to append. The body must have the "
 		    "form {\"append\": [{\"stream\": ..., \"events\": [...]}, "
 		    "...]}.");
-	return e;
+	return e == ERR_OK ? read_after(rd) : e;
 }
 
 enum err

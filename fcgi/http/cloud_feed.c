@@ -230,27 +230,34 @@ print_batch(struct request *r, const struct subscriber *f)
 	buf_add_str(b, "]\n");
 }
 
+static void
+serve_batch(struct request *r, struct subscriber *f)
+{
+	int64_t ms = 0;
+
+	if (!options_read_timeout(r, &ms, OPTIONS_MAX_POLL_S * 1000) ||
+	    !find_place(r, f->stream, &f->after) || !read_shown(r, f))
+		return;
+	if (f->may_be_lost && ms < SUBSCRIBER_PATIENCE_S * 1000)
+		ms = SUBSCRIBER_PATIENCE_S * 1000;
+	if (f->is_caught_up && !shows_any(r->page) && poll_wait_ms(r, ms))
+		return;
+	print_batch(r, f);
+}
+
 void
 cloud_feed_serve(struct request *r, struct slice stream)
 {
-
 	struct filter filter;
 	struct subscriber f = {.stream = stream,
-
 	    .filter = &filter,
 	    .max_events = EVENTS,
 	    .max_bytes = BYTES,
 	    .may_start_over = true};
-	int64_t ms = 0;
 
 	if (!read_check_name(r, stream) || !options_for_read(r, &f.options) ||
-	    !filtering_read(r, &filter) ||
-	    !options_read_timeout(r, &ms, OPTIONS_MAX_POLL_S * 1000) ||
-	    !find_place(r, stream, &f.after) || !read_shown(r, &f))
+	    !filtering_read(r, &filter))
 		return;
-	if (f.may_be_lost && ms < SUBSCRIBER_PATIENCE_S * 1000)
-		ms = SUBSCRIBER_PATIENCE_S * 1000;
-	if (f.is_caught_up && !shows_any(r->page) && poll_wait_ms(r, ms))
-		return;
-	print_batch(r, &f);
+	serve_batch(r, &f);
+	filter_fini(&filter);
 }

@@ -329,10 +329,11 @@ reply_page(struct feed_page *p, const struct feed_places *places, bool is_kept)
 {
 	struct request *r = p->request;
 	const struct source *s = &p->reading.source;
-	bool may_stay =
-	    s->stream.is_public && s->is_own && !filter_chooses(&p->filter);
+	bool may_stay = s->stream.is_public && s->is_own &&
+			!filter_chooses(&p->filter) && !p->filter.shows_tags;
 
-	if (places->is_final(p) && !page_has_broken_link(r->page))
+	if (places->is_final(p) && !p->filter.shows_tags &&
+	    !page_has_broken_link(r->page))
 		caching_forever(r, &s->stream);
 	else
 		caching_briefly(r, &s->stream, &p->tag);
@@ -460,7 +461,7 @@ serve_filtered(struct feed_page *p, const struct feed_places *places)
 	is_early = read.outcome == ERR_NO_STREAM;
 	if (read.outcome == ERR_OK) {
 		p->tag = places->make_tag(p);
-		filtering_mix(&p->tag, &p->filter);
+		filtering_mix(&p->tag, &p->filter, r->page);
 		is_kept = caching_is_kept(r, &p->tag);
 		is_early = is_kept || places->is_early(p);
 	}

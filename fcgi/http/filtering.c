@@ -8,8 +8,10 @@
 #include "fcgi/server/request.h"
 #include "fcgi/server/uri.h"
 #include "store/base/clock.h"
+#include "store/base/json_pointer.h"
 #include "store/events/expression.h"
 #include "store/events/filter.h"
+#include "store/events/query.h"
 
 #define LONGEST_TIME 64
 
@@ -53,16 +55,77 @@ filtering_parse_time(struct slice text, int64_t *ticks)
 }
 
 static bool
-read_since(struct request *r, int64_t *since)
+read_time(struct request *r, const char *name, int64_t *ticks)
 {
-	struct slice text = request_query(r, "since");
+	struct slice text = request_query(r, name);
 
-	*since = 0;
-	if (text.n == 0 || filtering_parse_time(text, since))
+	*ticks = 0;
+	if (text.n == 0 || filtering_parse_time(text, ticks))
 		return true;
-	return fail_because(r, ERR_INVALID,
-	    "since must be a time with a time zone, such as "
-	    "2026-01-31T08:00:00Z.");
+	return fail_format(r, ERR_INVALID,
+	    "%s must be a time with a time zone, such as "
+	    "2026-01-31T08:00:00Z.",
+	    name);
+}
+
+static bool
+read_content(struct request *r, struct filter *f)
+{
+	struct slice value, with_tags = request_query(r, "withTags");
+
+	f->contains = request_query(r, "contains");
+	f->where = value = request_query(r, "where");
+	f->shows_tags = header_is(with_tags, "true");
+	if (with_tags.n > 0 && !f->shows_tags && !header_is(with_tags, "false"))
+		return fail_because(
+		    r, ERR_INVALID, "withTags must be true or false.");
+	if (value.n > 0 && (!json_pointer_is_valid(slice_take(&value, '=')) ||
+			       value.p == NULL))
+		return fail_because(r, ERR_INVALID,
+		    "where must be a JSON Pointer, an equals sign and a value, "
+		    "such as /customer/id=17.");
+	if (!read_time(r, "until", &f->until))
+		return false;
+	/* 0 means no limit, so the epoch itself becomes the tick after it. */
+	f->until += f->until == 0 && request_query(r, "until").n > 0;
+	return true;
+}
+
+/* The query of all tag parameters.  A comma is part of a tag. */
+static void
+print_tag_query(struct buf *b, struct request *r)
+{
+	struct slice rest = r->uri.query, tag;
+	const char *between = "";
+
+	buf_add_str(b, "{\"items\":[{\"tags\":[");
+	while (uri_query_next(&r->uri, &rest, "tag", &tag)) {
+		buf_add_str(b, between);
+		json_quote(b, tag);
+		between = ",";
+	}
+	buf_add_str(b, "]}]}");
+}
+
+static bool
+read_tags(struct request *r, struct filter *f)
+{
+	struct slice text = request_query(r, "query");
+	bool has_tag = request_query(r, "tag").n > 0;
+	const char *why = "Use either tag or query, not both.";
+	struct buf json = {0};
+
+	if (text.n == 0 && !has_tag)
+		return true;
+	if (text.n == 0) {
+		print_tag_query(&json, r);
+		f->query = query_parse(buf_slice(&json), &why);
+		buf_fini(&json);
+	} else if (!has_tag) {
+		f->query = query_parse(text, &why);
+	}
+	f->shows_tags = true;
+	return f->query != NULL || fail_because(r, ERR_INVALID, why);
 }
 
 /* Only rill-projector can ask for this. */
@@ -82,12 +145,14 @@ bool
 filtering_read(struct request *r, struct filter *f)
 {
 	f->type_pattern = f->stream_pattern = NULL;
+	f->query = NULL;
 	f->with_system = false;
 	read_hidden_since(r, f);
 	return read_list(r, "type", &f->types) &&
 	       read_list(r, "stream", &f->streams) &&
-	       read_since(r, &f->since) &&
-	       options_read_rules(r, &f->keeps_links);
+	       read_time(r, "since", &f->since) &&
+	       options_read_rules(r, &f->keeps_links) && read_content(r, f) &&
+	       read_tags(r, f);
 }
 
 /* Add names or prefixes that have commas between them. */
@@ -200,11 +265,31 @@ print_list(
 	return '&';
 }
 
+static char
+print_value(struct buf *b, const char *name, struct slice value, char mark)
+{
+	if (value.n == 0)
+		return mark;
+	buf_printf(b, "%c%s=", mark, name);
+	uri_escape(b, value);
+	return '&';
+}
+
+static char
+print_time(struct buf *b, const char *name, int64_t ticks, char mark)
+{
+	char text[CLOCK_TEXT_SIZE];
+
+	if (ticks == 0)
+		return mark;
+	clock_print(text, ticks);
+	buf_printf(b, "%c%s=%s", mark, name, text);
+	return '&';
+}
+
 void
 filtering_print(struct buf *b, const struct filter *f, char mark)
 {
-	char since[CLOCK_TEXT_SIZE];
-
 	mark = print_list(b, "type", &f->types, mark);
 	mark = print_list(b, "stream", &f->streams, mark);
 	if (f->keeps_links) {
@@ -216,18 +301,19 @@ filtering_print(struct buf *b, const struct filter *f, char mark)
 		buf_add_int(b, (int64_t)f->hidden_since);
 		mark = '&';
 	}
-	if (f->since == 0)
-		return;
-	clock_print(since, f->since);
-	buf_add_char(b, mark);
-	buf_add_str(b, "since=");
-	buf_add_str(b, since);
+	mark = print_time(b, "since", f->since, mark);
+	mark = print_time(b, "until", f->until, mark);
+	mark = print_value(b, "contains", f->contains, mark);
+	mark = print_value(b, "where", f->where, mark);
+	if (f->query != NULL)
+		print_value(b, "query", f->query->json, mark);
+	else if (f->shows_tags)
+		print_value(b, "withTags", slice_str("true"), mark);
 }
 
 static void
-mix_list(struct etag *tag, const struct filter_list *l)
+mix_text(struct etag *tag, struct slice text)
 {
-	struct slice text = filter_list_text(l);
 	size_t i;
 
 	etag_mix(tag, (int64_t)text.n);
@@ -236,11 +322,15 @@ mix_list(struct etag *tag, const struct filter_list *l)
 }
 
 void
-filtering_mix(struct etag *tag, const struct filter *f)
+filtering_mix(struct etag *tag, const struct filter *f, struct page *pg)
 {
+	size_t i;
+
+	for (i = 0; f->shows_tags && i < page_count(pg); i++)
+		mix_text(tag, page_entry(pg, i)->tags);
 	if (filter_chooses(f)) {
-		mix_list(tag, &f->types);
-		mix_list(tag, &f->streams);
+		mix_text(tag, filter_list_text(&f->types));
+		mix_text(tag, filter_list_text(&f->streams));
 	}
 	if (f->since != 0)
 		etag_mix(tag, f->since);

@@ -1,6 +1,6 @@
 /*
- * filtering - what a request says of the events that it wants: type=, stream=
- * and since= of its query, or the parameters of /streams/$all/filtered.
+ * filtering - what a request says of the events that it wants: type=, tag= and
+ * the like in its query, or the parameters of /streams/$all/filtered.
  *
  * See docs/api/filters.md.
  */
@@ -15,12 +15,13 @@
 struct buf;
 struct etag;
 struct filter;
+struct page;
 struct request;
 
 /* As filter_since_parse(), where a query has turned a + into a space. */
 bool filtering_parse_time(struct slice, int64_t *ticks);
 
-/* False: the reply says what is wrong with it. */
+/* Free it with filter_fini(), unless the reply says what is wrong with it. */
 bool filtering_read(struct request *, struct filter *);
 
 /*
@@ -38,7 +39,10 @@ void filtering_print_expression(struct buf *, struct request *);
  */
 void filtering_print(struct buf *, const struct filter *, char mark);
 
-/* Have the tag of a page tell which filter it went through, if any. */
-void filtering_mix(struct etag *, const struct filter *);
+/*
+ * Have the ETag of a page tell which filter it went through, if any, and which
+ * tags it shows: a rule can change those.
+ */
+void filtering_mix(struct etag *, const struct filter *, struct page *);
 
 #endif

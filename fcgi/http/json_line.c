@@ -6,6 +6,7 @@
 #include "store/base/encoding.h"
 #include "store/base/json.h"
 #include "store/events/page.h"
+#include "store/events/tag.h"
 
 static void
 print_text(struct buf *b, const char *name, struct slice text)
@@ -120,6 +121,20 @@ print_link(struct buf *b, const struct entry *e)
 	buf_add_char(b, '}');
 }
 
+static void
+print_tags(struct buf *b, struct slice list)
+{
+	struct slice tag;
+
+	buf_add_str(b, ",\"tags\":[");
+	while (tag_list_next(&list, &tag)) {
+		json_quote(b, tag);
+		if (list.n > 0)
+			buf_add_char(b, ',');
+	}
+	buf_add_char(b, ']');
+}
+
 /* All but the closing brace. */
 static void
 print_members(
@@ -145,6 +160,8 @@ print_members(
 	print_text(b, ",\"eventType\":", ev->type);
 	print_text(b, ",\"eventId\":", slice_str(id));
 	print_text(b, ",\"updated\":", slice_str(updated));
+	if (e->tags.p != NULL)
+		print_tags(b, e->tags);
 	if (event_content_type_is_json(ev) != data.is_json)
 		buf_printf(
 		    b, ",\"sentAsJson\":%s", data.is_json ? "false" : "true");
@@ -178,4 +195,19 @@ json_line_print_message(struct buf *b, const struct entry *e, int64_t number)
 		buf_printf(b, ",\"orderKey\":\"%016llx\"",
 		    (unsigned long long)e->order_key);
 	buf_add_char(b, '}');
+}
+
+void
+json_line_print_array(struct buf *b, struct page *pg)
+{
+	const struct entry *e;
+	size_t i;
+
+	buf_add_char(b, '[');
+	for (i = 0; i < page_count(pg); i++) {
+		e = page_entry(pg, i);
+		buf_add_str(b, i == 0 ? "\n    " : ",\n    ");
+		json_line_print(b, e, (int64_t)e->event.position, true);
+	}
+	buf_add_str(b, i == 0 ? "]" : "\n  ]");
 }

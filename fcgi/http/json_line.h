@@ -13,6 +13,7 @@
 
 struct buf;
 struct entry;
+struct page;
 
 /*
  * The event that the entry shows, which has this number in its feed.  is_exact:
@@ -24,5 +25,10 @@ void json_line_print(
 /* The exact line for a message of a consumer group, with its "messageId". */
 void json_line_print_message(
     struct buf *, const struct entry *, int64_t number);
+
+/*
+ * Print the page's events as an array, a line each; "number" is the position.
+ */
+void json_line_print_array(struct buf *, struct page *);
 
 #endif

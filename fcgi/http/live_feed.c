@@ -232,7 +232,9 @@ live_feed_serve(struct request *r, struct slice stream)
 	s->stream = stream;
 	s->filter = &filter;
 	if (read_check_name(r, stream) && options_for_read(r, &s->options) &&
-	    filtering_read(r, &filter))
+	    filtering_read(r, &filter)) {
 		serve_feed(r, s);
+		filter_fini(&filter);
+	}
 	s->filter = NULL;
 }

@@ -13,6 +13,7 @@
 #include "store/base/identity.h"
 #include "store/events/name.h"
 #include "store/projections/projection.h"
+#include "store/streams/condition.h"
 #include "store/streams/refusal.h"
 
 /* Whether projections have the stream, or its metadata, to themselves. */
@@ -172,8 +173,35 @@ print_failed(struct json_out *o, const struct append *a, bool to_projection)
 }
 
 static void
+print_matched(struct json_out *o, const struct condition *c)
+{
+	const struct condition_match *m = &c->match;
+	char id[GUID_TEXT_LEN + 1];
+
+	json_out_open_item(o, '{');
+	json_out_open_member(o, "matched", '{');
+	json_out_int_member(o, "position", (int64_t)m->position);
+	if (m->stream_len > 0) {
+		guid_print(id, &m->id);
+		json_out_string_member(
+		    o, "streamId", slice(m->stream, m->stream_len));
+		json_out_int_member(o, "eventNumber", m->number);
+		json_out_string_member(
+		    o, "eventType", slice(m->type, m->type_len));
+		json_out_plain_member(o, "eventId", slice_str(id));
+	}
+	json_out_close(o, '}');
+	json_out_int_member(o, "after", c->after);
+	json_out_plain_member(o, "reason",
+	    slice_str("An event matches failIfEventsMatch: read the query "
+		      "again, and decide again."));
+	json_out_close(o, '}');
+}
+
+static void
 reply_failed(struct request *r)
 {
+	const struct condition *c = r->pending->change.condition;
 	struct json_out o = begin_document(r, 409, "Conflict");
 	const struct append *a;
 	const struct task *t;
@@ -185,6 +213,8 @@ reply_failed(struct request *r)
 	for (t = r->pending->change.tasks; t != NULL; t = t->next)
 		if (t->outcome != ERR_OK)
 			print_missing(&o, t);
+	if (c != NULL && c->outcome == ERR_WRONG_VERSION)
+		print_matched(&o, c);
 	json_out_close(&o, ']');
 	json_out_close(&o, '}');
 }
@@ -232,6 +262,10 @@ answer_list(struct request *r, enum err e)
 		reply_failed(r);
 	else if (e == ERR_INVALID)
 		append_fail_list(r, a, e);
+	else if (e == ERR_TOO_COMPLEX)
+		fail_because(r, e,
+		    "The condition has too many events to check: read its "
+		    "query first, and send the \"after\" that you get.");
 	else
 		fail_with(r, e);
 }
@@ -328,7 +362,8 @@ leave_list(struct request *r, const struct write_options *o)
 	struct append *a;
 	struct task *t;
 
-	p->change = (struct change){p->list.appends, p->list.tasks};
+	p->change =
+	    (struct change){p->list.appends, p->list.tasks, p->list.condition};
 	for (a = p->list.appends; a != NULL; a = a->next) {
 		a->who = r->who;
 		a->as_kurrentdb = o->as_kurrentdb;

@@ -176,14 +176,23 @@ decode_value(const struct uri *u, struct slice raw)
 }
 
 bool
-uri_query(const struct uri *u, const char *name, struct slice *value)
+uri_query_next(const struct uri *u, struct slice *rest, const char *name,
+    struct slice *value)
 {
-	struct slice rest = u->query, raw;
-	bool is_there = find_value(&rest, name, &raw);
+	struct slice raw;
+	bool is_there = find_value(rest, name, &raw);
 
 	if (is_there)
 		*value = decode_value(u, raw);
 	return is_there;
+}
+
+bool
+uri_query(const struct uri *u, const char *name, struct slice *value)
+{
+	struct slice rest = u->query;
+
+	return uri_query_next(u, &rest, name, value);
 }
 
 bool

@@ -52,6 +52,10 @@ enum err uri_parse(
  */
 bool uri_query(const struct uri *, const char *name, struct slice *value);
 
+/* The same of each in turn; *rest is the whole query at first. */
+bool uri_query_next(const struct uri *, struct slice *rest, const char *name,
+    struct slice *value);
+
 /* The same of the last one, for what clients add to an address from here. */
 bool uri_query_last(const struct uri *, const char *name, struct slice *value);
 

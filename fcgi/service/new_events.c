@@ -10,6 +10,7 @@
 #include "store/base/conf.h"
 #include "store/base/encoding.h"
 #include "store/base/json.h"
+#include "store/events/tag.h"
 
 /* Beside its record: malloc()'s header, and its places in a list that doubles.
  */
@@ -180,6 +181,7 @@ new_events_add(struct new_events *b, const struct sent_event *v)
 	    .data = v->data,
 	    .metadata = v->metadata,
 	    .flags = v->flags};
+	const char *fault;
 	enum err e;
 
 	if ((e = check_id(b, v->id, &ev.id)) != ERR_OK ||
@@ -192,6 +194,8 @@ new_events_add(struct new_events *b, const struct sent_event *v)
 		judge_text(&ev, &ev.data, EVENT_DATA_IS_JSON);
 		judge_text(&ev, &ev.metadata, EVENT_METADATA_IS_JSON);
 	}
+	if ((fault = tag_check_given(ev.metadata)) != NULL)
+		return new_events_refuse(b, "Event %zu %s.", b->n, fault);
 	if (b->is_metadata && is_old_metadata(v->type, ev.data))
 		ev.type = slice_str("$metadata");
 	return keep_event(b, &ev);

@@ -13,6 +13,7 @@
 #include "store/node/role.h"
 #include "store/node/store.h"
 #include "store/node/submit.h"
+#include "store/streams/condition.h"
 
 /*
  * How long sending a reply may block, since other writes wait for this thread.
@@ -69,6 +70,7 @@ free_list(struct append_list *l)
 		free((void *)(uintptr_t)t->ids); /* its own */
 		free(t);
 	}
+	condition_free(&l->condition);
 	buf_fini(&l->names);
 }
 

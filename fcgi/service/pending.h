@@ -24,7 +24,8 @@ typedef void pending_answer_f(struct request *, enum err result);
 struct append_list {
 	struct append *appends; /* linked, in the order of the request */
 	struct task *tasks;     /* linked; messages to acknowledge or reject */
-	struct buf names;       /* of their streams and groups */
+	struct condition *condition; /* NULL: there is none */
+	struct buf names;            /* of their streams and groups */
 };
 
 struct pending {

@@ -79,7 +79,7 @@ read_own_progress(struct store *st, json_t **progress)
 	struct index_reach reach;
 	char position[64];
 	double percent = 100;
-	enum err e = run_read(st, source_progress, &reach);
+	enum err e = run_read(st, source_progress_without_tags, &reach);
 
 	*progress = NULL;
 	if (e != ERR_OK)

@@ -20,9 +20,9 @@ static const char *const closed_by_kurrentdb[] = {"/subscriptions",
     GRPC "projections.", GRPC "users.", RELAY_CONSUME, NULL};
 
 /* Prefixes of what "anonymous_access" can open. */
-static const char *const stream_routes[] = {"/streams", GRPC "streams.",
-    "/kurrentdb.protocol.v2.streams.", RELAY_ASK, RELAY_WRITE, RELAY_FOLLOW,
-    NULL};
+static const char *const stream_routes[] = {"/streams", "/query", "/events",
+    GRPC "streams.", "/kurrentdb.protocol.v2.streams.", RELAY_ASK, RELAY_WRITE,
+    RELAY_FOLLOW, NULL};
 static const char *const endpoint_routes[] = {
     "/stats", "/metrics", "/info/options", GRPC "monitoring.", NULL};
 

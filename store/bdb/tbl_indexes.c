@@ -286,7 +286,16 @@ make_mark_key(
     unsigned char raw[1 + INDEX_PREFIX_MOST], const struct index_rule *rule)
 {
 	raw[0] = '\0';
+	if (rule->kind == INDEX_SUPPLEMENT_KIND &&
+	    rule->id == INDEX_SUPPLEMENT_ID)
+		return slice(raw, 1 + put_prefix(raw + 1, INDEX_TAG, 0));
 	return slice(raw, 1 + put_prefix(raw + 1, rule->kind, rule->id));
+}
+
+static bool
+has_table_mark(const struct index_rule *rule)
+{
+	return rule->id == 0 && rule->kind != INDEX_TAG;
 }
 
 enum err
@@ -297,7 +306,7 @@ tbl_indexes_get_mark(
 	struct tbl_value v = {.value = raw, .size = sizeof(raw)};
 	enum err e;
 
-	if (rule->id == 0)
+	if (has_table_mark(rule))
 		return tbl_mark_get(tx, TABLE_INDEXES, position);
 	*position = 0;
 	e = tbl_get(tx, TABLE_INDEXES, make_mark_key(key, rule), &v);
@@ -312,7 +321,7 @@ tbl_indexes_put_mark(
 {
 	unsigned char key[1 + INDEX_PREFIX_MOST], raw[VARINT_MOST];
 
-	if (rule->id == 0)
+	if (has_table_mark(rule))
 		return tbl_mark_put(tx, TABLE_INDEXES, position);
 	return tbl_put(tx, TABLE_INDEXES, make_mark_key(key, rule),
 	    tbl_number(raw, position));

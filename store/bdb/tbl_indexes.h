@@ -22,7 +22,8 @@
  *
  * in place of the kind, and the rule's own mark has that behind a NUL as key.
  * The supplement (index_entry.h) has NUL and 255 there: versions that know
- * nothing of it do not look at keys that begin with a NUL.
+ * nothing of it do not look at keys that begin with a NUL.  It came together
+ * with tags, and shares the mark of their default rule, NUL | kind.
  */
 #ifndef STORE_BDB_TBL_INDEXES_H
 #define STORE_BDB_TBL_INDEXES_H

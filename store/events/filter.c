@@ -7,6 +7,7 @@
 #include "store/base/pattern.h"
 #include "store/events/event.h"
 #include "store/events/filter.h"
+#include "store/events/query.h"
 #include "store/events/secondary_index.h"
 
 struct slice
@@ -130,12 +131,14 @@ bool
 filter_chooses(const struct filter *f)
 {
 	return f->types.n > 0 || f->streams.n > 0 || f->type_pattern != NULL ||
-	       f->stream_pattern != NULL;
+	       f->stream_pattern != NULL || f->until != 0 || f->query != NULL ||
+	       f->contains.n > 0 || f->where.n > 0;
 }
 
 void
 filter_fini(struct filter *f)
 {
+	query_free(&f->query);
 	pattern_free(&f->type_pattern);
 	pattern_free(&f->stream_pattern);
 	free(f->types.longer);
@@ -192,8 +195,8 @@ filter_check_indexes(const struct filter *f, const char **why)
 	struct slice index = filter_secondary_index(f);
 	struct filter_name name;
 
-	*why = "The only secondary indexes are $idx-all, $idx-ce-CATEGORY and "
-	       "$idx-et-TYPE.";
+	*why = "The only secondary indexes are $idx-all, $idx-ce-CATEGORY, "
+	       "$idx-et-TYPE and $idx-tag-TAG.";
 	if (index.n > 0)
 		return secondary_index_exists(index) ? ERR_OK : ERR_NO_INDEX;
 	*why = "The name of a secondary index must be the only prefix of the "

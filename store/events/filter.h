@@ -23,6 +23,7 @@
 
 struct event;
 struct pattern;
+struct query;
 
 struct filter_list {
 	char text[FILTER_MOST]; /* names with FILTER_COMMA between them */
@@ -40,11 +41,18 @@ struct filter {
 	bool keeps_links;      /* of an index: see struct source */
 	bool shows_hidden;     /* see store/streams/hidden.h */
 	uint64_t hidden_since; /* a position */
+
+	/* What store/streams/content.h checks. */
+	int64_t until;         /* ticks: only what is older; 0: all */
+	struct query *query;   /* NULL: there is none */
+	struct slice contains; /* a text in the data; borrowed */
+	struct slice where; /* a valid JSON Pointer, =, and the value there */
+	bool shows_tags;    /* entries get their tags */
 };
 
 /*
- * Free the patterns, and lists that are longer.  Only a filter that
- * expression.h filled in has such.
+ * Free the query, the patterns, and lists that are longer.  Only a filter that
+ * expression.h filled in has the last two.
  */
 void filter_fini(struct filter *);
 

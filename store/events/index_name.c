@@ -12,6 +12,7 @@ static const struct {
     {"$et-", INDEX_TYPE},
     {"$bc-", INDEX_CORRELATION},
     {"$category-", INDEX_CATEGORY_STREAMS},
+    {"$tag-", INDEX_TAG},
 };
 #define PREFIXES (sizeof(kinds) / sizeof(kinds[0]))
 

@@ -18,13 +18,14 @@ enum index_kind {
 	INDEX_TYPE,             /* $et-<type>: the events of a type */
 	INDEX_CORRELATION,      /* $bc-<id>: events with this $correlationId */
 	INDEX_CATEGORY_STREAMS, /* $category-<category>: its streams */
-	INDEX_STREAMS           /* $streams: all of them */
+	INDEX_STREAMS,          /* $streams: all of them */
+	INDEX_TAG               /* $tag-<tag>: KurrentDB has only those above */
 };
-#define INDEX_KINDS (INDEX_STREAMS + 1) /* for arrays by kind */
+#define INDEX_KINDS (INDEX_TAG + 1) /* for arrays by kind */
 
 struct index_name {
 	enum index_kind kind;
-	struct slice of; /* the category, type or id; borrowed */
+	struct slice of; /* the category, type, id or tag; borrowed */
 	uint64_t rule;   /* the id of its rule: see index_rule.h */
 };
 

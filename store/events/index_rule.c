@@ -41,7 +41,7 @@ index_rule_default_query(enum index_kind kind)
 bool
 index_rule_kind(struct slice projection, enum index_kind *kind)
 {
-	for (*kind = INDEX_CATEGORY; *kind < INDEX_KINDS; (*kind)++)
+	for (*kind = INDEX_CATEGORY; *kind <= INDEX_STREAMS; (*kind)++)
 		if (slice_is(projection, projections[*kind].name))
 			return true;
 	return false;

@@ -24,7 +24,7 @@ struct index_rule {
 	enum index_kind kind;
 	uint64_t id;  /* 0: the default; else the same for the same rule */
 	bool is_last; /* a category ends at the last separator, not the first */
-	char text[INDEX_RULE_MOST_TEXT]; /* the separator, or the member */
+	char text[INDEX_RULE_MOST_TEXT]; /* the separator, member or tag key */
 	size_t n;
 };
 

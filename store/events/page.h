@@ -36,6 +36,7 @@ struct entry {
 	 */
 	struct slice via_stream;
 	struct event via;
+	struct slice tags;  /* of the event it shows (tag.h); p NULL: unasked */
 	struct guid answer; /* a message: the id that answers for it */
 	uint32_t retries;   /* of it: how often it was given back before */
 	uint64_t order_key; /* of it, if others in the page may share it */

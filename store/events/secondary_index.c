@@ -5,12 +5,21 @@
 
 #define OF_CATEGORY SECONDARY_INDEX_PREFIX "ce-"
 #define OF_TYPE     SECONDARY_INDEX_PREFIX "et-"
+#define OF_TAG      SECONDARY_INDEX_PREFIX "tag-"
 
 bool
 secondary_index_exists(struct slice name)
 {
 	return slice_is(name, SECONDARY_INDEX_PREFIX "all") ||
-	       slice_starts(name, OF_CATEGORY) || slice_starts(name, OF_TYPE);
+	       slice_starts(name, OF_CATEGORY) || slice_starts(name, OF_TYPE) ||
+	       secondary_index_tag(name).n > 0;
+}
+
+struct slice
+secondary_index_tag(struct slice name)
+{
+	return slice_starts(name, OF_TAG) ? slice_from(name, strlen(OF_TAG))
+					  : slice("", 0);
 }
 
 bool
@@ -40,6 +49,7 @@ secondary_index_source(struct slice name, struct index_name *index)
 		*index = (struct index_name){.kind = INDEX_TYPE,
 		    .of = slice_from(name, strlen(OF_TYPE))};
 	else
-		return false;
+		*index = (struct index_name){
+		    .kind = INDEX_TAG, .of = secondary_index_tag(name)};
 	return index->of.n > 0 && index->of.n <= STREAM_MAX_NAME;
 }

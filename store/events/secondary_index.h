@@ -1,5 +1,6 @@
 /*
- * secondary_index - KurrentDB's $idx-all, $idx-ce-CATEGORY and $idx-et-TYPE.
+ * secondary_index - KurrentDB's $idx-all, $idx-ce-CATEGORY and $idx-et-TYPE,
+ * and Rill's own $idx-tag-TAG.
  *
  * A client reads one as $all, with its name as the only prefix of a filter on
  * streams.  It has the events whose stream and type do not begin with $.  Its
@@ -18,6 +19,9 @@
 
 /* Whether there is one of this name. */
 bool secondary_index_exists(struct slice name);
+
+/* The tag that its events must have; empty: none. */
+struct slice secondary_index_tag(struct slice name);
 
 /* Whether the one of this name takes events of a stream, or of a type. */
 bool secondary_index_takes_stream(struct slice name, struct slice stream);

@@ -8,10 +8,12 @@
 #include "store/base/identity.h"
 #include "store/events/name.h"
 #include "store/events/page.h"
+#include "store/node/condition_msg.h"
 #include "store/node/forward_msg.h"
 #include "store/node/msg.h"
 #include "store/node/status_msg.h"
 #include "store/node/task_msg.h"
+#include "store/streams/condition.h"
 
 #define HEAD_SIZE   40
 #define AT_KIND     2
@@ -131,6 +133,11 @@ encode_list(struct buf *b, const struct change *c)
 		task_msg_encode(b, t);
 		end_item(b, begin);
 	}
+	if (c->condition != NULL) {
+		begin = begin_item(b);
+		condition_msg_encode(b, c->condition);
+		end_item(b, begin);
+	}
 }
 
 /* The kind of the message that a change makes, and of its answer. */
@@ -139,8 +146,9 @@ kind_of(const struct change *c)
 {
 	if (c->appends == NULL)
 		return c->tasks == NULL ? FORWARD_MSG : FORWARD_TASK;
-	return c->appends->next == NULL && c->tasks == NULL ? FORWARD_MSG
-							    : FORWARD_LIST;
+	if (c->appends->next != NULL || c->tasks != NULL)
+		return FORWARD_LIST;
+	return c->condition != NULL ? FORWARD_LIST : FORWARD_MSG;
 }
 
 void
@@ -293,7 +301,11 @@ decode_list(struct forward_request *f, struct slice list)
 	while (e == ERR_OK && list.n > 0) {
 		if (!msg_take_part(&list, &m))
 			return ERR_CORRUPT;
-		if (msg_is(m, FORWARD_TASK)) {
+		if (msg_is(m, FORWARD_CONDITION)) {
+			f->change.condition = condition_msg_decode(m);
+			if (f->change.condition == NULL || list.n > 0)
+				return ERR_CORRUPT;
+		} else if (msg_is(m, FORWARD_TASK)) {
 			e = decode_task(f, m, task);
 			if (e == ERR_OK && (*task)->kind != TASK_ANSWER)
 				return ERR_CORRUPT;
@@ -362,8 +374,10 @@ forward_msg_decode(struct forward_request **out, struct slice m)
 		memcpy(f->bytes, m.p, m.n);
 		e = decode_request(f, slice(f->bytes, m.n));
 	}
-	if (e != ERR_OK && !msg_is(m, FORWARD_TASK))
+	if (e != ERR_OK && !msg_is(m, FORWARD_TASK)) {
+		condition_free(&f->change.condition);
 		f->change = (struct change){.appends = NULL};
+	}
 	return e;
 }
 
@@ -382,6 +396,7 @@ forward_request_free(struct forward_request **fp)
 		free(p->events);
 		free(p);
 	}
+	condition_free(&f->change.condition);
 	free(f->batch);
 	free(f->bytes);
 	free(f);
@@ -440,6 +455,8 @@ forward_msg_encode_answer(struct buf *b, const struct change *c, enum err e)
 		encode_append_answer(b, a, a->outcome);
 	for (; t != NULL; t = t->next)
 		encode_missing(b, t);
+	if (c->condition != NULL)
+		condition_msg_encode_answer(b, c->condition);
 }
 
 /* Take the answer to one append, or to a task beside appends. */
@@ -489,6 +506,9 @@ take_answers(struct slice rest, const struct change *c)
 			return false;
 		memcpy(t->missing.b, raw + AT_FIRST, sizeof(t->missing.b));
 	}
+	if (c->condition != NULL &&
+	    !condition_msg_take_answer(&rest, c->condition))
+		return false;
 	return rest.n == 0;
 }
 

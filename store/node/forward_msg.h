@@ -26,6 +26,8 @@
  *   version 1 | FORWARD_LIST 1 | for each: length 4, request
  *   version 1 | FORWARD_LIST 1 | outcome 1 | for each: answer
  *
+ * A condition follows both: see condition_msg.h.
+ *
  * A batch of appends that are independent of each other: each says who, and is
  * written or refused by itself, in this order.  And what came of them:
  *

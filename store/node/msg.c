@@ -27,6 +27,7 @@ static const enum err outcomes[] = {
     [17] = ERR_TAKEN,
     [18] = ERR_GROUP_FULL,
     [19] = ERR_GROUP_SETTINGS,
+    [20] = ERR_TOO_COMPLEX,
 };
 #define OUTCOMES (sizeof(outcomes) / sizeof(outcomes[0]))
 

@@ -21,11 +21,12 @@ struct subscription_settings;
 #define MSG_VERSION 2 /* a node that does not know it refuses */
 
 /* The kinds. */
-#define FORWARD_MSG    1
-#define FORWARD_LIST   3
-#define FORWARD_TASK   4
-#define FORWARD_STATUS 5
-#define FORWARD_BATCH  6
+#define FORWARD_MSG       1
+#define FORWARD_LIST      3
+#define FORWARD_TASK      4
+#define FORWARD_STATUS    5
+#define FORWARD_BATCH     6
+#define FORWARD_CONDITION 7
 
 /* Whether a message is of this kind. */
 bool msg_is(struct slice, unsigned char kind);

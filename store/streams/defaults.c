@@ -15,6 +15,7 @@
 #include "store/bdb/env.h"
 #include "store/bdb/txn.h"
 #include "store/events/name.h"
+#include "store/events/tag_rule.h"
 #include "store/settings/acl.h"
 #include "store/streams/defaults.h"
 #include "store/streams/stream.h"
@@ -32,6 +33,7 @@ struct defaults {
 	struct event event; /* only number and created are set */
 	char *text;
 	struct lists lists;
+	struct tag_rules *tag_rules; /* NULL: there are none */
 	bool is_closed; /* unusable, so that only $admins have rights */
 };
 
@@ -46,6 +48,7 @@ put_back(struct defaults *d)
 	assert(mutex_is_held(&cache.mutex));
 	if (d == NULL || --d->references > 0)
 		return;
+	free(d->tag_rules);
 	free(d->text);
 	free(d);
 }
@@ -237,7 +240,9 @@ defaults_have_effect(
 	    MISSPELT_NAME("$userStreamAcl"),
 	    MISSPELT_NAME("$systemStreamAcl"),
 	    MISSPELT_NAME("$categoryAcl"),
+	    MISSPELT_NAME(TAG_RULES_MEMBER),
 	};
+	struct tag_rules rules;
 	struct slice name;
 	struct json_value v;
 	struct json_iter it;
@@ -252,7 +257,7 @@ defaults_have_effect(
 			fault->at += (size_t)(v.text.p - document->text.p);
 			return false;
 		}
-	return true;
+	return tag_rules_read(&rules, document, fault);
 }
 
 /*
@@ -288,6 +293,23 @@ complain(const struct txn *tx, const struct event *ev, struct json_fault fault)
 		    ev->number, at.line, at.column, fault.why);
 }
 
+/* Invalid rules, which only an import can bring, count as none. */
+static struct tag_rules *
+read_tag_rules(struct slice data)
+{
+	struct json_value document;
+	struct json_fault fault;
+	struct tag_rules *rules;
+
+	if (!json_parse(&document, data, NULL))
+		return NULL;
+	rules = xmalloc(sizeof(*rules));
+	if (tag_rules_read(rules, &document, &fault) && rules->n > 0)
+		return rules;
+	free(rules);
+	return NULL;
+}
+
 static enum err
 read_defaults(struct txn *tx, const struct event *ev, struct defaults **out)
 {
@@ -308,6 +330,7 @@ read_defaults(struct txn *tx, const struct event *ev, struct defaults **out)
 		close_all(d);
 		complain(tx, ev, fault);
 	}
+	d->tag_rules = read_tag_rules(ev->data);
 	*out = d;
 	return ERR_OK;
 }
@@ -371,11 +394,27 @@ defaults_get(struct txn *tx, const struct defaults **d)
 	return e;
 }
 
+enum err
+defaults_get_tag_rules(struct txn *tx, const struct tag_rules **rules)
+{
+	const struct defaults *d;
+	enum err e = defaults_get(tx, &d);
+
+	*rules = d != NULL ? d->tag_rules : NULL;
+	return e;
+}
+
+bool
+defaults_are_in(struct slice stream)
+{
+	return slice_is(
+	    name_is_meta(stream) ? name_base(stream) : stream, DEFAULTS_STREAM);
+}
+
 void
 defaults_forget_if(struct txn *tx, struct slice stream)
 {
-	if (slice_is(name_is_meta(stream) ? name_base(stream) : stream,
-		DEFAULTS_STREAM))
+	if (defaults_are_in(stream))
 		forget(tx);
 }
 

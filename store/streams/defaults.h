@@ -1,5 +1,6 @@
 /*
- * defaults - the $acl that streams without their own lists have.
+ * defaults - the $acl that streams without their own lists have, and the
+ * rules for tags (tag_rule.h).
  *
  * They stand in the newest event of $settings:
  *
@@ -25,6 +26,7 @@
 struct defaults;
 struct json_fault;
 struct json_value;
+struct tag_rules;
 struct txn;
 
 #define DEFAULTS_STREAM "$settings"
@@ -34,8 +36,8 @@ bool defaults_check(struct slice data, struct json_fault *fault);
 
 /*
  * Whether all that such a document seems to set has an effect: no member is
- * misspelt, and streams can have the categories.  If not, *fault says what was
- * meant.
+ * misspelt, streams can have the categories, and the tag rules are valid.  If
+ * not, *fault says what was meant.
  */
 bool defaults_have_effect(
     const struct json_value *document, struct json_fault *fault);
@@ -46,6 +48,12 @@ bool defaults_have_effect(
  * error.
  */
 enum err defaults_get(struct txn *, const struct defaults **);
+
+/* The same for the tag rules alone. */
+enum err defaults_get_tag_rules(struct txn *, const struct tag_rules **);
+
+/* Whether a write to this stream may change them. */
+bool defaults_are_in(struct slice stream);
 
 /*
  * To be called when the transaction writes to a stream: if that is $settings,

@@ -5,6 +5,8 @@
 #include "store/bdb/tbl_streams.h"
 #include "store/events/event.h"
 #include "store/events/name.h"
+#include "store/events/tag.h"
+#include "store/events/tag_rule.h"
 #include "store/settings/stream_settings.h"
 #include "store/streams/index_entry.h"
 #include "store/streams/link.h"
@@ -88,6 +90,8 @@ find_name(const struct index_rule *rule, const struct indexing_event *ie,
 		if (!is_link && (is_string || counts || rule->id != 0))
 			*of = buf_slice(text);
 		break;
+	case INDEX_TAG:
+		break;
 	}
 	return of->n > 0;
 }
@@ -151,6 +155,35 @@ find_in_supplement(const struct indexing_event *ie, struct index_placing *out)
 	return ERR_OK;
 }
 
+bool
+index_entry_next(const struct index_rule *rule, struct index_placing *p)
+{
+	if (rule->kind != INDEX_TAG || !tag_list_next(&p->more, &p->of))
+		return false;
+	index_key_make(
+	    &p->key, &(struct index_name){INDEX_TAG, p->of, rule->id});
+	return true;
+}
+
+static enum err
+find_first_tag(const struct index_rule *rule, const struct indexing_event *ie,
+    struct index_placing *out)
+{
+	const struct event *ev = ie->event;
+	const struct tagged_event te = {
+	    ie->stream, ev, slice(rule->text, rule->n)};
+
+	if (is_notice(ie->stream, ev))
+		return ERR_NO_EVENT;
+	tag_rules_apply(rule->id == 0 ? NULL : out->tag_rules, &te, out->text);
+	if (buf_failed(out->text))
+		return ERR_NO_MEMORY;
+	out->more = buf_slice(out->text);
+	out->entry =
+	    (struct index_entry){ev->position, ie->stream_id, ev->number};
+	return index_entry_next(rule, out) ? ERR_OK : ERR_NO_EVENT;
+}
+
 enum err
 index_entry_find(struct txn *tx, const struct index_rule *rule,
     const struct indexing_event *ie, struct index_placing *out)
@@ -160,6 +193,8 @@ index_entry_find(struct txn *tx, const struct index_rule *rule,
 
 	if (index_entry_is_supplement(rule))
 		return find_in_supplement(ie, out);
+	if (rule->kind == INDEX_TAG)
+		return find_first_tag(rule, ie, out);
 	if (!index_entry_may_be_of(ie->stream) ||
 	    !find_name(rule, ie, out->text, &name.of))
 		return ERR_NO_EVENT;

@@ -29,6 +29,7 @@
 
 struct buf;
 struct event;
+struct tag_rules;
 
 /* The type under which deletions are indexed. */
 #define INDEX_TYPE_DELETED "$deleted"
@@ -74,7 +75,7 @@ bool index_entry_needs_flag(struct slice stream, const struct event *);
  * the link's position, and names the event that the link leads to: so versions
  * that know nothing of such entries show the right one.
  *
- * ERR_NO_EVENT: it has none by this rule.  Else what txn.h names.
+ * ERR_NO_EVENT: it has none by this rule.  ERR_NO_MEMORY, and what txn.h names.
  */
 struct index_placing {
 	struct slice
@@ -82,8 +83,14 @@ struct index_placing {
 	struct index_key key;
 	struct index_entry entry;
 	struct buf *text; /* the caller's; it is written to */
+	const struct tag_rules
+	    *tag_rules;    /* the caller's, for a rule of tags */
+	struct slice more; /* private: tags that are left */
 };
 enum err index_entry_find(struct txn *, const struct index_rule *,
     const struct indexing_event *, struct index_placing *);
+
+/* Go on to its next entry, since it has one for each tag.  False: no more. */
+bool index_entry_next(const struct index_rule *, struct index_placing *);
 
 #endif

@@ -42,7 +42,7 @@ index_links_are_wanted(const struct filter *filter)
 {
 	enum index_kind kind;
 
-	for (kind = INDEX_CATEGORY; kind < INDEX_KINDS; kind++)
+	for (kind = INDEX_CATEGORY; kind <= INDEX_STREAMS; kind++)
 		if (wants_kind(filter, kind))
 			return true;
 	return false;
@@ -63,7 +63,8 @@ index_links_new(
 	l->tx = tx;
 	l->all = all;
 	l->scratch = page_new();
-	for (kind = INDEX_CATEGORY; kind < INDEX_KINDS && e == ERR_OK; kind++)
+	for (kind = INDEX_CATEGORY; kind <= INDEX_STREAMS && e == ERR_OK;
+	     kind++)
 		if (wants_kind(all->filter, kind))
 			e = index_settings_complete(
 			    tx, kind, &l->rules[l->nrules++]);

@@ -4,161 +4,62 @@
 
 #include "store/base/alloc.h"
 #include "store/bdb/tbl_all.h"
+#include "store/streams/index_cursor.h"
 #include "store/streams/index_merge.h"
 
-/* Where the reading of an index is. */
-struct lane {
-	const struct index_key *key;
-	struct index_block block;
-	struct index_entry entries[INDEX_BLOCK];
-	unsigned int i; /* of the next entry */
-	bool is_over;
-};
-
-static enum err
-load(struct txn *tx, struct lane *l, uint64_t number)
-{
-	enum err e = tbl_indexes_get(tx, l->key, number, &l->block);
-
-	if (e == ERR_OK)
-		index_block_read(&l->block, l->entries);
-	return e;
-}
-
-/*
- * Go to the first entry from a position on, or behind the last one.  Who
- * follows a feed looks for the newest, so the last block is looked at first.
- */
-static enum err
-seek(struct txn *tx, struct lane *l, uint64_t position)
-{
-	uint64_t low = 0, high, middle;
-	enum err e = tbl_indexes_last(tx, l->key, &l->block);
-
-	if (e != ERR_OK)
-		return e;
-	high = l->block.number;
-	index_block_read(&l->block, l->entries);
-	if (l->entries[0].position < position)
-		low = high;
-	while (low < high && e == ERR_OK) {
-		middle = low + (high - low) / 2;
-		e = tbl_indexes_get(tx, l->key, middle, &l->block);
-		if (l->block.last >= position)
-			high = middle;
-		else
-			low = middle + 1;
-	}
-	if (e == ERR_OK && l->block.number != low)
-		e = tbl_indexes_get(tx, l->key, low, &l->block);
-	if (e != ERR_OK)
-		return e;
-	index_block_read(&l->block, l->entries);
-	for (l->i = 0; l->i < l->block.n; l->i++)
-		if (l->entries[l->i].position >= position)
-			break;
-	return ERR_OK;
-}
-
-static enum err
-step_on(struct txn *tx, struct lane *l)
-{
-	enum err e;
-
-	if (++l->i < l->block.n)
-		return ERR_OK;
-	if (l->block.n < INDEX_BLOCK)
-		return ERR_NO_EVENT;
-	if ((e = load(tx, l, l->block.number + 1)) == ERR_OK)
-		l->i = 0;
-	return e;
-}
-
-static enum err
-step_back(struct txn *tx, struct lane *l)
-{
-	enum err e;
-
-	if (l->i-- > 0)
-		return ERR_OK;
-	if (l->block.number == 0)
-		return ERR_NO_EVENT;
-	if ((e = load(tx, l, l->block.number - 1)) == ERR_OK)
-		l->i = l->block.n - 1;
-	return e;
-}
-
-/* Holes share a position, and there may be millions in a row. */
-static enum err
-pass_holes(struct txn *tx, struct lane *l, bool is_back)
-{
-	enum err e = seek(tx, l, l->entries[l->i].position + !is_back);
-
-	if (e != ERR_OK || l->i == l->block.n)
-		return e == ERR_OK ? ERR_NO_EVENT : e;
-	return is_back && index_entry_is_hole(&l->entries[l->i])
-		   ? step_back(tx, l)
-		   : ERR_OK;
-}
-
-/* Not finding an entry is the end of the lane. */
-static enum err
-settle(struct txn *tx, struct lane *l, bool is_back, enum err e)
-{
-	while (e == ERR_OK && index_entry_is_hole(&l->entries[l->i]))
-		e = pass_holes(tx, l, is_back);
-	l->is_over = e == ERR_NO_EVENT;
-	return l->is_over ? ERR_OK : e;
-}
-
-static enum err
-begin_lane(struct txn *tx, struct lane *l, const struct index_merge_rows *out)
-{
-	enum err e = seek(tx, l, out->at);
-
-	if (e == ERR_OK && out->is_back)
-		e = step_back(tx, l);
-	else if (e == ERR_OK && l->i == l->block.n)
-		e = ERR_NO_EVENT;
-	return settle(tx, l, out->is_back, e);
-}
-
 struct merge {
-	struct txn *tx;
-	struct lane *lanes;
+	struct index_cursor *cursors;
 	size_t n;
-	bool is_back;
 };
 
-/* The lane whose entry comes next; NULL: all are over. */
-static struct lane *
+/* The entry that comes next; NULL: all cursors are over. */
+static const struct index_entry *
 next_of(const struct merge *m)
 {
-	struct lane *next = NULL, *l;
-	uint64_t a, b;
+	const struct index_entry *next = NULL, *entry;
+	const struct index_cursor *c;
 
-	for (l = m->lanes; l < m->lanes + m->n; l++) {
-		if (l->is_over)
+	for (c = m->cursors; c < m->cursors + m->n; c++) {
+		if (c->is_over)
 			continue;
-		a = l->entries[l->i].position;
-		b = next == NULL ? a : next->entries[next->i].position;
-		if (next == NULL || (m->is_back ? a > b : a < b))
-			next = l;
+		entry = index_cursor_entry(c);
+		if (next == NULL ||
+		    (c->is_back ? entry->position > next->position
+				: entry->position < next->position))
+			next = entry;
 	}
 	return next;
 }
 
-/* Pass over an entry in all lanes that have it. */
+/* Pass over an entry in all indexes that have it. */
 static enum err
 pass(const struct merge *m, uint64_t position)
 {
-	struct lane *l;
+	struct index_cursor *c;
 	enum err e = ERR_OK;
 
-	for (l = m->lanes; l < m->lanes + m->n && e == ERR_OK; l++)
-		if (!l->is_over && l->entries[l->i].position == position)
-			e = settle(m->tx, l, m->is_back,
-			    (m->is_back ? step_back : step_on)(m->tx, l));
+	for (c = m->cursors; c < m->cursors + m->n && e == ERR_OK; c++)
+		if (!c->is_over && index_cursor_entry(c)->position == position)
+			e = index_cursor_step(c);
+	return e;
+}
+
+static enum err
+begin_merge(struct txn *tx, struct merge *m, const struct index_merge *indexes,
+    const struct index_merge_rows *out)
+{
+	struct index_cursor *c;
+	enum err e = ERR_OK;
+
+	m->cursors = xcalloc(indexes->n, sizeof(*m->cursors));
+	m->n = out->is_back && out->at == 0 ? 0 : indexes->n;
+	for (c = m->cursors; c < m->cursors + m->n && e == ERR_OK; c++) {
+		c->tx = tx;
+		c->key = indexes->keys[c - m->cursors];
+		c->is_back = out->is_back;
+		if ((e = index_cursor_open(c)) == ERR_OK)
+			e = index_cursor_seek(c, out->at - out->is_back);
+	}
 	return e;
 }
 
@@ -166,27 +67,18 @@ enum err
 index_merge_read(struct txn *tx, const struct index_merge *indexes,
     struct index_merge_rows *out)
 {
-	struct merge m = {.tx = tx,
-	    .lanes = xcalloc(indexes->n, sizeof(*m.lanes)),
-	    .n = indexes->n,
-	    .is_back = out->is_back};
-	struct index_entry entry;
-	struct lane *l;
-	size_t i, most = out->n;
-	enum err e = ERR_OK;
+	const struct index_entry *entry;
+	size_t most = out->n;
+	struct merge m;
+	enum err e = begin_merge(tx, &m, indexes, out);
 
-	for (i = 0; i < m.n && e == ERR_OK; i++) {
-		m.lanes[i].key = &indexes->keys[i];
-		e = begin_lane(tx, &m.lanes[i], out);
-	}
 	out->n = 0;
-	while (e == ERR_OK && out->n < most && (l = next_of(&m)) != NULL) {
-		entry = l->entries[l->i];
+	while (e == ERR_OK && out->n < most && (entry = next_of(&m)) != NULL) {
 		out->rows[out->n++] = (struct all_row){
-		    entry.position, entry.stream_id, entry.number};
-		e = pass(&m, entry.position);
+		    entry->position, entry->stream_id, entry->number};
+		e = pass(&m, entry->position);
 	}
-	free(m.lanes);
+	free(m.cursors);
 	return e;
 }
 
@@ -194,28 +86,37 @@ enum err
 index_merge_find(struct txn *tx, const struct index_key *key, uint64_t position,
     int64_t *number)
 {
-	struct lane l = {.key = key};
-	enum err e = seek(tx, &l, position);
+	struct index_cursor c = {.tx = tx, .key = *key};
+	enum err e = index_cursor_open(&c);
 
 	*number = 0;
-	if (e == ERR_OK)
-		*number = (int64_t)(l.block.number * INDEX_BLOCK + l.i);
+	if (!c.is_over && (e = index_cursor_locate(&c, position)) == ERR_OK)
+		*number = index_cursor_number(&c);
 	return e == ERR_NO_EVENT ? ERR_OK : e;
+}
+
+static bool
+shows_event(const struct index_cursor *c, const struct index_entry *event)
+{
+	const struct index_entry *entry = index_cursor_entry(c);
+
+	return entry->stream_id == event->stream_id &&
+	       entry->number == event->number;
 }
 
 enum err
 index_merge_find_event(struct txn *tx, const struct index_key *key,
     const struct index_entry *event, int64_t *number)
 {
-	struct lane l = {.key = key};
-	enum err e = seek(tx, &l, event->position);
+	struct index_cursor c = {.tx = tx, .key = *key};
+	enum err e = index_cursor_open(&c);
 
-	if (e == ERR_OK && l.i == l.block.n)
-		e = ERR_NO_EVENT;
-	while (e == ERR_OK && (l.entries[l.i].stream_id != event->stream_id ||
-				  l.entries[l.i].number != event->number))
-		e = step_on(tx, &l);
 	if (e == ERR_OK)
-		*number = (int64_t)(l.block.number * INDEX_BLOCK + l.i);
-	return e;
+		e = index_cursor_seek(&c, event->position);
+	while (!c.is_over && !shows_event(&c, event))
+		e = index_cursor_step(&c);
+	if (c.is_over)
+		return e == ERR_OK ? ERR_NO_EVENT : e;
+	*number = index_cursor_number(&c);
+	return ERR_OK;
 }

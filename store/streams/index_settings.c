@@ -6,6 +6,8 @@
 #include "store/base/json_string.h"
 #include "store/bdb/tbl_indexes.h"
 #include "store/events/page.h"
+#include "store/events/tag.h"
+#include "store/streams/defaults.h"
 #include "store/streams/index_entry.h"
 #include "store/streams/index_settings.h"
 #include "store/streams/stream.h"
@@ -90,20 +92,55 @@ index_settings_rule(
 }
 
 /* The end is older than the mark, so what is written between is complete. */
-enum err
-index_settings_complete(
-    struct txn *tx, enum index_kind kind, struct index_rule *rule)
+static enum err
+check_complete(struct txn *tx, const struct index_rule *rule)
 {
 	uint64_t end, mark = 0;
 	enum err e;
 
-	if ((e = stream_end(tx, &end)) != ERR_OK ||
-	    (e = index_settings_rule(tx, kind, rule)) != ERR_OK)
+	if ((e = stream_end(tx, &end)) != ERR_OK)
 		return e;
 	e = tbl_indexes_get_mark(tx, rule, &mark);
 	if (e != ERR_OK && e != ERR_UNAVAILABLE)
 		return e;
 	return mark < end ? ERR_BEHIND : ERR_OK;
+}
+
+enum err
+index_settings_complete(
+    struct txn *tx, enum index_kind kind, struct index_rule *rule)
+{
+	enum err e = index_settings_rule(tx, kind, rule);
+
+	return e == ERR_OK ? check_complete(tx, rule) : e;
+}
+
+enum err
+index_settings_resolve(struct txn *tx, struct index_name *name)
+{
+	const struct tag_rules *tag_rules;
+	struct index_rule rule;
+	enum err e;
+
+	if (name->kind == INDEX_TAG) {
+		e = defaults_get_tag_rules(tx, &tag_rules);
+		name->rule = tag_rules_id(tag_rules, tag_key(name->of));
+	} else {
+		e = index_settings_rule(tx, name->kind, &rule);
+		name->rule = rule.id;
+	}
+	return e;
+}
+
+enum err
+index_settings_require(struct txn *tx, struct index_name *name)
+{
+	enum err e = index_settings_resolve(tx, name);
+
+	if (e != ERR_OK)
+		return e;
+	return check_complete(
+	    tx, &(struct index_rule){.kind = name->kind, .id = name->rule});
 }
 
 enum err
@@ -117,11 +154,49 @@ index_settings_default(struct index_rules *all)
 {
 	enum index_kind kind;
 
-	all->n = 0;
-	for (kind = INDEX_CATEGORY; kind < INDEX_KINDS; kind++) {
+	all->n = all->tag_rules.n = 0;
+	for (kind = INDEX_CATEGORY; kind <= INDEX_STREAMS; kind++) {
 		all->marks[all->n] = 0;
 		all->rules[all->n++] = (struct index_rule){.kind = kind};
 	}
+}
+
+static bool
+is_first_of_key(const struct tag_rules *rules, size_t i)
+{
+	struct slice key = tag_rules_field(rules, i, TAG_RULE_KEY);
+
+	while (i-- > 0)
+		if (slice_eq(tag_rules_field(rules, i, TAG_RULE_KEY), key))
+			return false;
+	return true;
+}
+
+/* Add a rule for each key of the tag rules. */
+static enum err
+read_tag_keys(struct txn *tx, struct index_rules *all)
+{
+	const struct tag_rules *rules;
+	struct index_rule *rule;
+	struct slice key;
+	size_t i;
+	enum err e = defaults_get_tag_rules(tx, &rules);
+
+	if (e != ERR_OK || rules == NULL)
+		return e;
+	all->tag_rules = *rules;
+	for (i = 0; i < rules->n && e == ERR_OK; i++) {
+		if (!is_first_of_key(rules, i))
+			continue;
+		key = tag_rules_field(rules, i, TAG_RULE_KEY);
+		rule = &all->rules[all->n];
+		*rule = (struct index_rule){.kind = INDEX_TAG,
+		    .id = tag_rules_id(rules, key),
+		    .n = key.n};
+		memcpy(rule->text, key.p, key.n);
+		e = tbl_indexes_get_mark(tx, rule, &all->marks[all->n++]);
+	}
+	return e;
 }
 
 enum err
@@ -144,5 +219,9 @@ index_settings_read(struct txn *tx, struct index_rules *all)
 	if (e != ERR_OK)
 		return e;
 	all->rules[all->n] = supplement;
-	return index_settings_supplement_mark(tx, &all->marks[all->n++]);
+	e = index_settings_supplement_mark(tx, &all->marks[all->n++]);
+	all->rules[all->n] = (struct index_rule){.kind = INDEX_TAG};
+	all->marks[all->n] = all->marks[all->n - 1];
+	all->n++;
+	return e == ERR_OK ? read_tag_keys(tx, all) : e;
 }

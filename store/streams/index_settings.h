@@ -10,6 +10,10 @@
  * so setting one rewrites nothing: its indexes are behind until the agent has
  * filled them (upgrade.h).  The rows of a rule that was replaced stay, and go
  * on with their numbers if it is set again.
+ *
+ * Tags have a rule for each key that $settings has tag rules for; its indexes
+ * have the given tags of that key too.  So a new tag rule puts only the indexes
+ * of its own key behind.  The default rule has all given tags.
  */
 #ifndef STORE_STREAMS_INDEX_SETTINGS_H
 #define STORE_STREAMS_INDEX_SETTINGS_H
@@ -20,6 +24,7 @@
 
 #include "store/base/err.h"
 #include "store/events/index_rule.h"
+#include "store/events/tag_rule.h"
 
 struct buf;
 struct txn;
@@ -49,19 +54,27 @@ enum err index_settings_rule(
 enum err index_settings_complete(
     struct txn *, enum index_kind, struct index_rule *);
 
+/* Give a name the id of its rule.  Fails as index_settings_query(). */
+enum err index_settings_resolve(struct txn *, struct index_name *);
+
+/* The same, but ERR_BEHIND unless the index has every event. */
+enum err index_settings_require(struct txn *, struct index_name *);
+
 /* The mark of the supplement (index_entry.h).  Fails as tbl_mark_get(). */
 enum err index_settings_supplement_mark(struct txn *, uint64_t *position);
 
 /*
  * All rules whose indexes are kept: the default ones, then those set, then the
- * supplement, which has the room that a rule set for $et- would take.
+ * supplement, which has the room that a rule set for $et- would take, then
+ * those of tags.
  */
-#define INDEX_DEFAULT_RULES (INDEX_KINDS - 1)
-#define INDEX_MOST_RULES    (2 * INDEX_DEFAULT_RULES)
+#define INDEX_DEFAULT_RULES INDEX_STREAMS /* that share the table's mark */
+#define INDEX_MOST_RULES    (2 * INDEX_DEFAULT_RULES + 1 + TAG_RULES_MAX)
 struct index_rules {
 	struct index_rule rules[INDEX_MOST_RULES];
 	uint64_t marks[INDEX_MOST_RULES]; /* how far each has been filled */
 	size_t n;
+	struct tag_rules tag_rules;
 };
 
 /* ERR_UNAVAILABLE: the table is not there yet.  Else as above. */

@@ -12,6 +12,7 @@
 #include "store/events/event.h"
 #include "store/events/name.h"
 #include "store/events/page.h"
+#include "store/streams/defaults.h"
 #include "store/streams/index_settings.h"
 #include "store/streams/indexing.h"
 
@@ -129,6 +130,8 @@ find_head(struct indexing *ix, const struct index_key *k, struct head **hp)
 			*hp = h;
 			return ERR_OK;
 		}
+	if (ix->nheads > 2 * MOST_HEADS && (e = indexing_flush(ix)) != ERR_OK)
+		return e;
 	h = xmalloc(sizeof(*h));
 	h->key = *k;
 	h->is_dirty = false;
@@ -176,14 +179,18 @@ static enum err
 add_by_rule(struct indexing *ix, const struct index_rule *rule,
     const struct indexing_event *ie)
 {
-	struct index_placing p = {.text = &ix->text};
+	struct index_placing p = {
+	    .text = &ix->text, .tag_rules = &ix->rules.tag_rules};
 	struct head *h;
 	enum err e = index_entry_find(ix->tx, rule, ie, &p);
 
 	if (e != ERR_OK)
 		return e == ERR_NO_EVENT ? ERR_OK : e;
-	e = find_head(ix, &p.key, &h);
-	return e == ERR_OK ? add_entry(ix, h, &p.entry) : e;
+	do {
+		if ((e = find_head(ix, &p.key, &h)) == ERR_OK)
+			e = add_entry(ix, h, &p.entry);
+	} while (e == ERR_OK && index_entry_next(rule, &p));
+	return e;
 }
 
 enum err
@@ -195,10 +202,8 @@ indexing_add(struct indexing *ix, const struct indexing_event *ie)
 	if (!ix->is_on)
 		return ERR_OK;
 	ix->is_confirmed = false;
-	if (index_settings_are_in(ie->stream))
+	if (index_settings_are_in(ie->stream) || defaults_are_in(ie->stream))
 		ix->is_stale = true;
-	if (ix->nheads > 2 * MOST_HEADS)
-		e = indexing_flush(ix);
 	for (i = 0; i < ix->rules.n && e == ERR_OK; i++)
 		e = add_by_rule(ix, &ix->rules.rules[i], ie);
 	if (e == ERR_CORRUPT)
@@ -206,21 +211,21 @@ indexing_add(struct indexing *ix, const struct indexing_event *ie)
 	return e == ERR_CORRUPT ? ERR_OK : e;
 }
 
-/* Give a name the rule that is set.  ERR_BEHIND: that is not complete. */
+/* By the rule that is set.  ERR_BEHIND: that is not complete. */
 static enum err
-find_rule(struct indexing *ix, struct index_name *name)
+find_named_head(struct indexing *ix, struct index_name name, struct head **hp)
 {
-	struct index_rule rule;
+	struct index_key key;
 	size_t i;
-	enum err e = index_settings_rule(ix->tx, name->kind, &rule);
+	enum err e = index_settings_resolve(ix->tx, &name);
 
 	if (e != ERR_OK)
 		return e;
-	name->rule = rule.id;
+	index_key_make(&key, &name);
 	for (i = 0; i < ix->rules.n && ix->is_on; i++)
-		if (ix->rules.rules[i].kind == rule.kind &&
-		    ix->rules.rules[i].id == rule.id)
-			return ERR_OK;
+		if (ix->rules.rules[i].kind == name.kind &&
+		    ix->rules.rules[i].id == name.rule)
+			return find_head(ix, &key, hp);
 	return ERR_BEHIND;
 }
 
@@ -251,16 +256,11 @@ enum err
 indexing_last(struct indexing *ix, const struct index_name *asked,
     int64_t expected, int64_t *last)
 {
-	struct index_name name = *asked;
-	struct index_key key;
 	struct head *h;
 	int64_t number;
 	enum err e;
 
-	if ((e = find_rule(ix, &name)) != ERR_OK)
-		return e;
-	index_key_make(&key, &name);
-	if ((e = find_head(ix, &key, &h)) != ERR_OK)
+	if ((e = find_named_head(ix, *asked, &h)) != ERR_OK)
 		return e;
 	*last = (int64_t)(h->block.number * INDEX_BLOCK + h->block.n) - 1;
 	number = *last;
@@ -270,8 +270,20 @@ indexing_last(struct indexing *ix, const struct index_name *asked,
 	return e;
 }
 
-static enum err
-write_heads(struct indexing *ix)
+enum err
+indexing_newest(
+    struct indexing *ix, const struct index_name *name, int64_t *position)
+{
+	struct head *h;
+	enum err e = find_named_head(ix, *name, &h);
+
+	if (e == ERR_OK)
+		*position = h->block.n > 0 ? (int64_t)h->block.last : -1;
+	return e;
+}
+
+enum err
+indexing_write(struct indexing *ix)
 {
 	struct head *h;
 	enum err e = ERR_OK;
@@ -293,7 +305,7 @@ indexing_is_complete(const struct indexing *ix)
 enum err
 indexing_flush(struct indexing *ix)
 {
-	enum err e = write_heads(ix);
+	enum err e = indexing_write(ix);
 
 	forget(ix);
 	return e;
@@ -309,10 +321,12 @@ indexing_end(struct indexing *ix, uint64_t position)
 	if (!ix->is_on)
 		return ERR_OK;
 	ix->position = position;
-	e = write_heads(ix);
-	/* The default rules share one mark. */
+	e = indexing_write(ix);
+	/* The default rules share one mark, and the supplement that of tags. */
 	for (i = INDEX_DEFAULT_RULES - 1; i < ix->rules.n && e == ERR_OK; i++)
-		e = tbl_indexes_put_mark(ix->tx, &ix->rules.rules[i], position);
+		if (!index_entry_is_supplement(&ix->rules.rules[i]))
+			e = tbl_indexes_put_mark(
+			    ix->tx, &ix->rules.rules[i], position);
 	return e;
 }
 
@@ -363,7 +377,7 @@ add_rows(struct txn *tx, const struct index_rules *rules,
 	for (i = 0; i < n && e == ERR_OK; i++)
 		e = catch_up_with(ix, &rows[i], pg);
 	if (e == ERR_OK)
-		e = write_heads(ix);
+		e = indexing_write(ix);
 	page_free(&pg);
 	indexing_free(&ix);
 	return e;

@@ -45,6 +45,13 @@ enum err indexing_end(struct indexing *, uint64_t position);
 enum err indexing_last(struct indexing *, const struct index_name *,
     int64_t expected, int64_t *last);
 
+/* The position of that entry; -1: it has none.  ERR_BEHIND. */
+enum err indexing_newest(
+    struct indexing *, const struct index_name *, int64_t *position);
+
+/* Write the newest blocks, so that the transaction can read the table. */
+enum err indexing_write(struct indexing *);
+
 /* Whether the indexes of all rules have every event so far. */
 bool indexing_is_complete(const struct indexing *);
 
@@ -60,8 +67,8 @@ struct all_row;
 enum err indexing_catch_up(struct txn *, const struct all_row *, size_t n);
 
 /*
- * The step for the rules that have been set, and for the supplement; its mark
- * is the least of theirs.
+ * The step for the rules that have been set, for the supplement and for tags;
+ * its mark is the least of theirs.
  */
 enum err indexing_rebuild(struct txn *, const struct all_row *, size_t n);
 enum err indexing_get_rebuilt(struct txn *, uint64_t *position);

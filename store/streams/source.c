@@ -7,6 +7,7 @@
 #include "store/events/filter.h"
 #include "store/events/page.h"
 #include "store/streams/access.h"
+#include "store/streams/content.h"
 #include "store/streams/hidden.h"
 #include "store/streams/link.h"
 #include "store/streams/source.h"
@@ -149,13 +150,40 @@ source_follow(struct txn *tx, struct source *s, struct page *pg)
 	return e;
 }
 
+/* Read as if the feed ended at the filter's time, so that nothing is scanned.
+ */
+static enum err
+read_until(
+    struct txn *tx, struct source *s, struct source_walk *w, struct page *pg)
+{
+	const int64_t last = s->stream.last;
+	int64_t end;
+	enum err e = s->kind->find_time(tx, s, s->filter->until, &end);
+
+	if (e != ERR_OK)
+		return e;
+	if (end <= last)
+		s->stream.last = end - 1;
+	e = s->kind->read(tx, s, w, pg);
+	if (!w->is_back && w->next >= end && w->next <= last)
+		w->next = last + 1;
+	s->stream.last = last;
+	return e;
+}
+
 enum err
 source_read(
     struct txn *tx, struct source *s, struct source_walk *w, struct page *pg)
 {
-	enum err e = s->kind->read(tx, s, w, pg);
+	size_t before = page_count(pg);
+	enum err e =
+	    (s->filter->until != 0 ? read_until : s->kind->read)(tx, s, w, pg);
 
-	return e == ERR_OK && s->follows_links ? source_follow(tx, s, pg) : e;
+	if (e == ERR_OK && s->follows_links)
+		e = source_follow(tx, s, pg);
+	if (e == ERR_OK && s->filter->shows_tags)
+		e = content_add_tags(tx, pg, before);
+	return e;
 }
 
 enum err

@@ -47,6 +47,8 @@ struct source {
 	bool is_live;
 	bool is_ordinary; /* of $all: no links, nor what the server has for
 			     itself; a filter that names such has them */
+	bool has_range;   /* of $all: only these positions are shown */
+	struct stream_range range;
 
 	const struct source_kind *kind;
 	bool is_all; /* places are positions */
@@ -143,5 +145,6 @@ enum err source_reach(struct txn *, void *reach); /* a run_body_f */
 
 /* The same for those of the rules that are set, too: see index_settings.h. */
 enum err source_progress(struct txn *, void *reach);
+enum err source_progress_without_tags(struct txn *, void *reach);
 
 #endif

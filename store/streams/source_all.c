@@ -6,13 +6,16 @@
 #include "store/bdb/tbl_streams.h"
 #include "store/events/filter.h"
 #include "store/events/page.h"
+#include "store/events/query.h"
 #include "store/events/secondary_index.h"
 #include "store/streams/access.h"
+#include "store/streams/defaults.h"
 #include "store/streams/index_entry.h"
 #include "store/streams/index_links.h"
 #include "store/streams/index_merge.h"
 #include "store/streams/index_settings.h"
 #include "store/streams/link.h"
+#include "store/streams/query_scan.h"
 #include "store/streams/source_kind.h"
 #include "store/streams/view.h"
 
@@ -91,6 +94,24 @@ find_end(struct txn *tx, struct source *s)
 	return e;
 }
 
+/* ERR_BEHIND: an index that the query names is not complete. */
+static enum err
+require_indexes(struct txn *tx, const struct query *q)
+{
+	struct index_name name = {.kind = INDEX_TYPE};
+	const struct query_item *item;
+	size_t i;
+	enum err e = index_settings_require(tx, &name);
+
+	name.kind = INDEX_TAG;
+	for (item = q->items; item < q->items + q->n; item++)
+		for (i = 0; i < item->ntags && e == ERR_OK; i++) {
+			name.of = item->tags[i];
+			e = index_settings_require(tx, &name);
+		}
+	return e;
+}
+
 /*
  * Everybody may read it through a filter that chooses, unless its own $acl says
  * otherwise.
@@ -111,14 +132,21 @@ open_all(struct txn *tx, struct source *s, enum err found)
 		return e;
 	st->first = (int64_t)begin;
 	st->last = (int64_t)s->end - 1;
+	if (s->has_range && s->range.from > st->first)
+		st->first = s->range.from;
+	if (s->has_range && s->range.to < st->last)
+		st->last = s->range.to;
 	if (s->filter->with_system)
 		return open_for_expression(tx, s);
 	s->scope = names_tombstones(s->filter) ? VIEW_TOMBSTONES : VIEW_STREAMS;
 	if (s->is_live && s->filter->keeps_links)
 		s->scope = VIEW_HIDDEN;
-	if (filter_chooses(s->filter))
-		return access_read_chosen(tx, s->who, st);
-	return access_read(tx, s->who, st);
+	if (!filter_chooses(s->filter))
+		return access_read(tx, s->who, st);
+	e = access_read_chosen(tx, s->who, st);
+	return e == ERR_OK && s->filter->query != NULL
+		   ? require_indexes(tx, s->filter->query)
+		   : e;
 }
 
 static void
@@ -199,16 +227,21 @@ choose_for_expression(struct walk *w)
 
 /* No category has the stream that is named like it, so that must not exist. */
 static enum err
-choose_for_secondary(struct walk *w, const struct index_name *index)
+choose_for_secondary(struct walk *w, struct index_name *index)
 {
 	struct stream_record unused;
-	enum err e = index->kind == INDEX_CATEGORY
-			 ? tbl_streams_get(w->view.tx, index->of, &unused)
-			 : ERR_NO_STREAM;
+	enum err e = ERR_OK;
 
-	index_key_make(&w->indexes.keys[0], index);
-	w->indexes.n = e == ERR_NO_STREAM;
-	return e == ERR_NO_STREAM ? ERR_OK : e;
+	if (index->kind == INDEX_TAG)
+		e = index_settings_require(w->view.tx, index);
+	else if (index->kind == INDEX_CATEGORY &&
+		 (e = tbl_streams_get(w->view.tx, index->of, &unused)) ==
+		     ERR_OK)
+		return ERR_OK;
+	if (e != ERR_OK && e != ERR_NO_STREAM)
+		return e == ERR_BEHIND ? ERR_OK : e;
+	index_key_make(&w->indexes.keys[w->indexes.n++], index);
+	return ERR_OK;
 }
 
 /*
@@ -365,6 +398,66 @@ walk_rows(struct walk *w, struct source_walk *a, size_t most)
 }
 
 static enum err
+walk_filter(struct walk *w, struct source_walk *a, size_t most)
+{
+	enum err e = choose_indexes(w);
+
+	if (e == ERR_OK && w->indexes.n > 0)
+		e = avoid_unindexed(w, a);
+	if (e == ERR_OK)
+		e = index_links_new(w->view.tx, w->source, &w->links);
+	while (e == ERR_OK && source_walk_is_within(w->source, a) &&
+	       page_count(w->view.page) < most &&
+	       w->view.passed <= a->most_hidden)
+		e = walk_rows(w, a, most);
+	index_links_free(&w->links);
+	return e;
+}
+
+static enum err
+walk_candidates(
+    struct walk *w, struct source_walk *a, struct query_scan *scan, size_t most)
+{
+	struct all_row row;
+	enum err e;
+
+	do {
+		e = query_scan_next(
+		    scan, &row, &w->view.passed, a->most_hidden);
+		if (e == ERR_NO_EVENT || e == ERR_TOO_COMPLEX) {
+			a->next = e == ERR_NO_EVENT ? behind_all(w->source, a)
+						    : (int64_t)row.position;
+			return ERR_OK;
+		}
+		if (e != ERR_OK || (e = show_row(w, &row)) != ERR_OK)
+			return e;
+		a->next = (int64_t)row.position + (a->is_back ? -1 : 1);
+	} while (page_count(w->view.page) < most &&
+		 w->view.passed <= a->most_hidden);
+	return ERR_OK;
+}
+
+static enum err
+walk_query(struct walk *w, struct source_walk *a, size_t most)
+{
+	const struct source *s = w->source;
+	struct query_range range = {.query = s->filter->query,
+	    .first = a->is_back ? s->stream.first : a->next,
+	    .last = a->is_back ? a->next : s->stream.last,
+	    .is_back = a->is_back};
+	struct query_scan *scan = NULL;
+	enum err e;
+
+	if (!source_walk_is_within(s, a) || a->n == 0)
+		return ERR_OK;
+	if ((e = defaults_get_tag_rules(w->view.tx, &range.rules)) == ERR_OK &&
+	    (e = query_scan_new(&scan, w->view.tx, &range)) == ERR_OK)
+		e = walk_candidates(w, a, scan, most);
+	query_scan_free(&scan);
+	return e;
+}
+
+static enum err
 read_chosen(
     struct txn *tx, struct source *s, struct source_walk *a, struct page *pg)
 {
@@ -378,16 +471,9 @@ read_chosen(
 		s->filter->with_system || filter_names_system(s->filter)};
 	size_t most = page_count(pg) + a->n;
 	int64_t begin = a->next;
-	enum err e = choose_indexes(&w);
+	enum err e =
+	    (s->filter->query != NULL ? walk_query : walk_filter)(&w, a, most);
 
-	if (e == ERR_OK && w.indexes.n > 0)
-		e = avoid_unindexed(&w, a);
-	if (e == ERR_OK)
-		e = index_links_new(tx, s, &w.links);
-	while (e == ERR_OK && source_walk_is_within(s, a) &&
-	       page_count(pg) < most && w.view.passed <= a->most_hidden)
-		e = walk_rows(&w, a, most);
-	index_links_free(&w.links);
 	/* The names of streams that were passed over may fill the page. */
 	if (e == ERR_TOO_LARGE && s->filter->with_system && a->next != begin)
 		e = ERR_OK;
@@ -461,4 +547,17 @@ read_all(
 	return e;
 }
 
-const struct source_kind source_all = {is_all, open_all, read_all};
+static enum err
+find_time_in_all(
+    struct txn *tx, const struct source *s, int64_t ticks, int64_t *place)
+{
+	uint64_t position;
+	enum err e = source_since(tx, ticks, &position);
+
+	(void)s;
+	*place = (int64_t)position;
+	return e;
+}
+
+const struct source_kind source_all = {
+    is_all, open_all, read_all, find_time_in_all};

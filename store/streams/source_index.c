@@ -50,10 +50,9 @@ source_reach(struct txn *tx, void *reach)
 	return e == ERR_UNAVAILABLE ? ERR_OK : e;
 }
 
-enum err
-source_progress(struct txn *tx, void *reach)
+static enum err
+find_progress(struct txn *tx, struct index_reach *r, bool with_tags)
 {
-	struct index_reach *r = reach;
 	struct index_rules all;
 	size_t i;
 	enum err e = source_reach(tx, r);
@@ -63,9 +62,22 @@ source_progress(struct txn *tx, void *reach)
 		return e;
 	for (i = INDEX_DEFAULT_RULES; i < all.n; i++)
 		if (!index_entry_is_supplement(&all.rules[i]) &&
+		    (with_tags || all.rules[i].kind != INDEX_TAG) &&
 		    all.marks[i] < r->position)
 			r->position = all.marks[i];
 	return ERR_OK;
+}
+
+enum err
+source_progress(struct txn *tx, void *reach)
+{
+	return find_progress(tx, reach, true);
+}
+
+enum err
+source_progress_without_tags(struct txn *tx, void *reach)
+{
+	return find_progress(tx, reach, false);
 }
 
 static bool
@@ -120,14 +132,9 @@ find_limits(struct stream *s)
 static enum err
 find_since(struct txn *tx, struct source *s)
 {
-	struct index_key key;
-	uint64_t position;
 	int64_t first;
-	enum err e = source_since(tx, s->filter->since, &position);
+	enum err e = s->kind->find_time(tx, s, s->filter->since, &first);
 
-	index_key_make(&key, &s->index);
-	if (e == ERR_OK)
-		e = index_merge_find(tx, &key, position, &first);
 	if (e == ERR_OK && first > s->stream.first)
 		s->stream.first = first;
 	return e;
@@ -144,7 +151,6 @@ static enum err
 open_index(struct txn *tx, struct source *s, enum err found)
 {
 	struct stream *st = &s->stream;
-	struct index_rule rule;
 	struct index_key key;
 	enum err e;
 
@@ -153,10 +159,8 @@ open_index(struct txn *tx, struct source *s, enum err found)
 	s->keeps_links = s->follows_any_link || s->filter->keeps_links;
 	if ((e = access_read(tx, s->who, st)) != ERR_OK ||
 	    (e = stream_end(tx, &s->end)) != ERR_OK ||
-	    (e = index_settings_complete(tx, s->index.kind, &rule)) != ERR_OK)
-		return e;
-	s->index.rule = rule.id;
-	if ((e = find_last(tx, s)) != ERR_OK)
+	    (e = index_settings_require(tx, &s->index)) != ERR_OK ||
+	    (e = find_last(tx, s)) != ERR_OK)
 		return e;
 	find_limits(st);
 	index_key_make(&key, &s->index);
@@ -499,7 +503,20 @@ read_index(
 	return e;
 }
 
-const struct source_kind source_index = {is_index, open_index, read_index};
+static enum err
+find_time_in_index(
+    struct txn *tx, const struct source *s, int64_t ticks, int64_t *place)
+{
+	struct index_key key;
+	uint64_t position;
+	enum err e = source_since(tx, ticks, &position);
+
+	index_key_make(&key, &s->index);
+	return e == ERR_OK ? index_merge_find(tx, &key, position, place) : e;
+}
+
+const struct source_kind source_index = {
+    is_index, open_index, read_index, find_time_in_index};
 
 void
 source_unfollow(struct page *pg, size_t first)

@@ -17,6 +17,9 @@ struct source_kind {
 	/* See source_read(), but links need not be followed. */
 	enum err (*read)(
 	    struct txn *, struct source *, struct source_walk *, struct page *);
+	/* The first place of a time or a later one, as source_since(). */
+	enum err (*find_time)(
+	    struct txn *, const struct source *, int64_t ticks, int64_t *place);
 };
 
 /* Follow the page's links, for a kind that has to know what they lead to. */

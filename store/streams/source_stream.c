@@ -2,10 +2,12 @@
 
 #include <stdlib.h>
 
+#include "store/bdb/tbl_events.h"
 #include "store/bdb/tbl_streams.h"
 #include "store/events/filter.h"
 #include "store/events/page.h"
 #include "store/streams/access.h"
+#include "store/streams/content.h"
 #include "store/streams/source_kind.h"
 
 /* What is read at once: more than is wanted, since some is passed over. */
@@ -119,15 +121,13 @@ static enum err
 take(struct sifting *f, const struct entry *shown)
 {
 	const struct filter *filter = f->source->filter;
-	bool is_followed = shown->link == LINK_RESOLVED;
-	enum err e = filter_takes_event(
-	    filter, is_followed ? &shown->target : &shown->event, &f->passed);
+	const struct event *ev = entry_subject(shown);
+	struct slice stream = entry_subject_stream(shown);
+	enum err e = filter_takes_event(filter, ev, &f->passed);
 
-	return e != ERR_OK
-		   ? e
-		   : filter_takes_stream(filter,
-			 is_followed ? shown->target_stream : shown->stream,
-			 &f->passed);
+	if (e == ERR_OK)
+		e = filter_takes_stream(filter, stream, &f->passed);
+	return e == ERR_OK ? content_matches(f->tx, filter, stream, ev) : e;
 }
 
 /* Drop those that are not taken, from this entry on. */
@@ -254,4 +254,27 @@ read_stream(
 	    tx, s, w, pg);
 }
 
-const struct source_kind source_stream = {is_stream, open_stream, read_stream};
+/* A number without an event counts as older, so the place may be too high. */
+static enum err
+find_time_in_stream(
+    struct txn *tx, const struct source *s, int64_t ticks, int64_t *place)
+{
+	int64_t low = s->stream.first, middle, created;
+	enum err e;
+
+	*place = s->stream.last + 1;
+	while (low < *place) {
+		middle = low + (*place - low) / 2;
+		e = tbl_events_created(tx, s->stream.id, middle, &created);
+		if (e != ERR_OK && e != ERR_NO_EVENT)
+			return e;
+		if (e == ERR_OK && created >= ticks)
+			*place = middle;
+		else
+			low = middle + 1;
+	}
+	return ERR_OK;
+}
+
+const struct source_kind source_stream = {
+    is_stream, open_stream, read_stream, find_time_in_stream};

@@ -5,6 +5,7 @@
 #include "store/events/filter.h"
 #include "store/events/page.h"
 #include "store/streams/access.h"
+#include "store/streams/content.h"
 #include "store/streams/hidden.h"
 #include "store/streams/source.h"
 #include "store/streams/view.h"
@@ -88,9 +89,11 @@ view_source(struct view *v, uint64_t id, struct view_source **sp)
 static enum err
 judge(struct view *v, const struct view_source *s, const struct event *ev)
 {
-	return ev->created < s->oldest
-		   ? ERR_NO_EVENT
-		   : filter_takes_event(v->filter, ev, &v->passed);
+	enum err e = ev->created < s->oldest
+			 ? ERR_NO_EVENT
+			 : filter_takes_event(v->filter, ev, &v->passed);
+
+	return e == ERR_OK ? content_matches(v->tx, v->filter, s->name, ev) : e;
 }
 
 enum err

@@ -1,5 +1,6 @@
 #include "config.h"
 
+#include "store/streams/condition.h"
 #include "store/subscriptions/change.h"
 
 /* What the tasks allow for the appends beside them. */
@@ -20,6 +21,24 @@ judge_tasks(struct task *t, struct append_batch *batch, enum judgement *all)
 	return ERR_OK;
 }
 
+/* A repeat succeeds whatever has matched since, its own events included. */
+static enum err
+judge_condition(
+    const struct change *c, struct append_batch *batch, enum judgement *all)
+{
+	enum err e;
+
+	if (c->condition == NULL)
+		return ERR_OK;
+	c->condition->outcome = ERR_OK;
+	if (*all == JUDGE_REPEAT)
+		return ERR_OK;
+	e = condition_judge(c->condition, batch->rows, c->appends->who);
+	if (c->condition->outcome != ERR_OK)
+		*all = JUDGE_REFUSE;
+	return e;
+}
+
 /* Judge all of it before anything is written. */
 static enum err
 apply_several(const struct change *c, struct append_batch *batch)
@@ -29,7 +48,8 @@ apply_several(const struct change *c, struct append_batch *batch)
 	enum err e;
 
 	if ((e = judge_tasks(c->tasks, batch, &all)) != ERR_OK ||
-	    (e = append_judge(c->appends, batch, &all)) != ERR_OK)
+	    (e = append_judge(c->appends, batch, &all)) != ERR_OK ||
+	    (e = judge_condition(c, batch, &all)) != ERR_OK)
 		return e;
 	if (all == JUDGE_WRITE)
 		e = append_write(c->appends, batch);
@@ -46,7 +66,8 @@ change_apply(const struct change *c, struct append_batch *batch)
 {
 	if (c->appends == NULL)
 		return task_apply(c->tasks, batch, false);
-	if (c->appends->next == NULL && c->tasks == NULL)
+	if (c->appends->next == NULL && c->tasks == NULL &&
+	    c->condition == NULL)
 		return append_apply(c->appends, batch);
 	return apply_several(c, batch);
 }
@@ -58,8 +79,8 @@ change_apply(const struct change *c, struct append_batch *batch)
 static enum err
 sum_up(enum err sum, enum err next)
 {
-	bool comes_first =
-	    next == ERR_DENIED || next == ERR_INVALID || next == ERR_BEHIND;
+	bool comes_first = next == ERR_DENIED || next == ERR_INVALID ||
+			   next == ERR_BEHIND || next == ERR_TOO_COMPLEX;
 
 	return sum == ERR_OK || (sum != ERR_DENIED && comes_first) ? next : sum;
 }
@@ -75,7 +96,7 @@ change_outcome(const struct change *c)
 		e = sum_up(e, a->outcome);
 	for (t = c->tasks; t != NULL; t = t->next)
 		e = sum_up(e, t->outcome);
-	return e;
+	return c->condition != NULL ? sum_up(e, c->condition->outcome) : e;
 }
 
 void

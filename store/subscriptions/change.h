@@ -12,9 +12,12 @@
 #include "store/streams/append.h"
 #include "store/subscriptions/task.h"
 
+struct condition;
+
 struct change {
-	struct append *appends; /* to streams that differ; NULL: none */
-	struct task *tasks;     /* beside appends each is a TASK_ANSWER */
+	struct append *appends;      /* to streams that differ; NULL: none */
+	struct task *tasks;          /* beside appends each is a TASK_ANSWER */
+	struct condition *condition; /* of the appends, by who asks; or NULL */
 };
 
 /*

@@ -181,8 +181,7 @@ numbering_print_index(struct buf *b, const struct index_key *key)
 	struct index_rule rule = {.kind = INDEX_CATEGORY};
 	struct slice of;
 
-	while (
-	    rule.kind < INDEX_STREAMS && !tbl_indexes_key_has_rule(key, &rule))
+	while (rule.kind < INDEX_TAG && !tbl_indexes_key_has_rule(key, &rule))
 		rule.kind++;
 	if (tbl_indexes_key_has_rule(key, &rule) &&
 	    tbl_indexes_key_name(key, &of) && json_utf8_valid(of)) {

@@ -113,7 +113,8 @@ is_checked(
 static enum err
 want_entries(struct check *c, const struct indexing_event *ie)
 {
-	struct index_placing p = {.text = &c->text};
+	struct index_placing p = {
+	    .text = &c->text, .tag_rules = &c->rules.tag_rules};
 	size_t i;
 	enum err e;
 
@@ -123,10 +124,13 @@ want_entries(struct check *c, const struct indexing_event *ie)
 		e = index_entry_find(c->tx, &c->rules.rules[i], ie, &p);
 		if (e != ERR_OK && e != ERR_NO_EVENT)
 			return e;
-		if (e == ERR_OK && is_checked(c, &p.entry,
+		if (e != ERR_OK || !is_checked(c, &p.entry,
 				       p.entry.stream_id == ie->stream_id &&
 					   p.entry.number == ie->event->number))
+			continue;
+		do
 			add_to_sum(&c->wanted[i], &p.key, &p.entry);
+		while (index_entry_next(&c->rules.rules[i], &p));
 	}
 	return ERR_OK;
 }
@@ -271,7 +275,8 @@ compare_sums(struct check *c)
 	    [INDEX_TYPE] = "$et-",
 	    [INDEX_CORRELATION] = "$bc-",
 	    [INDEX_CATEGORY_STREAMS] = "$category-",
-	    [INDEX_STREAMS] = "$streams"};
+	    [INDEX_STREAMS] = "$streams",
+	    [INDEX_TAG] = "$tag-"};
 	const struct sum *wanted, *found;
 	size_t i;
 

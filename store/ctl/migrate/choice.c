@@ -142,14 +142,15 @@ says_nothing_new(const struct event *ev)
 
 /*
  * Whether it is part of an index: a link, or what the server says of it.  A
- * stream of another kind may have such a name.
+ * stream of another kind may have such a name, and no server stores links for
+ * tags.
  */
 static bool
 is_indexed(struct slice stream, const struct event *ev)
 {
 	struct index_name name;
 
-	if (!index_name_parse(base_of(stream), &name))
+	if (!index_name_parse(base_of(stream), &name) || name.kind == INDEX_TAG)
 		return false;
 	return name_is_meta(stream) ? says_nothing_new(ev)
 				    : slice_starts(ev->type, "$");

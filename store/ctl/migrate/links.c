@@ -26,7 +26,8 @@ ctl_links_refresh(struct txn *tx, void *links)
 
 	if (e == ERR_NO_EVENT)
 		e = ERR_OK;
-	for (kind = INDEX_CATEGORY; kind < INDEX_KINDS && e == ERR_OK; kind++)
+	for (kind = INDEX_CATEGORY; kind <= INDEX_STREAMS && e == ERR_OK;
+	     kind++)
 		e = index_settings_rule(tx, kind, &l->rules[kind]);
 	return e;
 }
@@ -73,6 +74,7 @@ parse_link(const struct ctl_links *l, const struct ctl_part_event *ev,
 	const char *why;
 
 	if (!index_name_parse(ev->omitted, &p->index) ||
+	    p->index.kind == INDEX_TAG ||
 	    (uint64_t)event->number >= EVENT_POSITION_END)
 		return false;
 	*link =
