@@ -112,20 +112,24 @@ read_tags(struct request *r, struct filter *f)
 {
 	struct slice text = request_query(r, "query");
 	bool has_tag = request_query(r, "tag").n > 0;
-	const char *why = "Use either tag or query, not both.";
 	struct buf json = {0};
+	const char *why = NULL;
 
-	if (text.n == 0 && !has_tag)
+	if (has_tag && text.n > 0)
+		return fail_because(
+		    r, ERR_INVALID, "Use either tag or query, not both.");
+	if (!has_tag && text.n == 0)
 		return true;
-	if (text.n == 0) {
+	if (has_tag)
 		print_tag_query(&json, r);
-		f->query = query_parse(buf_slice(&json), &why);
-		buf_fini(&json);
-	} else if (!has_tag) {
-		f->query = query_parse(text, &why);
-	}
+	if (!buf_failed(&json))
+		f->query = query_parse(has_tag ? buf_slice(&json) : text, &why);
+	buf_fini(&json);
 	f->shows_tags = true;
-	return f->query != NULL || fail_because(r, ERR_INVALID, why);
+	if (f->query != NULL)
+		return true;
+	return why == NULL ? fail_with(r, ERR_NO_MEMORY)
+			   : fail_because(r, ERR_INVALID, why);
 }
 
 /* Only rill-projector can ask for this. */

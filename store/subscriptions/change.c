@@ -31,7 +31,7 @@ judge_condition(
 	if (c->condition == NULL)
 		return ERR_OK;
 	c->condition->outcome = ERR_OK;
-	if (*all == JUDGE_REPEAT)
+	if (*all == JUDGE_REPEAT || change_outcome(c) == ERR_DENIED)
 		return ERR_OK;
 	e = condition_judge(c->condition, batch->rows, c->appends->who);
 	if (c->condition->outcome != ERR_OK)
