@@ -16,7 +16,7 @@ const MOST_APART = 16; // streams that have a feed each
 const MOST_FEEDS = 100;
 const CATEGORY = "$ce-";
 const TYPE = "$et-";
-const INDEX = /^\$(et|bc|category)-|^\$streams$/; // but for categories
+const INDEX = /^\$(et|bc|category|tag)-|^\$streams$/; // but for categories
 
 /** @param {string[]} names @returns {string | null} as a filter lists them; null: it cannot */
 function list(names) {

@@ -170,3 +170,13 @@ def test_categories_end_where_by_category_says(node_factory):
     make(node, "deleting", "fromCategory('bank-account').foreachStream()" + SEEN.replace("}})", "}, $deleted() {}})"))
     await_state(node, "many", {"n": [1, 2]})
     await_state(node, "deleting", {"n": [2]}, partition="bank-account-2")
+
+
+@pytest.mark.parametrize("others", [0, 1, 30])
+def test_a_tag_is_read_alone_or_among_streams(projecting, others):
+    name = new_name().replace("-", "")
+    sources = [f"$tag-{name}", *(f"nobody-{n}" for n in range(others))]
+    write(projecting, name, [event({"n": 0}, metadata={"$tags": [name]}), event({"n": 1})])
+    assert make(projecting, name, f"fromStreams({json.dumps(sources)}){SEEN}").status == 201
+    write(projecting, new_name(), [event({"n": 2}, metadata={"$tags": [name]})])
+    await_state(projecting, name, {"n": [0, 2]})

@@ -123,6 +123,14 @@ def test_a_category_is_a_stream_of_links(node, name):
     assert ([each.link.number for each in page.events], page.next, page.is_end) == ([1, 2], 3, True)
 
 
+def test_a_tag_is_a_stream_of_links(node, name):
+    with tcp.Connection(node.tcp_port, tcp.ADMIN) as connection:
+        connection.append(name, event(b"0"))
+        connection.append(name, event(b"1", metadata=b'{"$tags": ["%s"]}' % name.encode()))
+        page = connection.read(f"$tag-{name}", 0, resolve_links=True)
+    assert data_of(page.events) == [b"1"]
+
+
 def position(each):
     return each.commit, each.prepare
 
