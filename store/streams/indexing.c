@@ -130,8 +130,6 @@ find_head(struct indexing *ix, const struct index_key *k, struct head **hp)
 			*hp = h;
 			return ERR_OK;
 		}
-	if (ix->nheads > 2 * MOST_HEADS && (e = indexing_flush(ix)) != ERR_OK)
-		return e;
 	h = xmalloc(sizeof(*h));
 	h->key = *k;
 	h->is_dirty = false;
@@ -148,6 +146,13 @@ find_head(struct indexing *ix, const struct index_key *k, struct head **hp)
 	*hp = *chain = h;
 	ix->nheads++;
 	return ERR_OK;
+}
+
+/* It may forget all heads, so none may be in use. */
+static enum err
+limit_heads(struct indexing *ix)
+{
+	return ix->nheads > 2 * MOST_HEADS ? indexing_flush(ix) : ERR_OK;
 }
 
 /*
@@ -189,6 +194,8 @@ add_by_rule(struct indexing *ix, const struct index_rule *rule,
 	do {
 		if ((e = find_head(ix, &p.key, &h)) == ERR_OK)
 			e = add_entry(ix, h, &p.entry);
+		if (e == ERR_OK)
+			e = limit_heads(ix);
 	} while (e == ERR_OK && index_entry_next(rule, &p));
 	return e;
 }
@@ -277,9 +284,10 @@ indexing_newest(
 	struct head *h;
 	enum err e = find_named_head(ix, *name, &h);
 
-	if (e == ERR_OK)
-		*position = h->block.n > 0 ? (int64_t)h->block.last : -1;
-	return e;
+	if (e != ERR_OK)
+		return e;
+	*position = h->block.n > 0 ? (int64_t)h->block.last : -1;
+	return limit_heads(ix);
 }
 
 enum err
