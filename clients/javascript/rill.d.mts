@@ -27,6 +27,21 @@ export const STREAM_EXISTS: number;
  * @property {Record<string, unknown> | Uint8Array} [metadata]
  * @property {string} [id] Without one, each call to append() generates one. Supply a UUID to make
  *   the append idempotent across calls and restarts too.
+ * @property {string | string[]} [tags] Added to "$tags" in the metadata, which then cannot be bytes.
+ */
+/**
+ * @typedef {object} Match The events that have one of the `types`, if any are given, and all of the `tags`.
+ * @property {string | string[]} [types]
+ * @property {string | string[]} [tags]
+ */
+/**
+ * Selects the events that fit any of its items. An empty array selects every event.
+ * @typedef {Match | Match[]} Query
+ */
+/**
+ * @typedef {object} Condition
+ * @property {Query} [failIfEventsMatch] Throw a ConditionFailedError if this selects an event.
+ * @property {number} [after] Only events after this position count.
  */
 /**
  * @typedef {object} Write One stream's part of appendMany().
@@ -51,6 +66,12 @@ export const STREAM_EXISTS: number;
  * @property {Date} time
  * @property {any} data Parsed if it is JSON, else a Uint8Array.
  * @property {any} metadata Likewise; {} if there is none.
+ * @property {string[]} tags Sorted. Those that come from the server's rules are only included if you
+ *   used a query.
+ */
+/**
+ * The result of query(). Pass its `after` to an append with the same query.
+ * @typedef {Event[] & {after: number}} Events
  */
 /**
  * An event delivered by a consumer group. It is `settled` once you have acknowledged, retried or
@@ -79,7 +100,15 @@ export const STREAM_EXISTS: number;
  * @property {number} [pageSize] Default: 500.
  */
 /**
+ * @typedef {object} QueryOptions
+ * @property {number} [after] Only events after this position.
+ * @property {number} [before] Only events before this position.
+ * @property {boolean} [backwards]
+ * @property {number} [limit]
+ */
+/**
  * @typedef {object} FollowOptions
+ * @property {Query} [query] Only the events that this selects.
  * @property {number | "end"} [after] Start after this offset instead of at the first event.
  * @property {number} [last] Start with the last so many events.
  * @property {AbortSignal} [signal] Ends the loop, without an error.
@@ -123,6 +152,21 @@ export class WrongVersionError extends RillError {
     stream: string;
     currentVersion: number;
 }
+/**
+ * The event at `position` matches `failIfEventsMatch`. Nothing was written. The event's other facts
+ * are undefined if you may not read its stream.
+ */
+export class ConditionFailedError extends RillError {
+    position: number;
+    /** @type {string | undefined} */
+    stream: string | undefined;
+    /** @type {number | undefined} */
+    number: number | undefined;
+    /** @type {string | undefined} */
+    type: string | undefined;
+    /** @type {string | undefined} */
+    id: string | undefined;
+}
 /** A message in `done` is no longer yours to acknowledge. Nothing was written. */
 export class AlreadyDoneError extends RillError {
 }
@@ -150,21 +194,41 @@ export class Client {
      * Appends events and acknowledges the messages in `done`, all or nothing.
      * @param {string} stream
      * @param {NewEvent | NewEvent[]} events
-     * @param {{expectedVersion?: number, done?: Message | Message[]}} [options]
+     * @param {{expectedVersion?: number, done?: Message | Message[]} & Condition} [options]
      * @returns {Promise<Appended>}
      */
-    append(stream: string, events: NewEvent | NewEvent[], { expectedVersion, done, ...unknown }?: {
+    append(stream: string, events: NewEvent | NewEvent[], { expectedVersion, ...options }?: {
         expectedVersion?: number;
         done?: Message | Message[];
-    }): Promise<Appended>;
+    } & Condition): Promise<Appended>;
     /**
      * Like append(), for several streams. Returns a result for each one with events.
      * @param {Write[]} writes
-     * @param {{done?: Message | Message[]}} [options]
+     * @param {{done?: Message | Message[]} & Condition} [options]
      * @returns {Promise<Record<string, Appended>>}
      */
-    appendMany(writes: Write[], { done, ...unknown }?: {
+    appendMany(writes: Write[], { done, ...condition }?: {
         done?: Message | Message[];
+    } & Condition): Promise<Record<string, Appended>>;
+    /**
+     * Returns the events that a query selects, from all streams, in the order of "$all".
+     * @param {Query} [query]
+     * @param {QueryOptions} [options]
+     * @returns {Promise<Events>}
+     */
+    query(query?: Query, { after, before, backwards, limit, ...unknown }?: QueryOptions): Promise<Events>;
+    /**
+     * Appends what `decision` returns for a query's events, unless they are out of date. If another
+     * matching event gets in first, this runs the query and calls `decision` again, and after
+     * `maxAttempts` (default: 30) throws a ConditionFailedError. Returns what appendMany() does, or {}
+     * if `decision` returns nothing to write.
+     * @param {Query} query
+     * @param {(events: Events) => Write | Write[] | null | void | Promise<Write | Write[] | null | void>} decision
+     * @param {{maxAttempts?: number}} [options]
+     * @returns {Promise<Record<string, Appended>>}
+     */
+    decide(query: Query, decision: (events: Events) => Write | Write[] | null | void | Promise<Write | Write[] | null | void>, { maxAttempts, ...unknown }?: {
+        maxAttempts?: number;
     }): Promise<Record<string, Appended>>;
     /**
      * Iterates over a stream, an index or "$all", fetching pages as they are needed. A stream that
@@ -287,6 +351,31 @@ export type NewEvent = {
      * the append idempotent across calls and restarts too.
      */
     id?: string | undefined;
+    /**
+     * Added to "$tags" in the metadata, which then cannot be bytes.
+     */
+    tags?: string | string[] | undefined;
+};
+/**
+ * The events that have one of the `types`, if any are given, and all of the `tags`.
+ */
+export type Match = {
+    types?: string | string[] | undefined;
+    tags?: string | string[] | undefined;
+};
+/**
+ * Selects the events that fit any of its items. An empty array selects every event.
+ */
+export type Query = Match | Match[];
+export type Condition = {
+    /**
+     * Throw a ConditionFailedError if this selects an event.
+     */
+    failIfEventsMatch?: Query | undefined;
+    /**
+     * Only events after this position count.
+     */
+    after?: number | undefined;
 };
 /**
  * One stream's part of appendMany().
@@ -344,6 +433,17 @@ export type Event = {
      * Likewise; {} if there is none.
      */
     metadata: any;
+    /**
+     * Sorted. Those that come from the server's rules are only included if you
+     * used a query.
+     */
+    tags: string[];
+};
+/**
+ * The result of query(). Pass its `after` to an append with the same query.
+ */
+export type Events = Event[] & {
+    after: number;
 };
 /**
  * An event delivered by a consumer group. It is `settled` once you have acknowledged, retried or
@@ -396,7 +496,23 @@ export type ReadOptions = {
      */
     pageSize?: number | undefined;
 };
+export type QueryOptions = {
+    /**
+     * Only events after this position.
+     */
+    after?: number | undefined;
+    /**
+     * Only events before this position.
+     */
+    before?: number | undefined;
+    backwards?: boolean | undefined;
+    limit?: number | undefined;
+};
 export type FollowOptions = {
+    /**
+     * Only the events that this selects.
+     */
+    query?: Query | undefined;
     /**
      * Start after this offset instead of at the first event.
      */

@@ -32,6 +32,24 @@ const LINES = { Accept: "application/x-ndjson" };
  * @property {Record<string, unknown> | Uint8Array} [metadata]
  * @property {string} [id] Without one, each call to append() generates one. Supply a UUID to make
  *   the append idempotent across calls and restarts too.
+ * @property {string | string[]} [tags] Added to "$tags" in the metadata, which then cannot be bytes.
+ */
+
+/**
+ * @typedef {object} Match The events that have one of the `types`, if any are given, and all of the `tags`.
+ * @property {string | string[]} [types]
+ * @property {string | string[]} [tags]
+ */
+
+/**
+ * Selects the events that fit any of its items. An empty array selects every event.
+ * @typedef {Match | Match[]} Query
+ */
+
+/**
+ * @typedef {object} Condition
+ * @property {Query} [failIfEventsMatch] Throw a ConditionFailedError if this selects an event.
+ * @property {number} [after] Only events after this position count.
  */
 
 /**
@@ -59,6 +77,13 @@ const LINES = { Accept: "application/x-ndjson" };
  * @property {Date} time
  * @property {any} data Parsed if it is JSON, else a Uint8Array.
  * @property {any} metadata Likewise; {} if there is none.
+ * @property {string[]} tags Sorted. Those that come from the server's rules are only included if you
+ *   used a query.
+ */
+
+/**
+ * The result of query(). Pass its `after` to an append with the same query.
+ * @typedef {Event[] & {after: number}} Events
  */
 
 /**
@@ -92,7 +117,16 @@ const LINES = { Accept: "application/x-ndjson" };
  */
 
 /**
+ * @typedef {object} QueryOptions
+ * @property {number} [after] Only events after this position.
+ * @property {number} [before] Only events before this position.
+ * @property {boolean} [backwards]
+ * @property {number} [limit]
+ */
+
+/**
  * @typedef {object} FollowOptions
+ * @property {Query} [query] Only the events that this selects.
  * @property {number | "end"} [after] Start after this offset instead of at the first event.
  * @property {number} [last] Start with the last so many events.
  * @property {AbortSignal} [signal] Ends the loop, without an error.
@@ -144,6 +178,22 @@ export class WrongVersionError extends RillError {
   currentVersion = NO_STREAM;
 }
 
+/**
+ * The event at `position` matches `failIfEventsMatch`. Nothing was written. The event's other facts
+ * are undefined if you may not read its stream.
+ */
+export class ConditionFailedError extends RillError {
+  position = -1;
+  /** @type {string | undefined} */
+  stream;
+  /** @type {number | undefined} */
+  number;
+  /** @type {string | undefined} */
+  type;
+  /** @type {string | undefined} */
+  id;
+}
+
 /** A message in `done` is no longer yours to acknowledge. Nothing was written. */
 export class AlreadyDoneError extends RillError {}
 
@@ -176,22 +226,20 @@ export class Client {
    * Appends events and acknowledges the messages in `done`, all or nothing.
    * @param {string} stream
    * @param {NewEvent | NewEvent[]} events
-   * @param {{expectedVersion?: number, done?: Message | Message[]}} [options]
+   * @param {{expectedVersion?: number, done?: Message | Message[]} & Condition} [options]
    * @returns {Promise<Appended>}
    */
-  async append(stream, events, { expectedVersion, done, ...unknown } = {}) {
-    refuseOptions(unknown);
-    return (await this.appendMany([{ stream, events, expectedVersion }], { done }))[stream];
+  async append(stream, events, { expectedVersion, ...options } = {}) {
+    return (await this.appendMany([{ stream, events, expectedVersion }], options))[stream];
   }
 
   /**
    * Like append(), for several streams. Returns a result for each one with events.
    * @param {Write[]} writes
-   * @param {{done?: Message | Message[]}} [options]
+   * @param {{done?: Message | Message[]} & Condition} [options]
    * @returns {Promise<Record<string, Appended>>}
    */
-  async appendMany(writes, { done = [], ...unknown } = {}) {
-    refuseOptions(unknown);
+  async appendMany(writes, { done = [], ...condition } = {}) {
     const messages = [done].flat();
     /** @type {Map<string, string[]>} */
     const groups = new Map();
@@ -203,14 +251,68 @@ export class Client {
     const body = JSON.stringify({
       append: writes.map((write) => encodeWrite(write, random)),
       done: [...groups].map(([subscription, events]) => ({ subscription, events })),
+      ...encodeCondition(condition),
+    });
+    const { text } = await this.#nodes.request("POST", "/streams", { body }).catch((error) => {
+      if (error instanceof ConditionFailedError) this.#nodes.saw(error.position); // The next query must include that event.
+      throw error;
     });
     /** @type {{position?: number, repeated: boolean, streams: {stream: string, currentVersion: number}[]}} */
-    const { position, repeated, streams } = JSON.parse((await this.#nodes.request("POST", "/streams", { body })).text);
-    if (position !== undefined) this.#nodes.wrote(position);
+    const { position, repeated, streams } = JSON.parse(text);
+    if (position !== undefined) this.#nodes.saw(position);
     for (const message of messages) message.settled = true;
     return Object.fromEntries(
       streams.map((each) => [each.stream, { version: each.currentVersion, position, duplicate: repeated }]),
     );
+  }
+
+  /**
+   * Returns the events that a query selects, from all streams, in the order of "$all".
+   * @param {Query} [query]
+   * @param {QueryOptions} [options]
+   * @returns {Promise<Events>}
+   */
+  async query(query = [], { after = -1, before, backwards = false, limit = Infinity, ...unknown } = {}) {
+    refuseOptions(unknown);
+    const request = { query: encodeQuery(query), after, before, backwards };
+    const events = Object.assign(/** @type {Event[]} */ ([]), { after });
+    let reached = -1;
+    while (events.length < limit) {
+      const body = JSON.stringify({ ...request, limit: Math.min(limit - events.length, 1000) });
+      // If another node serves the next page, it must not be behind this one.
+      const page = JSON.parse((await this.#nodes.request("POST", "/query", { body, minimumPosition: reached })).text);
+      events.push(...page.events.map(decodeEvent));
+      if (reached < 0 || !backwards) events.after = reached = page.after; // Backwards, later pages skip what is new.
+      if (!page.more) break;
+      const bound = backwards ? "before" : "after";
+      request[bound] = page[bound];
+    }
+    return events;
+  }
+
+  /**
+   * Appends what `decision` returns for a query's events, unless they are out of date. If another
+   * matching event gets in first, this runs the query and calls `decision` again, and after
+   * `maxAttempts` (default: 30) throws a ConditionFailedError. Returns what appendMany() does, or {}
+   * if `decision` returns nothing to write.
+   * @param {Query} query
+   * @param {(events: Events) => Write | Write[] | null | void | Promise<Write | Write[] | null | void>} decision
+   * @param {{maxAttempts?: number}} [options]
+   * @returns {Promise<Record<string, Appended>>}
+   */
+  async decide(query, decision, { maxAttempts = 30, ...unknown } = {}) {
+    refuseOptions(unknown);
+    for (let attempts = 1; ; attempts++) {
+      const events = await this.query(query); // All of them, as earlier ones may have been deleted.
+      const writes = [(await decision(events)) ?? []].flat();
+      if (!writes.length) return {};
+      try {
+        return await this.appendMany(writes, { failIfEventsMatch: query, after: events.after });
+      } catch (error) {
+        if (!(error instanceof ConditionFailedError) || attempts >= maxAttempts) throw error;
+      }
+      if (attempts > 1) await backOff(attempts - 2); // The first retry is immediate.
+    }
   }
 
   /**
@@ -255,9 +357,11 @@ export class Client {
    * @returns {AsyncGenerator<Event, void, undefined>}
    */
   async *follow(stream, options = {}) {
-    const { after, last, signal, onCaughtUp, onStartOver, onError = report, idleTimeoutMs = 45_000, ...filter } = options;
+    const { after, last, query, signal, onCaughtUp, onStartOver, onError = report, idleTimeoutMs = 45_000, ...filter } = options;
     if (after !== undefined && last !== undefined) throw new TypeError("Pass either after or last, not both.");
-    const path = `/streams/${segment(stream)}?${[...filterQuery(filter), ""].join("&")}`;
+    const filters = filterQuery(filter);
+    if (query) filters.push(`query=${encodeURIComponent(JSON.stringify(encodeQuery(query)))}`, "withTags=true");
+    const path = `/streams/${segment(stream)}?${[...filters, ""].join("&")}`;
     let start = last === undefined ? `after=${after ?? -1}` : `last=${last}`;
     let caughtUp = false;
     for (let failures = 1; !signal?.aborted; failures++) {
@@ -534,7 +638,7 @@ function successors(message, rest) {
 
 /** Sends requests to the current node, and moves on to the next one when that fails. */
 class Nodes {
-  written = { position: -1, until: -Infinity };
+  seen = { position: -1, until: -Infinity }; // the newest position written or matched, and when that expires
 
   /** @param {string[]} urls @param {ClientOptions} options */
   constructor(urls, { user, password = "", requireMaster, timeoutMs = 10_000, retryForMs = 30_000, ...unknown }) {
@@ -561,26 +665,27 @@ class Nodes {
    * Makes replicas catch up before they serve reads. This expires, as backups get restored.
    * @param {number} position
    */
-  wrote(position) {
+  saw(position) {
     const now = performance.now();
-    if (position > this.written.position || now > this.written.until) this.written = { position, until: now + 30_000 };
+    if (position > this.seen.position || now > this.seen.until) this.seen = { position, until: now + 30_000 };
   }
 
   /**
    * Returns a 2xx response, or throws a RillError. `waitMs` is how long the server may hold the
    * request. There are no more retries once `cancelled` returns true. With `streaming`, the body of
-   * a 200 response is left unread.
+   * a 200 response is left unread. A node must have reached `minimumPosition` to serve a read.
    * @param {string} method
    * @param {string} path
    * @param {{headers?: Record<string, string>, body?: string, waitMs?: number, cancelled?: () => unknown,
-   *   streaming?: boolean, signal?: AbortSignal}} [options]
+   *   streaming?: boolean, signal?: AbortSignal, minimumPosition?: number}} [options]
    */
-  async request(method, path, { headers, body, waitMs = 0, cancelled, streaming, signal } = {}) {
+  async request(method, path, { headers, body, waitMs = 0, cancelled, streaming, signal, minimumPosition = -1 } = {}) {
     const deadline = performance.now() + waitMs + this.retryForMs;
     headers = { ...this.headers, ...headers };
     // Even without a body: the server wants it from a page on another site that sends credentials.
     if (method !== "GET") headers["Content-Type"] = "application/json";
-    if (method === "GET" && performance.now() < this.written.until) headers["ES-MinimumPosition"] = String(this.written.position);
+    const minimum = Math.max(minimumPosition, performance.now() < this.seen.until ? this.seen.position : -1);
+    if ((method === "GET" || path === "/query") && minimum >= 0) headers["ES-MinimumPosition"] = String(minimum);
     for (let attempts = 1; ; attempts++) {
       const url = this.current;
       const watchdog = new Watchdog(this.timeoutMs + waitMs, signal);
@@ -768,12 +873,17 @@ function errorOf({ status, headers }, text) {
 }
 
 /**
- * The message lists every failure. A message that is done outranks the streams.
+ * The message lists every failure. A done message ranks first, then the condition.
  * @param {Record<string, any>[]} failed
  */
 function conflictOf(failed) {
-  const text = failed.map((each) => `${each.stream ?? each.subscription}: ${each.reason}`).join(" ");
-  const { subscription, event, eventId, reason, stream, currentVersion } = failed.find((each) => each.subscription) ?? failed[0];
+  const text = failed.map((each) => (each.matched ? each.reason : `${each.stream ?? each.subscription}: ${each.reason}`)).join(" ");
+  const first = failed.find((each) => each.subscription) ?? failed.find((each) => each.matched) ?? failed[0];
+  const { subscription, matched, event, eventId, reason, stream, currentVersion } = first;
+  if (matched) {
+    const { position, streamId: stream, eventNumber: number, eventType: type, eventId: id } = matched;
+    return Object.assign(new ConditionFailedError(text, 409), { position, stream, number, type, id });
+  }
   if (subscription) return new (event ? AlreadyDoneError : NotFoundError)(text, 409);
   if (eventId) return new RillError(text, 409); // An id was used before; reading the stream again cannot help.
   if (reason.includes("deleted")) return new StreamDeletedError(text, 409);
@@ -836,6 +946,39 @@ function newId(random) {
   return "xxxxxxxx-xxxx-4xxx-yxxx-xxxxxxxxxxxx".replace(/[xy]/g, (kind) => (kind === "x" ? digit(16) : 8 + digit(4)).toString(16));
 }
 
+/** @param {Query} query */
+function encodeQuery(query) {
+  const items = [query].flat().map(({ types = [], tags = [], ...unknown }) => {
+    refuseOptions(unknown);
+    return { types: [types].flat(), tags: [tags].flat() };
+  });
+  return { items };
+}
+
+/** @param {Condition} condition */
+function encodeCondition({ failIfEventsMatch, after, ...unknown }) {
+  refuseOptions(unknown);
+  if (failIfEventsMatch) return { failIfEventsMatch: encodeQuery(failIfEventsMatch), after: after ?? -1 };
+  if (after !== undefined) throw new TypeError("Pass after only together with failIfEventsMatch.");
+  return {};
+}
+
+/** The value of "$tags" is an array, or one string with commas. @param {any} metadata @returns {any[]} */
+function givenTags(metadata) {
+  const tags = metadata?.$tags;
+  if (typeof tags === "string") return tags.split(",").map((tag) => tag.replace(/^[ \t]+|[ \t]+$/g, "")).filter(Boolean);
+  return Array.isArray(tags) ? tags : [];
+}
+
+/** @param {NewEvent} event */
+function taggedMetadata({ metadata, tags = [] }) {
+  const given = givenTags(metadata);
+  const added = [tags].flat().filter((tag) => !given.includes(tag));
+  if (!added.length) return metadata;
+  if (bytesOf(metadata)) throw new TypeError("Tags are stored in the metadata, so it cannot be bytes.");
+  return { ...metadata, $tags: [...new Set([...given, ...added])] };
+}
+
 /** @param {Write} write @param {typeof crypto} random */
 function encodeWrite({ stream, events = [], expectedVersion = ANY, ...unknown }, random) {
   refuseOptions(unknown);
@@ -843,7 +986,9 @@ function encodeWrite({ stream, events = [], expectedVersion = ANY, ...unknown },
 }
 
 /** @param {NewEvent} event @param {typeof crypto} random */
-function encodeEvent({ type, data = {}, metadata, id }, random) {
+function encodeEvent(event, random) {
+  const { type, data = {}, id } = event;
+  const metadata = taggedMetadata(event);
   /** @type {Record<string, unknown>} */
   const encoded = { eventId: id ?? newId(random), eventType: type };
   const dataBytes = bytesOf(data);
@@ -873,6 +1018,7 @@ function parseLines(text) {
 
 /** @param {Record<string, any>} line @returns {Event} */
 function decodeEvent(line) {
+  const metadata = line.metadata === "" ? {} : decodePart(line.metadata, line.metadataBase64);
   return {
     stream: line.streamId,
     number: line.eventNumber,
@@ -882,7 +1028,8 @@ function decodeEvent(line) {
     id: line.eventId,
     time: new Date(line.updated),
     data: line.isJson ? line.data : decodePart(line.data, line.dataBase64),
-    metadata: line.metadata === "" ? {} : decodePart(line.metadata, line.metadataBase64),
+    metadata,
+    tags: line.tags ?? [...new Set(givenTags(metadata))].filter((tag) => typeof tag === "string").sort(),
   };
 }
 

@@ -34,7 +34,7 @@ import uuid
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, field
 from datetime import datetime, timezone
-from typing import Any, Literal
+from typing import Any, Literal, TypeVar
 from urllib.parse import quote, urlsplit
 
 __version__ = "0.4.0"
@@ -47,6 +47,7 @@ STREAM_EXISTS = -4
 _LINES = {"Accept": "application/x-ndjson"}
 _GIVE_BACK = "nack?action=retry&after=0&"  # With "after", it does not count as a retry.
 _CONNECTION_ERRORS = (OSError, http.client.HTTPException)
+_E = TypeVar("_E", bound="Event")
 _log = logging.getLogger("rill")
 
 
@@ -63,6 +64,19 @@ class WrongVersionError(RillError):
 
     stream: str
     current_version: int
+
+
+class ConditionFailedError(RillError):
+    """The event at `position` matches `fail_if_events_match`. Nothing was written.
+
+    The event's other facts are None if you may not read its stream.
+    """
+
+    position: int
+    stream: str | None
+    number: int | None
+    type: str | None
+    id: str | None
 
 
 class AlreadyDoneError(RillError):
@@ -90,13 +104,27 @@ class NewEvent:
     """An event to append. `data` is bytes, or anything that json.dumps() accepts.
 
     Without an `id`, each call to append() generates one. Supply a UUID to make the
-    append idempotent across calls and restarts too.
+    append idempotent across calls and restarts too. `tags` are added to "$tags" in the
+    metadata, which then cannot be bytes.
     """
 
     type: str
     data: Any = field(default_factory=dict)
     metadata: Mapping[str, Any] | bytes | None = None
     id: uuid.UUID | str | None = None
+    tags: str | Sequence[str] = ()
+
+
+@dataclass(frozen=True)
+class Match:
+    """The events that have one of the `types`, if any are given, and all of the `tags`.
+
+    A query is one Match or a list, and selects the events that fit any of them.
+    An empty list selects every event.
+    """
+
+    types: str | Sequence[str] = ()
+    tags: str | Sequence[str] = ()
 
 
 @dataclass(frozen=True)
@@ -130,6 +158,14 @@ class Event:
     time: datetime
     data: Any
     metadata: Any  # {} if there is none
+    # Sorted. Those that come from the server's rules are only included if you used a query.
+    tags: list[str] = field(default_factory=list, init=False)
+
+
+class Events(list[Event]):
+    """The result of Client.query(). Pass its `after` to an append with the same query."""
+
+    after: int = -1
 
 
 @dataclass
@@ -173,28 +209,94 @@ class Client:
         self._nodes.close()
 
     def append(self, stream: str, events: NewEvent | Sequence[NewEvent], *,
-               expected_version: int = ANY, done: Message | Sequence[Message] = ()) -> Appended:
-        """Append events and acknowledge the messages in `done`, all or nothing."""
-        return self.append_many([Write(stream, events, expected_version)], done=done)[stream]
+               expected_version: int = ANY, done: Message | Sequence[Message] = (),
+               fail_if_events_match: Match | Sequence[Match] | None = None,
+               after: int | None = None) -> Appended:
+        """Append events and acknowledge the messages in `done`, all or nothing.
 
-    def append_many(self, writes: Iterable[Write], *,
-                    done: Message | Sequence[Message] = ()) -> dict[str, Appended]:
+        Raises ConditionFailedError if the query `fail_if_events_match` selects an event.
+        With `after`, only events after that position count.
+        """
+        return self.append_many([Write(stream, events, expected_version)], done=done,
+                                fail_if_events_match=fail_if_events_match, after=after)[stream]
+
+    def append_many(self, writes: Iterable[Write], *, done: Message | Sequence[Message] = (),
+                    fail_if_events_match: Match | Sequence[Match] | None = None,
+                    after: int | None = None) -> dict[str, Appended]:
         """Like append(), for several streams. Returns a result for each one with events."""
         messages = [done] if isinstance(done, Message) else list(done)
         groups: dict[str, list[str]] = {}
         for message in messages:
             name = f"{message.group.stream}/{message.group.name}"
             groups.setdefault(name, []).append(message.message_id)
-        result = json.loads(self._nodes.request(_Request("POST", "/streams", body=_json({
+        body = _json({
             "append": [_encode_write(write) for write in writes],
             "done": [{"subscription": name, "events": ids} for name, ids in groups.items()],
-        }))).body)
-        self._nodes.wrote(result.get("position", -1))
+            **_encode_condition(fail_if_events_match, after)})
+        try:
+            result = json.loads(self._nodes.request(_Request("POST", "/streams", body=body)).body)
+        except ConditionFailedError as error:
+            self._nodes.saw(error.position)  # The next query must include that event.
+            raise
+        self._nodes.saw(result.get("position", -1))
         for message in messages:
             message.settled = True
         return {each["stream"]: Appended(each["currentVersion"], result.get("position"),
                                          result["repeated"])
                 for each in result["streams"]}
+
+    def query(self, query: Match | Sequence[Match] = (), *, after: int | None = None,
+              before: int | None = None, backwards: bool = False,
+              limit: int | None = None) -> Events:
+        """Return the events that a query selects, from all streams, in the order of "$all".
+
+        `after` and `before` are positions, and are not included.
+        """
+        body: dict[str, Any] = {"query": _encode_query(query), "backwards": backwards,
+                                "after": -1 if after is None else after}
+        if before is not None:
+            body["before"] = before
+        events, reached = Events(), -1
+        events.after = body["after"]
+        left = math.inf if limit is None else limit
+        while left > 0:
+            # If another node serves the next page, it must not be behind this one.
+            page = _parse(self._nodes.request(_Request(
+                "POST", "/query", body=_json({**body, "limit": min(left, 1000)}),
+                minimum_position=reached)).body)
+            events.extend(_decode_event(Event, line) for line in page["events"])
+            left -= len(page["events"])
+            if reached < 0 or not backwards:  # Backwards, later pages skip what is new.
+                events.after = reached = page["after"]
+            if not page["more"]:
+                break
+            bound = "before" if backwards else "after"
+            body[bound] = page[bound]
+        return events
+
+    def decide(self, query: Match | Sequence[Match],
+               decision: Callable[[Events], Write | Iterable[Write] | None], *,
+               max_attempts: int = 30) -> dict[str, Appended]:
+        """Append what `decision` returns for a query's events, unless they are out of date.
+
+        If another matching event gets in first, this runs the query and calls `decision`
+        again, and after `max_attempts` raises ConditionFailedError. Returns what
+        append_many() does, or {} if `decision` returns nothing to write.
+        """
+        attempts = 0
+        while True:
+            events = self.query(query)  # All of them, as earlier ones may have been deleted.
+            decided = decision(events)
+            writes = [decided] if isinstance(decided, Write) else list(decided or ())
+            if not writes:
+                return {}
+            try:
+                return self.append_many(writes, fail_if_events_match=query, after=events.after)
+            except ConditionFailedError:
+                attempts += 1
+                if attempts >= max_attempts:
+                    raise
+            _back_off(attempts - 2)  # The first retry is immediate.
 
     def read(self, stream: str, *, start: int | None = None, backwards: bool = False,
              limit: int | None = None, types: str | Sequence[str] = (),
@@ -226,7 +328,7 @@ class Client:
                 continue
             for line in response.body.splitlines():
                 left -= 1
-                yield Event(*_decode_event(_parse(line)))
+                yield _decode_event(Event, _parse(line))
             link = re.search(rf"/(\w+)/{direction}/\d+[?>]", response.headers.get("Link", ""))
             if not link:
                 return
@@ -235,6 +337,7 @@ class Client:
     def follow(self, stream: str, *, after: int | Literal["end"] | None = None,
                last: int | None = None, types: str | Sequence[str] = (),
                streams: str | Sequence[str] = (), since: datetime | None = None,
+               query: Match | Sequence[Match] | None = None,
                on_caught_up: Callable[[], object] | None = None,
                on_start_over: Callable[[], object] | None = None,
                idle_timeout: float = 45) -> Feed:
@@ -243,6 +346,7 @@ class Client:
         The feed starts at the first event, `after` an offset or "end", or with the `last`
         so many events. It reconnects for as long as it takes, without gaps or duplicates,
         also when the server's heartbeat has been missing for `idle_timeout`.
+        With a `query`, it has only the events that the query selects.
 
         `on_caught_up` is called once, after the existing events. If a restored backup has
         fewer events than you have seen, `on_start_over` is called and the feed restarts
@@ -251,7 +355,10 @@ class Client:
         if after is not None and last is not None:
             raise ValueError("Pass either after or last, not both.")
         start = f"after={-1 if after is None else after}" if last is None else f"last={last}"
-        path = f"/streams/{_segment(stream)}?" + "&".join([*_filter(types, streams, since), ""])
+        filters = _filter(types, streams, since)
+        if query is not None:
+            filters += ["query=" + quote(_json(_encode_query(query)), safe=""), "withTags=true"]
+        path = f"/streams/{_segment(stream)}?" + "&".join([*filters, ""])
         return Feed(self._nodes, path, start, idle_timeout, on_caught_up, on_start_over)
 
     def group(self, stream: str, name: str) -> Group:
@@ -324,7 +431,7 @@ class Feed:
                         self._on_caught_up()
                 elif kind is None and b"data" in fields:
                     failures = 0
-                    yield Event(*_decode_event(_parse(fields[b"data"])))
+                    yield _decode_event(Event, _parse(fields[b"data"]))
             if not self._closed:
                 _back_off(failures)
 
@@ -500,7 +607,7 @@ class Group:
         return [self._decode(_parse(line)) for line in response.body.splitlines()]
 
     def _decode(self, line: dict[str, Any]) -> Message:
-        message = Message(*_decode_event(line), line["messageId"], self)
+        message = _decode_event(Message, line, line["messageId"], self)
         message._order_key = line.get("orderKey")
         return message
 
@@ -527,6 +634,7 @@ class _Request:
     wait: float = 0  # how long the server may hold it
     cancelled: Callable[[], bool] | None = None  # once true, there are no more retries
     streaming: bool = False  # leave the body of a 200 response unread
+    minimum_position: int = -1  # that the node must have reached
 
 
 @dataclass
@@ -550,7 +658,7 @@ class _Nodes:
         self.current = self.urls[0]
         self.headers = {"Accept": "application/json", **headers}
         self.timeout, self.retry_for, self.ssl_context = timeout, retry_for, ssl_context
-        self.written = -1, -math.inf  # the position of the newest append, and until when it counts
+        self.seen = -1, -math.inf  # the newest position written or matched, and when that expires
         # By process too, so that a forked child never uses its parent's connections.
         self.idle: dict[tuple[int, str], list[http.client.HTTPConnection]] = {}
 
@@ -564,11 +672,11 @@ class _Nodes:
         if self.current == url:
             self.current = self.urls[(self.urls.index(url) + 1) % len(self.urls)]
 
-    def wrote(self, position: int) -> None:
+    def saw(self, position: int) -> None:
         """Make replicas catch up before they serve reads. This expires, as backups get restored."""
-        now, (before, until) = time.monotonic(), self.written
+        now, (before, until) = time.monotonic(), self.seen
         if position > before or now > until:
-            self.written = position, now + 30
+            self.seen = position, now + 30
 
     def request(self, request: _Request) -> _Response:
         """Return a 2xx response, or raise RillError."""
@@ -620,9 +728,11 @@ class _Nodes:
     def exchange(self, connection: http.client.HTTPConnection, url: str,
                  request: _Request) -> _Response:
         headers = {**self.headers, **request.headers}
-        position, until = self.written
-        if request.method == "GET" and position >= 0 and time.monotonic() < until:
-            headers["ES-MinimumPosition"] = str(position)
+        position, until = self.seen
+        reading = request.method == "GET" or request.path == "/query"
+        minimum = max(request.minimum_position, position if time.monotonic() < until else -1)
+        if reading and minimum >= 0:
+            headers["ES-MinimumPosition"] = str(minimum)
         if request.body is not None:
             headers["Content-Type"] = "application/json"
         try:
@@ -671,10 +781,13 @@ def _error(response: _Response) -> RillError:
 
 
 def _conflict(failed: list[dict[str, Any]]) -> RillError:
-    """The message lists every failure. A message that is done outranks the streams."""
-    text = " ".join(f"{each.get('stream') or each['subscription']}: {each['reason']}"
+    """The message lists every failure. A done message ranks first, then the condition."""
+    text = " ".join(each["reason"] if "matched" in each else
+                    f"{each.get('stream') or each['subscription']}: {each['reason']}"
                     for each in failed)
-    first = next((each for each in failed if "subscription" in each), failed[0])
+    first = min(failed, key=lambda each: ("subscription" not in each, "matched" not in each))
+    if "matched" in first:
+        return _condition_failed(text, first["matched"])
     if "subscription" in first:
         return (AlreadyDoneError if "event" in first else NotFoundError)(text, 409)
     if "eventId" in first:  # An id was used before; reading the stream again cannot help.
@@ -683,6 +796,14 @@ def _conflict(failed: list[dict[str, Any]]) -> RillError:
         return StreamDeletedError(text, 409)
     error = WrongVersionError(text, 409)
     error.stream, error.current_version = first["stream"], first["currentVersion"]
+    return error
+
+
+def _condition_failed(text: str, matched: dict[str, Any]) -> ConditionFailedError:
+    error = ConditionFailedError(text, 409)
+    error.position = matched["position"]
+    error.stream, error.number = matched.get("streamId"), matched.get("eventNumber")
+    error.type, error.id = matched.get("eventType"), matched.get("eventId")
     return error
 
 
@@ -724,6 +845,36 @@ def _base64(data: bytes | bytearray | memoryview) -> str:
     return base64.b64encode(data).decode()
 
 
+def _encode_query(query: Match | Sequence[Match]) -> dict[str, Any]:
+    items = [query] if isinstance(query, Match) else query
+    return {"items": [{"types": _names(item.types), "tags": _names(item.tags)} for item in items]}
+
+
+def _encode_condition(query: Match | Sequence[Match] | None, after: int | None) -> dict[str, Any]:
+    if query is not None:
+        return {"failIfEventsMatch": _encode_query(query), "after": -1 if after is None else after}
+    if after is not None:
+        raise ValueError("Pass after only together with fail_if_events_match.")
+    return {}
+
+
+def _given_tags(metadata: object) -> list[Any]:
+    """The value of "$tags" is a list, or one string with commas."""
+    tags = metadata.get("$tags") if isinstance(metadata, Mapping) else None
+    if isinstance(tags, str):
+        return [tag for part in tags.split(",") if (tag := part.strip(" \t"))]
+    return list(tags) if isinstance(tags, (list, tuple)) else []
+
+
+def _tagged_metadata(event: NewEvent) -> Mapping[str, Any] | bytes | None:
+    if not event.tags:
+        return event.metadata
+    if isinstance(event.metadata, bytes):
+        raise TypeError("Tags are stored in the metadata, so it cannot be bytes.")
+    tags = dict.fromkeys([*_given_tags(event.metadata), *_names(event.tags)])
+    return {**(event.metadata or {}), "$tags": list(tags)}
+
+
 def _encode_write(write: Write) -> dict[str, Any]:
     events = [write.events] if isinstance(write.events, NewEvent) else write.events
     return {"stream": write.stream, "expectedVersion": write.expected_version,
@@ -741,23 +892,28 @@ def _encode_event(event: NewEvent) -> dict[str, Any]:
         encoded.update(dataBase64=_base64(_json(event.data)), isJson=True)
     else:
         encoded["data"] = event.data
-    if isinstance(event.metadata, bytes):
-        encoded["metadataBase64"] = _base64(event.metadata)
-    elif event.metadata:
-        encoded["metadata"] = dict(event.metadata)
+    metadata = _tagged_metadata(event)
+    if isinstance(metadata, bytes):
+        encoded["metadataBase64"] = _base64(metadata)
+    elif metadata:
+        encoded["metadata"] = dict(metadata)
         if binary:  # Next to binary data, metadata only counts as JSON if it is sent both ways.
             encoded["metadataBase64"] = _base64(_json(encoded["metadata"]))
     return encoded
 
 
-def _decode_event(line: dict[str, Any]) -> tuple[str, int, int, int, str, str, datetime, Any, Any]:
-    """Return the fields of an Event, in order."""
+def _decode_event(kind: type[_E], line: dict[str, Any], *more: Any) -> _E:
+    """`more` are the fields that a subclass of Event adds."""
     seconds, _, fraction = line["updated"].rstrip("Z").partition(".")
     written = datetime.fromisoformat(f"{seconds}.{fraction[:6]:0<6}+00:00")
     data = line["data"] if line.get("isJson") else _decode_part(line, "data")
     metadata = _decode_part(line, "metadata")
-    return (line["streamId"], line["eventNumber"], line["position"], line["number"],
-            line["eventType"], line["eventId"], written, data, {} if metadata == b"" else metadata)
+    event = kind(line["streamId"], line["eventNumber"], line["position"], line["number"],
+                 line["eventType"], line["eventId"], written, data,
+                 {} if metadata == b"" else metadata, *more)
+    event.tags = line["tags"] if "tags" in line else sorted(
+        {tag for tag in _given_tags(metadata) if isinstance(tag, str)})
+    return event
 
 
 def _decode_part(line: dict[str, Any], name: str) -> Any:

@@ -340,3 +340,107 @@ test("a consumer outlasts an outage", async () => {
   });
   assert.deepEqual([errors, await data(group.receive(9))], [["UnavailableError"], [1, 2]]);
 });
+
+const newTag = () => `course:é &+%${randomUUID()}`;
+
+/** To a new stream. Returns the position of the last. */
+async function addTagged(tags, ...values) {
+  return (await client.append(newName(), values.map((data) => ({ type: "t", data, tags })))).position;
+}
+
+test("tags join those in the metadata", async () => {
+  for (const [$tags, data] of [[["z", "b"], {}], ["z, b,", Uint8Array.of(255)]]) {
+    const [stream, tag, metadata] = [newName(), newTag(), Object.freeze({ by: "ann", $tags })];
+    await client.append(stream, { type: "t", data, metadata, tags: [tag, "b"] });
+    for (const [event] of [await client.query({ tags: tag }), await take(client.read(stream))]) {
+      assert.deepEqual([event.data, event.tags, event.metadata], [data, ["b", tag, "z"], { by: "ann", $tags: ["z", "b", tag] }]);
+    }
+  }
+});
+
+test("tags cannot go into binary metadata", async () => {
+  await assert.rejects(client.append(newName(), { type: "t", metadata: Uint8Array.of(254), tags: "a" }), /cannot be bytes/);
+});
+
+test("a query takes any item, any type and all tags", async () => {
+  const [x, y] = [newTag(), newTag()];
+  await client.append(newName(), [["a", x], ["b", [x, y]], ["c", y], ["c", x]].map(([type, tags], data) => ({ type, data, tags })));
+  assert.deepEqual(await data(client.query({ tags: [x, y] })), [1]);
+  assert.deepEqual(await data(client.query({ types: ["a", "c"], tags: x })), [0, 3]);
+  assert.deepEqual(await data(client.query([{ types: "a", tags: x }, { tags: y }])), [0, 1, 2]);
+});
+
+test("a query keeps to its bounds", async () => {
+  const tags = newTag();
+  const last = await addTagged(tags, 0, 1, 2, 3);
+  assert.deepEqual(await data(client.query({ tags }, { after: last - 3, before: last })), [1, 2]);
+  assert.deepEqual(await data(client.query([], { after: last - 1 })), [3]);
+  assert.deepEqual(await data(client.query({ tags }, { limit: 0 })), []);
+});
+
+test("a query reads as many pages as it needs", async () => {
+  const [tags, values] = [newTag(), [...Array(1200).keys()]];
+  const last = await addTagged(tags, ...values);
+  const [forwards, backwards] = [await client.query({ tags }), await client.query({ tags }, { backwards: true })];
+  assert.deepEqual([await data(forwards), (await data(backwards)).reverse()], [values, values]);
+  assert.deepEqual([forwards.after, backwards.after], [last, last]);
+  assert.deepEqual(await data(client.query({ tags }, { limit: 1001 })), values.slice(0, 1001));
+});
+
+test("a later page of a query asks for the position of the one before", async () => {
+  const [tags, { url, seen }] = [newTag(), faulty("none")];
+  const last = await addTagged(tags, ...Array(1001).keys());
+  await new rill.Client(url, admin).query({ tags }, { backwards: true });
+  assert.deepEqual((await seen()).map(({ headers }) => headers["es-minimumposition"]), [undefined, String(last)]);
+});
+
+test("a feed keeps its query when it reconnects", async () => {
+  const [tags, { url, seen }] = [newTag(), faulty("cut")];
+  for (const n of [0, 1, 2, 3]) await addTagged(tags, n).then(() => addTagged(newTag(), -1));
+  assert.deepEqual(await data(new rill.Client(url, admin).follow("$all", { query: { tags } }), 4), [0, 1, 2, 3]);
+  assert.equal((await seen()).length, 2);
+});
+
+test("a failed condition names the event and writes nothing", async () => {
+  const [stream, other, tags, id] = [newName(), newName(), newTag(), randomUUID()];
+  const { position } = await client.append(stream, { type: "taken", id, tags });
+  await assert.rejects(client.append(other, { type: "t" }, { failIfEventsMatch: { tags } }),
+    { name: "ConditionFailedError", status: 409, position, stream, number: 0, type: "taken", id });
+  assert.deepEqual(await data(client.read(other)), []);
+});
+
+test("a misspelt or incomplete condition is refused", async () => {
+  for (const options of [{ after: 0 }, { failIfEventMatches: [] }, { failIfEventsMatch: { tag: "a" } }]) {
+    await assert.rejects(client.append(newName(), { type: "t" }, options), TypeError);
+  }
+});
+
+test("a decision is made again with the event that got in first, which a replica must have", async () => {
+  const [stream, tags, calls, { url, seen }] = [newName(), newTag(), [], faulty("none")];
+  let rival;
+  const result = await new rill.Client(url, admin).decide([{ tags }], async (events) => {
+    calls.push(await data(events));
+    rival ??= await client.append(stream, { type: "t", data: "rival", tags });
+    return { stream, events: { type: "t", tags }, expectedVersion: events.length - 1 };
+  });
+  assert.deepEqual([calls, result[stream].version], [[[], ["rival"]], 1]);
+  const { path, headers } = (await seen())[2];
+  assert.deepEqual([path, headers["es-minimumposition"]], ["/query", String(rival.position)]);
+});
+
+test("deciding gives up after its attempts", async () => {
+  const tags = newTag();
+  await assert.rejects(client.decide({ tags }, async (events) => {
+    await addTagged(tags, events.length);
+    return [{ stream: newName(), events: { type: "t", data: "mine", tags } }];
+  }, { maxAttempts: 3 }), rill.ConditionFailedError);
+  assert.deepEqual(await data(client.query({ tags })), [0, 1, 2]);
+});
+
+test("racing decisions never overfill a course", async () => {
+  const tags = newTag();
+  const decision = ({ length }) => (length < 5 ? { stream: newName(), events: { type: "t", data: length, tags } } : undefined);
+  const results = await Promise.all(Array.from({ length: 12 }, () => client.decide({ tags }, decision)));
+  assert.equal(results.filter((result) => Object.keys(result).length).length, 5);
+  assert.deepEqual(await data(client.query({ tags })), [0, 1, 2, 3, 4]);
+});

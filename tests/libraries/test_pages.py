@@ -57,6 +57,14 @@ def test_the_first_program_runs(node, program, tmp_path, runner, language, suffi
     assert run([program(runner), name], tmp_path) == block("0 tea")
 
 
+@pytest.mark.parametrize("runner, language, suffix", LANGUAGES)
+def test_the_program_that_decides_runs(node, program, tmp_path, runner, language, suffix):
+    block, name = blocks("libraries.md", node), f"seats.{suffix}"
+    shutil.copy(SOURCE / "clients" / language / f"rill.{suffix}", tmp_path)
+    (tmp_path / name).write_text(block(name))
+    assert run([program(runner), name], tmp_path) == block("cy: full")
+
+
 class Shop:
     """The reader of workers.md, with a home folder."""
 
