@@ -4,7 +4,8 @@ Each reads commands from its standard input, one a line, and answers each with a
 line: {"do": "read", "stream": "order-42", "count": 1} with {"events": [...]}.  What a
 command takes and answers stands at Application, and the way to each language's
 client in its folder, in about a hundred lines.  An error is {"error": ..., "text": ...}:
-"wrong version", "no stream", "tombstone", "denied", or the name that the client has for it.
+"wrong version", "no stream", "tombstone", "denied", "check failed", or the name that the
+client has for it.
 
 install.sh gets the clients; a language that is not here is skipped.
 """
@@ -93,6 +94,10 @@ class Application:
     kept(stream)                       {"count": how many events it keeps}
     crowd(streams, event)              {"numbers"}; appended to all of them at once
     together(parts)                    {"position"}; each has stream, events, expect
+    record(stream, event, check, expect)
+                                       {"position"}; if the stream `check` is as expected
+    linked(stream)                     {"ids"} of the events that its links point to
+    indexed(name)                      {"ids"}, by read_index(), which only Python has
     project(name, source)              makes a projection
     computed(name)                     {"state"} of it
     unproject(name)                    stops and deletes it

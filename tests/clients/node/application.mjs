@@ -16,6 +16,7 @@ const states = { any: ANY, none: NO_STREAM, exists: STREAM_EXISTS };
 const errors = {
   WrongExpectedVersionError: "wrong version", StreamNotFoundError: "no stream",
   StreamDeletedError: "tombstone", AccessDeniedError: "denied",
+  AppendConsistencyViolationError: "check failed",
 };
 const connectionLost = ["UnavailableError", "CancelledError", "UnknownError"];
 
@@ -79,6 +80,17 @@ const commands = {
     const requests = parts.map(({ stream, events, expect }) => (
       { streamName: stream, events: events.map(newEvent), expectedState: stateOf(expect) }));
     return { position: (await client.multiStreamAppend(requests)).position };
+  },
+
+  async record({ stream, event, check, expect }) {
+    const checks = [{ type: library.STREAM_STATE, streamName: check, expectedState: stateOf(expect) }];
+    return { position: (await client.appendRecords([{ streamName: stream, record: newEvent(event) }], checks)).position };
+  },
+
+  async linked({ stream }) {
+    const ids = [];
+    for await (const { event } of client.readStream(stream, { resolveLinkTos: true })) ids.push(event.id);
+    return { ids };
   },
 
   async project({ name, source }) {

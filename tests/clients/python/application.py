@@ -19,6 +19,7 @@ STATES = {"any": library.StreamState.ANY, "none": library.StreamState.NO_STREAM,
           "exists": library.StreamState.EXISTS}
 ERRORS = {"WrongCurrentVersion": "wrong version", "NotFound": "no stream",
           "StreamIsDeleted": "tombstone", "AccessDenied": "denied",
+          "ConsistencyChecksFailed": "check failed",
           "FailedPrecondition": "tombstone"}  # when one event is appended
 CONNECTION_LOST = ("ServiceUnavailable", "AbortedByServer", "DiscoveryFailed", "Unknown")
 
@@ -104,6 +105,20 @@ def together(client, parts):
     return {"position": client.multi_append_to_stream([library.NewEvents(
         stream_name=part["stream"], events=[new_event(event) for event in part["events"]],
         current_version=STATES.get(part["expect"], part["expect"])) for part in parts])}
+
+
+def record(client, stream, event, check, expect):
+    return {"position": client.append_records(
+        library.NewRecord(stream_name=stream, **vars(new_event(event))),
+        library.StreamStateCheck(check, STATES.get(expect, expect))).commit_position}
+
+
+def linked(client, stream):
+    return {"ids": [str(event.id) for event in client.get_stream(stream, resolve_links=True)]}
+
+
+def indexed(client, name):
+    return {"ids": [str(event.id) for event in client.read_index(name)]}
 
 
 def project(client, name, source):
