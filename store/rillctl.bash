@@ -12,7 +12,7 @@ _rillctl() { # PROGRAM WORD
     if [[ ${COMPREPLY[0]-} == $'\tfiles' ]]; then
         COMPREPLY=()
         compopt -o default 2>/dev/null
-    elif [[ ${#COMPREPLY[@]} == 1 && ${COMPREPLY[0]} =~ (=|\$(ce|et)-)$ ]]; then
+    elif [[ ${#COMPREPLY[@]} == 1 && ${COMPREPLY[0]} =~ (=|\$(ce|et|tag)-)$ ]]; then
         compopt -o nospace 2>/dev/null
     fi
     return 0

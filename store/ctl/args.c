@@ -35,8 +35,9 @@ const struct ctl_option ctl_args_options[] = {
 	"installed one, or that of \"make run\")"},
     {"json", NULL, FLAG(json), TAKES_JSON,
 	"print one line of JSON per event, row or result"},
-    {"type", "TYPE", TEXT(type), TAKES_EVENT,
-	"the event type (default: \"event\")"},
+    {"type", "TYPE", TEXT(type), TAKES_EVENT | TAKES_FILTER,
+	"append: the event type (default: \"event\");\n"
+	"find: only these types, such as placed,paid or 'order-*'"},
     {"expect", "VERSION", NUMBER(expect), TAKES_EXPECT,
 	"fail unless the stream's last event has this number;\n"
 	"-1: the stream must not exist; -2: do not check"},
@@ -72,8 +73,15 @@ const struct ctl_option ctl_args_options[] = {
 	"make a full backup instead of an incremental one"},
     {"stream", "NAME", CTL_STREAM, 0, TAKES_STREAM,
 	"only this stream and its metadata; migrate takes several"},
-    {"since", "TIME", TEXT(since), TAKES_CHOICE,
+    {"since", "TIME", TEXT(since), TAKES_CHOICE | TAKES_FILTER,
 	"only events from this time on (UTC), such as 2026-01-31"},
+    {"until", "TIME", TEXT(until), TAKES_FILTER,
+	"only events from before this time"},
+    {"contains", "TEXT", TEXT(contains), TAKES_FILTER,
+	"only events whose data contains this text"},
+    {"where", "/PATH=VALUE", TEXT(where), TAKES_FILTER,
+	"only events whose data has this value at this JSON\n"
+	"Pointer, such as /customer/id=17"},
     {"verify", NULL, FLAG(verify), TAKES_CHOICE,
 	"afterwards, compare every stream with the source"},
     {"groups", NULL, FLAG(with_groups), TAKES_CHOICE,
@@ -217,11 +225,12 @@ refuse_option(int found, const char *word)
 	return false;
 }
 
-/* Abbreviations that were unambiguous in 0.2, and so must go on working. */
+/* Abbreviations that were unambiguous once, and so must go on working. */
 static const struct {
 	const char *typed, *option;
-} abbreviations[] = {{"d", "dry-run"}, {"e", "expect"}, {"h", "help"},
-    {"p", "passfile"}, {"pa", "passfile"}};
+} abbreviations[] = {{"con", "config"}, {"d", "dry-run"}, {"e", "expect"},
+    {"h", "help"}, {"p", "passfile"}, {"pa", "passfile"},
+    {"w", "with-streams"}};
 
 #define ABBREVIATIONS (sizeof(abbreviations) / sizeof(abbreviations[0]))
 

@@ -20,6 +20,7 @@ int ctl_complete(const struct ctl_args *);
 int ctl_append(const struct ctl_args *); /* prints which event each became */
 int ctl_read(const struct ctl_args *);
 int ctl_tail(const struct ctl_args *);
+int ctl_find(const struct ctl_args *); /* EX_NOINPUT: nothing was found */
 int ctl_streams(struct ctl_remote *);
 int ctl_delete(struct ctl_remote *);
 

@@ -139,6 +139,7 @@ offer_streams(struct completion *c)
 		ctl_quoting_offer(&c->line, "$all");
 		ctl_quoting_offer(&c->line, "$ce-");
 		ctl_quoting_offer(&c->line, "$et-");
+		ctl_quoting_offer(&c->line, "$tag-");
 	}
 	offer_by_prefix(c, "/streams", "streams", typed);
 }
@@ -232,7 +233,7 @@ offer_argument(struct completion *c, const struct ctl_command *command)
 		 slice_is(kind, "NEW"))
 		offer_nodes(c,
 		    command->run == ctl_remove_node || slice_is(kind, "OLD"));
-	else if (slice_is(kind, "PREFIX") ||
+	else if (slice_is(kind, "PREFIX") || slice_is(kind, "WHAT") ||
 		 (slice_is(kind, "STREAM") && !has_groups))
 		offer_streams(c);
 	else if (!creates)

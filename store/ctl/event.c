@@ -32,6 +32,7 @@ ctl_event_parse(struct ctl_event *e, struct slice line)
 		json_int(
 		    json_member(all, "eventNumber").text, &e->event_number);
 		json_int(json_member(all, "number").text, &e->number);
+		json_int(json_member(all, "position").text, &e->position);
 		e->message_id = json_member(all, "messageId");
 		e->type = json_member(all, "eventType");
 		e->data = json_member(all, "data").text;

@@ -17,137 +17,22 @@
 #include "store/ctl/login.h"
 #include "store/ctl/refusal.h"
 #include "store/ctl/text.h"
+#include "store/ctl/walk.h"
 #include "store/events/name.h"
 
 #define LAST_FEW         10
-#define PAGE             500
 #define PATIENCE_MS      10000
 #define USUAL_RETRY_MS   1500
 #define LONGEST_RETRY_MS 60000
 
-/* Told of each event.  False: stop. */
-typedef bool take_event_f(void *arg, const struct ctl_event *);
-
-/* A walk over the events of a stream. */
-struct walk {
-	struct ctl_http *http;
-	const char *stream, *subject;
-	int64_t from; /* -1: the beginning, or the end if backwards */
-	int64_t left; /* events at most; -1: all */
-	bool backwards;
-	take_event_f *take;
-	void *arg;
-
-	/* For read_stream(). */
-	char *place;  /* where the next page begins: a number, or "head" */
-	int64_t page; /* events that the next page may have */
-};
-
-static void
-go_to(struct walk *w, int64_t number)
-{
-	free(w->place);
-	w->place = xasprintf("%" PRId64, number);
-}
-
-/* A ctl_http_line_f.  Should the rest of the page get lost, go on behind it. */
-static bool
-take_event(void *arg, struct slice line)
-{
-	struct walk *w = arg;
-	struct ctl_event e;
-
-	if (w->left == 0 || line.n == 0)
-		return true;
-	if (!ctl_event_parse(&e, line) || !w->take(w->arg, &e))
-		return false;
-	if (w->left > 0)
-		w->left--;
-	if (w->backwards && e.number == 0)
-		w->left = 0;
-	else
-		go_to(w, w->backwards ? e.number - 1 : e.number + 1);
-	return true;
-}
-
-/*
- * Go where the last answer's link leads, past all that is hidden.  Only the
- * place is taken from it, since the node may know itself by another address:
- * <http://host/streams/NAME/PLACE/forward/20>; rel="next".  False: there is
- * none.
- */
-static bool
-follow_link(struct walk *w)
-{
-	const char *link = ctl_http_header(w->http, "Link"), *p, *end;
-	int slashes = 0;
-
-	if (link == NULL || (p = strchr(link, '>')) == NULL)
-		return false;
-	while (p > link && slashes < 2)
-		slashes += *--p == '/';
-	end = p;
-	while (p > link && p[-1] != '/')
-		p--;
-	free(w->place);
-	w->place = xstrndup(p, (size_t)(end - p));
-	return p > link;
-}
-
+/* The user is told why it failed, but of a missing stream only if need be. */
 static enum err
-read_page(struct walk *w, struct ctl_call *call)
+read_stream(struct ctl_walk *w, const char *subject, bool need_be)
 {
-	int64_t n = w->left >= 0 && w->left < w->page ? w->left : w->page;
-	char *path = ctl_http_stream(slice_str(w->stream), "/%s/%s/%" PRId64,
-	    w->place, w->backwards ? "backward" : "forward", n);
-	enum err e;
+	enum err e = ctl_walk_read(w);
 
-	call->path = path;
-	e = ctl_http_call(w->http, call);
-	free(path);
-	return e;
-}
-
-static enum err
-read_pages(struct walk *w, struct ctl_call *call)
-{
-	enum err e;
-
-	while (w->left != 0) {
-		e = read_page(w, call);
-		if (e == ERR_OK && !follow_link(w))
-			return ERR_OK;
-		/* Large events: a page has a limit in bytes, too. */
-		if (e == ERR_TOO_LARGE && w->page > 1)
-			w->page /= 2;
-		else if (e != ERR_OK &&
-			 !ctl_http_again(w->http, call, PATIENCE_MS))
-			return e;
-	}
-	return ERR_OK;
-}
-
-/*
- * Read events, each once, though the connection may break.  Else the user is
- * told why not, but for a stream that is not there if it need not be.  Returns
- * what ctl_http_call() does, and ERR_IO when take has stopped it.
- */
-static enum err
-read_stream(struct walk *w, bool need_be)
-{
-	struct ctl_call call = {
-	    .type = "application/x-ndjson", .on_line = take_event, .arg = w};
-	enum err e;
-
-	w->page = PAGE;
-	if (w->from < 0 && w->backwards)
-		w->place = xstrdup("head");
-	else
-		go_to(w, w->from < 0 ? 0 : w->from);
-	e = read_pages(w, &call);
 	if (e != ERR_OK && (e != ERR_NO_STREAM || need_be))
-		ctl_refusal_report(&call, w->subject);
-	free(w->place);
+		ctl_refusal_report(&w->call, subject);
 	return e;
 }
 
@@ -261,7 +146,7 @@ follow_stream(struct feed *feed)
 	}
 }
 
-/* A take_event_f. */
+/* A ctl_walk_take_f. */
 static bool
 print_each(void *arg, const struct ctl_event *e)
 {
@@ -283,8 +168,7 @@ open_stream(struct ctl_http **http, const struct ctl_args *args)
 int
 ctl_read(const struct ctl_args *args)
 {
-	struct walk walk = {.stream = args->words[0],
-	    .subject = args->subject,
+	struct ctl_walk walk = {.stream = args->words[0],
 	    .from = args->from,
 	    .left = args->count,
 	    .backwards = args->backwards,
@@ -294,7 +178,7 @@ ctl_read(const struct ctl_args *args)
 
 	if (status != EX_OK)
 		return status;
-	status = ctl_http_exit(read_stream(&walk, true));
+	status = ctl_http_exit(read_stream(&walk, args->subject, true));
 	ctl_http_close(&walk.http);
 	return status;
 }
@@ -306,7 +190,7 @@ struct last {
 	int64_t newest; /* its number; -1: there is none */
 };
 
-/* A take_event_f. */
+/* A ctl_walk_take_f. */
 static bool
 collect(void *arg, const struct ctl_event *e)
 {
@@ -341,9 +225,8 @@ static enum err
 show_last(struct ctl_http *http, const struct ctl_args *args)
 {
 	struct last last = {.newest = -1};
-	struct walk walk = {.http = http,
+	struct ctl_walk walk = {.http = http,
 	    .stream = args->words[0],
-	    .subject = args->subject,
 	    .from = -1,
 	    .left = args->count < 0 ? LAST_FEW : args->count,
 	    .backwards = true,
@@ -354,7 +237,7 @@ show_last(struct ctl_http *http, const struct ctl_args *args)
 	    .subject = args->subject,
 	    .as_json = args->json,
 	    .from_end = args->count == 0};
-	enum err e = read_stream(&walk, !args->follow);
+	enum err e = read_stream(&walk, args->subject, !args->follow);
 
 	if (!print_last(&last, args->json))
 		return ERR_IO;

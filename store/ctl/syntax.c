@@ -21,6 +21,9 @@ const struct ctl_command ctl_syntax_commands[] = {
 	REMOTE | TAKES_COUNT | TAKES_FROM | TAKES_ORDER, ctl_read, NULL},
     {"tail", NULL, "STREAM", "print the last events; -f follows",
 	REMOTE | TAKES_COUNT | TAKES_FOLLOW, ctl_tail, NULL},
+    {"find", NULL, "[WHAT]", "find events by id, tag, name or content",
+	REMOTE | TAKES_COUNT | TAKES_FROM | TAKES_ORDER | TAKES_FILTER,
+	ctl_find, NULL},
     {"streams", NULL, "[PREFIX]", "list streams", REMOTE, NULL, ctl_streams},
     {"delete", NULL, "STREAM", "delete a stream",
 	REMOTE | TAKES_EXPECT | TAKES_HARD, NULL, ctl_delete},
@@ -152,7 +155,7 @@ static const char *const synonyms[][2] = {{"ls", "list"}, {"get", "show"},
     {"remove", "delete"}, {"update", "change"}, {"edit", "change"},
     {"start", "enable"}, {"stop", "disable"}, {"delete", "discard"},
     {"subscriptions", "groups"}, {"write", "append"}, {"cat", "read"},
-    {"rewind", "seek"}, {"skip", "seek"}};
+    {"rewind", "seek"}, {"skip", "seek"}, {"search", "find"}, {"grep", "find"}};
 
 static void
 consider_command(struct ctl_spelling *s, const char *known)
