@@ -192,12 +192,12 @@ int_member(struct json_value object, const char *name)
 
 /* Returns the "from" of the next request; 0: there is none. */
 static int64_t
-take_id_response(struct search *s, struct slice text)
+take_id_response(struct search *s, const struct buf *text)
 {
 	struct json_value response, event;
 	struct json_iter events;
 
-	if (!json_parse(&response, text, NULL)) {
+	if (!json_parse(&response, buf_slice(text), NULL)) {
 		s->status = ctl_text_fail(
 		    EX_IOERR, "the node sent something that is not JSON");
 		return 0;
@@ -226,7 +226,9 @@ ask_for_id(struct search *s, const char *id, int64_t from)
 	do
 		e = ctl_http_call(s->http, &call);
 	while (e != ERR_OK && ctl_http_again(s->http, &call, PATIENCE_MS));
-	from = e == ERR_OK ? take_id_response(s, buf_slice(&text)) : 0;
+	if (buf_failed(&text))
+		s->status = ctl_text_fail(EX_OSERR, "out of memory");
+	from = e == ERR_OK && !is_over(s) ? take_id_response(s, &text) : 0;
 	if (from == 0)
 		note_outcome(s, e, &call, id);
 	buf_fini(&text);
