@@ -9,6 +9,8 @@
 #include "store/events/query.h"
 #include "store/events/tag.h"
 
+#define ODD_TAG  "A tag must be a string of 1 to 255 bytes."
+#define ODD_TYPE "A type must be a string of 1 to 1000 bytes."
 #define FORM                                                                \
 	"A query must be JSON of the form {\"items\": [{\"types\": [...], " \
 	"\"tags\": [...]}, ...]}, with no other members."
@@ -49,6 +51,7 @@ begin_query(struct slice json)
 static const char *
 read_names(struct parser *p, struct json_value list, bool are_tags)
 {
+	const char *odd = are_tags ? ODD_TAG : ODD_TYPE;
 	size_t longest = are_tags ? TAG_MAX_BYTES : EVENT_MAX_TYPE;
 	struct json_iter it;
 	struct json_value v;
@@ -59,13 +62,11 @@ read_names(struct parser *p, struct json_value list, bool are_tags)
 	for (json_iter_init(&it, list); json_iter_next(&it, &v);) {
 		if (p->query->nnames == QUERY_MAX_NAMES)
 			return "A query can list at most 1000 types and tags.";
-		name = v.kind == JSON_STRING ? json_keep(&p->text, v.text)
-					     : slice("", 0);
+		if (v.kind != JSON_STRING)
+			return odd;
+		name = json_keep(&p->text, v.text);
 		if (name.n == 0 || name.n > longest)
-			return are_tags ? "A tag must be a string of 1 to 255 "
-					  "bytes."
-					: "A type must be a string of 1 to "
-					  "1000 bytes.";
+			return odd;
 		p->names[p->query->nnames++] = name;
 	}
 	return NULL;

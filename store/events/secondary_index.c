@@ -18,8 +18,9 @@ secondary_index_exists(struct slice name)
 struct slice
 secondary_index_tag(struct slice name)
 {
-	return slice_starts(name, OF_TAG) ? slice_from(name, strlen(OF_TAG))
-					  : slice("", 0);
+	if (!slice_starts(name, OF_TAG))
+		return slice("", 0);
+	return slice_from(name, strlen(OF_TAG));
 }
 
 bool

@@ -8,7 +8,7 @@
 #include "store/base/identity.h"
 #include "store/events/name.h"
 #include "store/events/page.h"
-#include "store/node/condition_msg.h"
+#include "store/events/query.h"
 #include "store/node/forward_msg.h"
 #include "store/node/msg.h"
 #include "store/node/status_msg.h"
@@ -115,6 +115,16 @@ end_item(struct buf *b, size_t begin)
 }
 
 static void
+encode_condition(struct buf *b, const struct condition *c)
+{
+	const unsigned char head[] = {MSG_VERSION, FORWARD_CONDITION};
+
+	buf_add(b, head, sizeof(head));
+	msg_add_number(b, (uint64_t)c->after);
+	buf_add_slice(b, c->query->json);
+}
+
+static void
 encode_list(struct buf *b, const struct change *c)
 {
 	const unsigned char head[LIST_HEAD] = {MSG_VERSION, FORWARD_LIST};
@@ -135,7 +145,7 @@ encode_list(struct buf *b, const struct change *c)
 	}
 	if (c->condition != NULL) {
 		begin = begin_item(b);
-		condition_msg_encode(b, c->condition);
+		encode_condition(b, c->condition);
 		end_item(b, begin);
 	}
 }
@@ -290,6 +300,21 @@ share_identity(struct append *first)
 	return first != NULL;
 }
 
+/* The caller frees it.  NULL: the message is malformed. */
+static struct condition *
+decode_condition(struct slice m)
+{
+	struct slice unused;
+	struct query *q;
+	const char *why;
+	int64_t after;
+
+	if (!msg_take(&m, LIST_HEAD, &unused) || !msg_take_number(&m, &after) ||
+	    after < -1 || (q = query_parse(m, &why)) == NULL)
+		return NULL;
+	return condition_new(q, after);
+}
+
 static enum err
 decode_list(struct forward_request *f, struct slice list)
 {
@@ -302,7 +327,7 @@ decode_list(struct forward_request *f, struct slice list)
 		if (!msg_take_part(&list, &m))
 			return ERR_CORRUPT;
 		if (msg_is(m, FORWARD_CONDITION)) {
-			f->change.condition = condition_msg_decode(m);
+			f->change.condition = decode_condition(m);
 			if (f->change.condition == NULL || list.n > 0)
 				return ERR_CORRUPT;
 		} else if (msg_is(m, FORWARD_TASK)) {
@@ -433,6 +458,21 @@ encode_missing(struct buf *b, const struct task *t)
 	buf_add(b, raw, sizeof(raw));
 }
 
+static void
+encode_condition_answer(struct buf *b, const struct condition *c)
+{
+	const struct condition_match *m = &c->match;
+
+	buf_add_char(b, (char)msg_outcome(c->outcome));
+	if (c->outcome != ERR_WRONG_VERSION)
+		return;
+	msg_add_number(b, m->position);
+	msg_add_number(b, (uint64_t)m->number);
+	buf_add(b, m->id.b, sizeof(m->id.b));
+	msg_add_part(b, slice(m->stream, m->stream_len));
+	msg_add_part(b, slice(m->type, m->type_len));
+}
+
 void
 forward_msg_encode_answer(struct buf *b, const struct change *c, enum err e)
 {
@@ -456,7 +496,7 @@ forward_msg_encode_answer(struct buf *b, const struct change *c, enum err e)
 	for (; t != NULL; t = t->next)
 		encode_missing(b, t);
 	if (c->condition != NULL)
-		condition_msg_encode_answer(b, c->condition);
+		encode_condition_answer(b, c->condition);
 }
 
 /* Take the answer to one append, or to a task beside appends. */
@@ -492,6 +532,31 @@ take_append_answer(struct slice *rest, struct append *a)
 }
 
 static bool
+take_condition_answer(struct slice *rest, struct condition *c)
+{
+	struct condition_match *m = &c->match;
+	struct slice outcome, id, stream, type;
+	int64_t position;
+
+	if (!msg_take(rest, 1, &outcome) ||
+	    !msg_read_outcome((unsigned char)outcome.p[0], &c->outcome))
+		return false;
+	if (c->outcome != ERR_WRONG_VERSION)
+		return true;
+	if (!msg_take_number(rest, &position) ||
+	    !msg_take_number(rest, &m->number) ||
+	    !msg_take(rest, sizeof(m->id.b), &id) ||
+	    !msg_take_part(rest, &stream) || stream.n > sizeof(m->stream) ||
+	    !msg_take_part(rest, &type) || type.n > sizeof(m->type))
+		return false;
+	m->position = (uint64_t)position;
+	memcpy(m->id.b, id.p, id.n);
+	memcpy(m->stream, stream.p, m->stream_len = stream.n);
+	memcpy(m->type, type.p, m->type_len = type.n);
+	return true;
+}
+
+static bool
 take_answers(struct slice rest, const struct change *c)
 {
 	const unsigned char *raw;
@@ -506,8 +571,7 @@ take_answers(struct slice rest, const struct change *c)
 			return false;
 		memcpy(t->missing.b, raw + AT_FIRST, sizeof(t->missing.b));
 	}
-	if (c->condition != NULL &&
-	    !condition_msg_take_answer(&rest, c->condition))
+	if (c->condition != NULL && !take_condition_answer(&rest, c->condition))
 		return false;
 	return rest.n == 0;
 }

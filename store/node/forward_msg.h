@@ -26,7 +26,11 @@
  *   version 1 | FORWARD_LIST 1 | for each: length 4, request
  *   version 1 | FORWARD_LIST 1 | outcome 1 | for each: answer
  *
- * A condition follows both: see condition_msg.h.
+ * A condition is the last request of the list, and has the last answer:
+ *
+ *   version 1 | FORWARD_CONDITION 1 | after 8 | the query's JSON
+ *   outcome 1 | if an event matched: position 8 | number 8 | id 16 |
+ *   stream length 4, stream | type length 4, type
  *
  * A batch of appends that are independent of each other: each says who, and is
  * written or refused by itself, in this order.  And what came of them:

@@ -424,9 +424,12 @@ walk_candidates(
 	do {
 		e = query_scan_next(
 		    scan, &row, &w->view.passed, a->most_hidden);
-		if (e == ERR_NO_EVENT || e == ERR_TOO_COMPLEX) {
-			a->next = e == ERR_NO_EVENT ? behind_all(w->source, a)
-						    : (int64_t)row.position;
+		if (e == ERR_NO_EVENT) {
+			a->next = behind_all(w->source, a);
+			return ERR_OK;
+		}
+		if (e == ERR_TOO_COMPLEX) {
+			a->next = (int64_t)row.position;
 			return ERR_OK;
 		}
 		if (e != ERR_OK || (e = show_row(w, &row)) != ERR_OK)
