@@ -13,9 +13,11 @@ import { chromium } from "playwright-core";
 import { computing } from "./computing.mjs";
 import { finding } from "./finding.mjs";
 import { permitting } from "./permitting.mjs";
+import { searching } from "./searching.mjs";
 import { sharing } from "./sharing.mjs";
 import { staying } from "./staying.mjs";
 import { steering } from "./steering.mjs";
+import { tagging } from "./tagging.mjs";
 import { tending } from "./tending.mjs";
 import { watching } from "./watching.mjs";
 import { ADMIN, MARKUP, PATIENCE_MS, Visit, WEB, base, fill, fresh, http, program, stream, write } from "./visit.mjs";
@@ -489,7 +491,7 @@ const scenarios = {
 };
 
 const dark = new Set(["a stream is read page by page"]);
-const all = { ...finding, ...watching, ...tending, ...permitting, ...staying, ...sharing, ...steering, ...scenarios, ...computing };
+const all = { ...finding, ...watching, ...tending, ...permitting, ...staying, ...sharing, ...steering, ...searching, ...tagging, ...scenarios, ...computing };
 
 async function run(browser, name, scenario) {
   const context = await browser.newContext({ viewport: { width: 1180, height: 780 }, colorScheme: dark.has(name) ? "dark" : "light" });

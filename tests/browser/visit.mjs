@@ -28,6 +28,14 @@ export async function write(name, ...events) {
   assert.equal(answer.status, 201, await answer.text());
 }
 
+/** One event, from values instead of texts.  Returns its ID. */
+export async function writeEvent(name, data, metadata) {
+  const eventId = randomUUID(), body = JSON.stringify([{ eventId, eventType: "placed", data, metadata }]);
+  const answer = await http("POST", stream(name), { type: "application/vnd.eventstore.events+json", body });
+  assert.equal(answer.status, 201, await answer.text());
+  return eventId;
+}
+
 export async function fill(name, count) {
   await write(name, ...Array.from({ length: count }, (_, n) => ["counted", `{"n":${n}}`]));
 }

@@ -9,6 +9,7 @@ import { categoriesView } from "./categories.js";
 import { eventView } from "./event.js";
 import { groupView, newGroupView } from "./group.js";
 import { groupsView } from "./groups.js";
+import { lookupView } from "./lookup.js";
 import { metadataView } from "./metadata.js";
 import { nodeView } from "./node.js";
 import { newProjectionView, projectionView } from "./projection.js";
@@ -27,6 +28,7 @@ const routes = [
   [/^streams\/([^/]+)\/metadata$/, "streams", metadataView],
   [/^streams\/([^/]+)\/(\d+)$/, "streams", eventView],
   [/^streams\/([^/]+)\/([0-9A-Fa-f]+|head)\/(forward|backward)\/(\d+)$/, "streams", streamView],
+  [/^id\/([^/]+)$/, "", lookupView],
   [/^categories$/, "categories", categoriesView],
   [/^groups$/, "groups", groupsView],
   [/^groups\/new$/, "groups", newGroupView],

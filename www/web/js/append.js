@@ -1,9 +1,17 @@
 import { append, newId } from "./api.js";
-import { field, fill, h, notify } from "./dom.js";
+import { confirmed, field, fill, h, notify } from "./dom.js";
 import { jsonMistake, showMistake } from "./mistake.js";
+import { SETTINGS, dropsRules } from "./settings.js";
 import { guard, release } from "./unsaved.js";
 
 const EMPTY = "{\n  \n}";
+
+/** @param {string} stream @param {string} data */
+async function mayAppend(stream, data) {
+  // A user may be allowed to write the settings, but not to read them.
+  if (stream !== SETTINGS || !(await dropsRules(data).catch(() => false))) return true;
+  return confirmed("Remove all tag rules?", "This event replaces the current settings, and it has no $tagRules.", "Remove the rules");
+}
 
 /** @param {{ main: Element, signal: AbortSignal, args: string[] }} view */
 export function appendView({ main, signal, args }) {
@@ -37,6 +45,7 @@ export function appendView({ main, signal, args }) {
       }
     }
     try {
+      if (!(await mayAppend(stream.value, data.value))) return;
       const answer = await append(stream.value, { type: type.value, id: id.value, data: data.value, metadata: metadata.value, expected: expected.value });
       const number = answer.headers.get("Location").split("/").pop();
       notify(`Appended ${number}@${stream.value}.`);

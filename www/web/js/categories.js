@@ -1,8 +1,9 @@
-// Which categories and types there are, and the projections that the server has of its own.
+// Which categories and types there are, the tag rules, and the projections that the server has of its own.
 
 import { address } from "./address.js";
 import { json, pathOf } from "./api.js";
 import { fill, h, streamLink, when } from "./dom.js";
+import { rulesCard } from "./rules.js";
 import { table } from "./table.js";
 
 const PAGE = 1000;
@@ -80,7 +81,7 @@ async function projections(signal) {
 /** @param {{ main: Element, signal: AbortSignal }} view */
 export async function categoriesView({ main, signal }) {
   document.title = "Categories and types · Rill";
-  const [categories, types, server] = await Promise.all([indexes("Categories", "categories", [name, streams, events, written], signal),
-    indexes("Types", "types", [name, events, written], signal), projections(signal)]);
-  fill(main, h("div", { class: "title" }, h("h1", null, "Categories and types")), h("div", { class: "grid" }, categories, types), server);
+  const [categories, types, rules, server] = await Promise.all([indexes("Categories", "categories", [name, streams, events, written], signal),
+    indexes("Types", "types", [name, events, written], signal), rulesCard(signal), projections(signal)]);
+  fill(main, h("div", { class: "title" }, h("h1", null, "Categories and types")), h("div", { class: "grid" }, categories, types), rules, server);
 }

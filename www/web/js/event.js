@@ -6,6 +6,7 @@ import { copyButton, eventLink, fill, h, streamLink, when } from "./dom.js";
 import { isJson } from "./json.js";
 import { correlated, idsOf, relatedCard } from "./related.js";
 import { numberOf, streamOf } from "./rows.js";
+import { tagging } from "./tags.js";
 import { BLOCK, viewer } from "./viewer.js";
 
 function fact(name, ...value) {
@@ -59,9 +60,12 @@ export async function eventView({ main, signal, args }) {
   const related = ids.correlation === "" ? [] : await correlated(ids.correlation, signal).catch(() => []);
   const text = await data(stream, number), isLong = text.length > BLOCK || entry.metaData?.length > BLOCK;
   const parts = [part("Data", text), part("Metadata", entry.metaData), isLink ? part("Link metadata", entry.linkMetaData) : null];
+  const tags = entry.eventType === undefined ? null
+    : await tagging({ stream: streamOf(entry), number: numberOf(entry), type: entry.eventType, data: text, metadata: entry.metaData }, signal);
   const facts = h("section", { class: "card" }, h("dl", { class: "facts" },
     fact("Event ID", h("code", null, entry.eventId ?? "—")),
     fact("Written", when(entry.updated), " ", h("small", { class: "dim exact" }, entry.updated)),
+    tags && fact("Tags", tags.links),
     isLink ? fact("Links to", eventLink(entry.streamId, entry.eventNumber)) : null,
     ids.cause === "" ? null : fact("Caused by", cause(ids.cause, related)),
     ids.correlation === "" ? null : fact("Correlation ID", streamLink(`$bc-${ids.correlation}`, ids.correlation))));
@@ -71,5 +75,5 @@ export async function eventView({ main, signal, args }) {
     n > 0 ? h("a", { class: "button", href: address(["streams", stream, n - 1]) }, "‹ Previous") : null,
     page.entries.some((e) => placeOf(e) > n) ? h("a", { class: "button", href: address(["streams", stream, n + 1]) }, "Next ›") : null),
   // Long data needs the full width, and would push the facts out of sight.
-  isLong ? [facts, parts, others] : h("div", { class: "event" }, h("div", null, parts), h("div", null, facts, others)));
+  isLong ? [facts, parts, others, tags?.card] : h("div", { class: "event" }, h("div", null, parts), h("div", null, facts, others, tags?.card)));
 }

@@ -1,15 +1,16 @@
-// A part of a feed: by type, by stream, since when.  It stands in the page's
-// address as the node's own parameters.
+// A part of a feed: by type, by stream, by time, by a value in the data.  It stands
+// in the page's address as the node's own parameters.
 
 import { address } from "./address.js";
 import { json } from "./api.js";
 import { fill, h } from "./dom.js";
 
-/** @typedef {{ type: string, stream: string, since: string }} Filter */
+/** @typedef {{ type: string, stream: string, since: string, until: string, where: string, contains: string }} Filter */
 
 /** @param {URLSearchParams} query @returns {Filter} */
 export function readFilter(query) {
-  return { type: query.get("type") ?? "", stream: query.get("stream") ?? "", since: query.get("since") ?? "" };
+  const get = (/** @type {string} */ name) => query.get(name) ?? "";
+  return { type: get("type"), stream: get("stream"), since: get("since"), until: get("until"), where: get("where"), contains: get("contains") };
 }
 
 /** What the node is asked, without a mark before it; empty: for everything. @param {Filter} filter */
@@ -29,6 +30,17 @@ function toUtc(local) {
   return local === "" ? "" : `${new Date(local).toISOString().slice(0, 19)}Z`;
 }
 
+/** What the field has no room for, such as seconds, stays as it was. @param {HTMLInputElement} field @param {string} was */
+function timeOf(field, was) {
+  return field.value === toLocal(was) ? was : toUtc(field.value);
+}
+
+/** /pointer=value asks for a value at that place, anything else for a text. @param {string} text @param {Filter} was */
+function valueOf(text, { where, contains }) {
+  if (text === (where || contains)) return { where, contains };
+  return /^\/.*=/.test(text.trim()) ? { where: text.trim() } : { contains: text.trim() };
+}
+
 /**
  * The fields; another address is gone to when one of them has changed.
  * @param {string} feed its name @param {Filter} filter @param {boolean} hasStreams whether it has events of several
@@ -38,22 +50,25 @@ export function narrowing(feed, filter, hasStreams) {
   const type = h("input", { id: "by-type", value: filter.type, list: "types", placeholder: "e.g. order-*", autocomplete: "off", spellcheck: "false" });
   const stream = h("input", { id: "by-stream", value: filter.stream, placeholder: "e.g. order-*", autocomplete: "off", spellcheck: "false" });
   const since = h("input", { id: "by-since", type: "datetime-local", value: toLocal(filter.since) });
+  const until = h("input", { id: "by-until", type: "datetime-local", value: toLocal(filter.until) });
+  const value = h("input", { id: "by-value", value: filter.where || filter.contains, placeholder: "text or /pointer=value", autocomplete: "off", spellcheck: "false" });
   type.addEventListener("focus", async () => {
     const found = await json("/indexes/types?count=500").catch(() => ({ indexes: [] }));
     fill(types, found.indexes.map((/** @type {{ name: string }} */ i) => h("option", { value: i.name })));
   }, { once: true });
 
   function go() {
-    // What the field has no room for, such as seconds, stays as it was.
-    const when = since.value === toLocal(filter.since) ? filter.since : toUtc(since.value);
-    location.hash = address(["streams", feed], { type: type.value.trim(), stream: stream.value.trim(), since: when });
+    location.hash = address(["streams", feed], { type: type.value.trim(), stream: stream.value.trim(),
+      since: timeOf(since, filter.since), until: timeOf(until, filter.until), ...valueOf(value.value, filter) });
   }
-  for (const field of [type, stream, since]) field.addEventListener("change", go);
+  for (const field of [type, stream, since, until, value]) field.addEventListener("change", go);
   const all = queryOf(filter) === "" ? null : h("a", { class: "button", href: address(["streams", feed]) }, "Clear");
   return h("form", { class: "filters", onsubmit: (/** @type {Event} */ event) => {
     event.preventDefault();
     go();
   } }, h("label", { for: "by-type" }, h("span", null, "Type"), type, types),
   hasStreams ? h("label", { for: "by-stream" }, h("span", null, "Stream"), stream) : null,
-  h("label", { for: "by-since" }, h("span", null, "Since"), since), all);
+  h("label", { for: "by-since" }, h("span", null, "Since"), since),
+  h("label", { for: "by-until" }, h("span", null, "Until"), until),
+  h("label", { for: "by-value" }, h("span", null, "Contains"), value), all);
 }

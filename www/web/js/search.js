@@ -1,10 +1,11 @@
-// The field in the bar: suggests streams, categories and types as one types.
+// The field in the bar: suggests streams, categories, types, tags and events as one types.
 
 import { address } from "./address.js";
-import { json, send, streamPath } from "./api.js";
+import { feed, json, send, streamPath } from "./api.js";
 import { fill, h, several } from "./dom.js";
 
 const TYPING_MS = 120;
+const UUID = /^[\da-f]{8}(-[\da-f]{4}){3}-[\da-f]{12}$/i;
 
 /**
  * @typedef {{ href: string, name: string, about: string }} Suggestion
@@ -25,10 +26,28 @@ async function streams(query, signal) {
     href: address(["streams", streamId]), name: streamId, about: "" }));
 }
 
-/** What begins with a text.  A kind that cannot be had is left out. @param {string} text @param {AbortSignal} signal */
+/** Also while a rule is being filled: the index's page says so. @param {string} index @param {AbortSignal} signal */
+const hasEvents = (index, signal) => feed(streamPath(index, "head", "backward", 1), { signal }).then((page) => page.entries.length > 0, (error) => error.status === 503);
+
+/** The indexes of the tag and the correlation ID that are exactly this text. @param {string} text @param {AbortSignal} signal */
+export async function indexesNamed(text, signal) {
+  const kinds = [{ index: `$tag-${text}`, about: "tag" }, { index: `$bc-${text}`, about: "correlation ID" }];
+  const has = await Promise.all(kinds.map(({ index }) => hasEvents(index, signal)));
+  return kinds.filter((_, i) => has[i]);
+}
+
+/** What a text names as a whole. @param {string} name @param {AbortSignal} signal @returns {Promise<Suggestion[]>} */
+async function named(name, signal) {
+  if (UUID.test(name)) return [{ href: address(["id", name]), name, about: "event or correlation ID" }];
+  const found = (await indexesNamed(name, signal)).map(({ index, about }) => ({ href: address(["streams", index]), name, about }));
+  const [, number, stream] = /^(\d+)@(.+)$/.exec(name) ?? [];
+  return stream === undefined ? found : [...found, { href: address(["streams", stream, number]), name, about: "event" }];
+}
+
+/** What begins with a text, or is named by it.  A kind that cannot be had is left out. @param {string} text @param {AbortSignal} signal */
 async function suggest(text, signal) {
   const query = new URLSearchParams({ prefix: text }).toString();
-  const found = await Promise.allSettled([indexes("categories", "category", query, signal), indexes("types", "type", query, signal), streams(query, signal)]);
+  const found = await Promise.allSettled([indexes("categories", "category", query, signal), indexes("types", "type", query, signal), streams(query, signal), named(text, signal)]);
   return found.flatMap((each) => (each.status === "fulfilled" ? each.value : []));
 }
 
@@ -36,8 +55,8 @@ async function suggest(text, signal) {
 const exists = (name) => send(streamPath(name, "head", "backward", 1), { headers: { Accept: "application/json" } }).then(() => true, (error) => ![400, 404].includes(error.status));
 
 /**
- * Where Enter leads: to the stream, category or type of exactly this name, or else to
- * the streams whose names start with it.
+ * Where Enter leads: to the stream, category, type, tag, correlation or event of exactly
+ * this name, or else to the streams whose names start with it.
  * @param {string} name @param {AbortSignal} signal
  */
 async function destination(name, signal) {

@@ -4,16 +4,14 @@
 import { address } from "./address.js";
 import { ApiError, feed, send, streamPath } from "./api.js";
 import { arrivals } from "./arrivals.js";
-import { confirmed, fill, h, notify } from "./dom.js";
+import { confirmed, fill, h, notify, several } from "./dom.js";
 import { saveAll, savePage } from "./download.js";
 import { narrowing, queryOf, readFilter } from "./narrowing.js";
 import { entryOf, row } from "./rows.js";
+import { scan } from "./scan.js";
 
 const PAGE = 50;
 const MOST_LIVE = 200;
-// A filtered page may have passed over many events, and have few: then older ones are asked for.
-const FEW = 10;
-const MOST_PAGES = 10;
 // So many events fit a page however large they are.
 const SMALL_PAGE = 10;
 
@@ -24,7 +22,7 @@ const SMALL_PAGE = 10;
  */
 
 /** What the server makes of many streams. @param {string} name */
-const isIndex = (name) => /^(\$(ce|et|bc|category)-.|\$streams$)/.test(name);
+const isIndex = (name) => /^(\$(ce|et|bc|tag|category)-.|\$streams$)/.test(name);
 
 /** A feed's link as an address of this page. @param {string} path */
 function placeOf(path) {
@@ -33,23 +31,41 @@ function placeOf(path) {
   return address(["streams", ...parts], readFilter(new URLSearchParams(query)));
 }
 
-/**
- * What begins at this path.  An error is only that there is nothing, or that a
- * stream is not there yet.
- * @param {string} path @param {string} query @param {AbortSignal} signal @returns {Promise<Page>}
- */
-async function read(path, query, signal) {
-  const rest = query && `?${query}`;
-  const page = await feed(path + rest, { signal }).catch((error) => {
+/** A page, or a smaller one if its events are too large. @param {string} link @param {AbortSignal} signal @returns {Promise<Page>} */
+function read(link, signal) {
+  return feed(link, { signal }).catch((error) => {
     if (error.status !== 413) throw error;
-    return feed(path.replace(/\d+$/, String(SMALL_PAGE)) + rest, { signal });
+    return feed(link.replace(/\d+(?=\?|$)/, String(SMALL_PAGE)), { signal });
   });
-  for (let i = 1; i < MOST_PAGES && page.link.next && page.entries.length < FEW && query !== ""; i++) {
-    const older = await feed(page.link.next, { signal });
-    page.entries.push(...older.entries);
-    page.link.next = older.link.next;
-  }
-  return page;
+}
+
+/** How many events of the feed lie before the place where a link begins.  In $all that is a position, twice, of 16 digits each. @param {string} link */
+function offsetOf(link) {
+  const [, , , from, direction] = link.split("?")[0].split("/");
+  return from.length === 32 ? parseInt(from.slice(16), 16) : Number(from) + (direction === "backward" ? 1 : 0);
+}
+
+/**
+ * A filtered page may have passed over many events, and have few.  Then the pages
+ * that follow are added to it until it is full.
+ * @param {Page} page @param {string} path its own @param {(entries: Entry[]) => void} add @returns {import("./scan.js").Search}
+ */
+function filling(page, path, add) {
+  const isForward = path.split("/")[4] === "forward", onward = isForward ? "previous" : "next";
+  const total = offsetOf(page.link.previous ?? path);
+  let found = page.entries.length, reached = page.link[onward];
+  return {
+    isDone: () => found >= PAGE || page.link[onward] === undefined,
+    progress: () => (isForward ? `Searched ${several(offsetOf(reached) - offsetOf(path), "event")}`
+      : `Searched ${(total - (page.link.next ? offsetOf(page.link.next) : 0)).toLocaleString()} of ${several(total, "event")}`),
+    async step(signal) {
+      const { entries, link } = await read(page.link[onward], signal);
+      if (link[onward] === undefined || offsetOf(link[onward]) === offsetOf(reached)) delete page.link[onward];
+      else reached = page.link[onward] = link[onward];
+      found += entries.length;
+      add(entries);
+    },
+  };
 }
 
 /** @param {Page} page @param {boolean} isHead */
@@ -111,12 +127,9 @@ function head(name, path, query, exists) {
     isOwn && exists ? menu("Delete…", item("Delete", () => remove(name)), item("Delete permanently", () => removeForGood(name), "danger")) : null);
 }
 
-/** A page's link to newer events begins behind its newest one.  In $all that is a position, twice, of 16 digits each. @param {string | undefined} link */
+/** A page's link to newer events begins behind its newest one. @param {string | undefined} link */
 function newestOf(link) {
-  if (link === undefined) return "";
-  const [, , , from] = link.split("?")[0].split("/");
-  const next = BigInt(from.length === 32 ? `0x${from.slice(16)}` : from);
-  return next === 0n ? "" : String(next - 1n);
+  return link === undefined || offsetOf(link) === 0 ? "" : String(offsetOf(link) - 1);
 }
 
 /** @param {string} name @param {boolean} isFiltered @param {boolean} exists */
@@ -134,7 +147,7 @@ export async function streamView({ main, signal, args, query }) {
   const path = streamPath(name, ...(isHead ? ["head", "backward", PAGE] : [from, direction, count]));
   document.title = `${name} · Rill`;
   let exists = true;
-  const page = await read(path, asked, signal).catch((error) => {
+  const page = await read(path + (asked && `?${asked}`), signal).catch((error) => {
     if (!(error instanceof ApiError) || error.status !== 404 || !isHead) throw error;
     exists = false;
     return /** @type {Page} */ ({ entries: [], link: {} });
@@ -150,13 +163,21 @@ export async function streamView({ main, signal, args, query }) {
   const none = h("p", { class: "empty" }, nothing(name, asked !== "", exists));
   const title = head(name, path, asked, exists);
   const live = isHead ? arrivals({ path: streamPath(name), query: asked, after: newestOf(page.link.previous), signal, most: MOST_LIVE, show }) : null;
+  const search = asked === "" ? null : filling(page, path, add), pages = h("div", null, pager(page, isHead));
   fill(main, title, h("section", { class: "card" }, h("div", { class: "above" }, narrowing(name, filter, withStream), live),
-    h("div", { class: "scroll" }, table), none), pager(page, isHead));
+    search && !search.isDone() ? scan(search, signal) : null, h("div", { class: "scroll" }, table), none), pages);
   look();
 
   function look() {
-    none.hidden = body.rows.length > 0;
-    table.hidden = !none.hidden;
+    table.hidden = body.rows.length === 0;
+    none.hidden = !table.hidden || search?.isDone() === false;
+  }
+
+  /** @param {Entry[]} entries */
+  function add(entries) {
+    body[direction === "forward" ? "prepend" : "append"](...entries.map((entry) => row(entry, name, withStream)));
+    fill(pages, pager(page, isHead));
+    look();
   }
 
   /** The newest stand above. @param {import("./live.js").Message[]} events */
