@@ -5,7 +5,8 @@
 
 #include "store/ctl/migrate/context.h"
 #include "store/ctl/migrate/group.h"
-#include "store/projections/built_in.h"
+#include "store/ctl/migrate/index_wait.h"
+#include "store/events/index_name.h"
 #include "store/streams/rows.h"
 #include "store/subscriptions/checkpoint.h"
 #include "store/subscriptions/handling.h"
@@ -65,11 +66,9 @@ static bool
 await_index(const struct ctl_group *g)
 {
 	struct index_name index;
-	struct index_rule unused;
 
 	return index_name_parse(slice_str(g->stream), &index) &&
-	       built_in_await(
-		   g->context->store, index.kind, INDEX_MS, &unused) == ERR_OK;
+	       ctl_index_wait(g->context->store, &index, INDEX_MS) == ERR_OK;
 }
 
 enum err

@@ -6,12 +6,12 @@
 #include "store/bdb/tbl_events.h"
 #include "store/bdb/tbl_indexes.h"
 #include "store/ctl/migrate/asking.h"
+#include "store/ctl/migrate/index_wait.h"
 #include "store/ctl/migrate/positions.h"
 #include "store/ctl/migrate/readers.h"
 #include "store/ctl/text.h"
 #include "store/events/index_name.h"
 #include "store/node/run.h"
-#include "store/projections/built_in.h"
 #include "store/streams/index_merge.h"
 #include "store/streams/link.h"
 #include "store/streams/stream.h"
@@ -134,7 +134,6 @@ ctl_readers_find(
     const struct ctl_readers *r, const char *place, int64_t *number)
 {
 	struct search s = {.number = -1};
-	struct index_rule rule;
 	enum err e;
 
 	if (r->http == NULL) {
@@ -150,12 +149,11 @@ ctl_readers_find(
 				 "number, such as '$ce-order/1234'");
 		return ERR_INVALID;
 	}
-	e = built_in_await(r->store, s.index.kind, INDEX_MS, &rule);
+	e = ctl_index_wait(r->store, &s.index, INDEX_MS);
 	if (e != ERR_OK) {
 		ctl_text_fail(0, "the index cannot be read: %s", err_text(e));
 		return e;
 	}
-	s.index.rule = rule.id;
 	e = go_back(&s, r);
 	*number = s.number;
 	buf_fini(&s.target);
