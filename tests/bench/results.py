@@ -33,6 +33,10 @@ TITLES = {
     "stream": "One stream of a million events, 64 clients, 1 GiB cache",
     "growth": "A growing store: streams of 100 events, 64 clients using all "
     "streams or 1,000 of them, 1 GiB cache",
+    "tags-growth": "Queries and conditions in a growing store, 16 clients, 1 GiB cache",
+    "tags-condition": "A condition on tags compared with an expected version",
+    "tags-unused": "What tags cost those who use none",
+    "tags-umadb": "CPU time of a request compared with UmaDB, 10⁴ events",
     "cluster": "Three nodes on one machine, each append confirmed by two",
     "failover": "Failover: time until an append succeeds",
     "fronts": "Behind different web servers, 32 readers or 64 writers",

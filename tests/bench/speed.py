@@ -35,7 +35,8 @@ from events import await_accounts  # noqa: E402
 from load import Missing, fill  # noqa: E402
 from node import SOURCE, Node  # noqa: E402
 from parts import appends, calls, cluster, dialogues, fronts, groups, growth, \
-    indexes, live, moving, packages, polls, projections, reads, sizes  # noqa: E402
+    indexes, live, moving, packages, polls, projections, reads, sizes, \
+    tags  # noqa: E402
 
 MEASURES = {
     "reads": reads.measure, "appends": appends.measure,
@@ -46,6 +47,8 @@ MEASURES = {
     "moving": moving.measure, "moving-grpc": moving.measure_grpc,
     "sizes": sizes.measure,
     "stream": growth.measure_stream, "growth": growth.measure,
+    "tags-growth": tags.measure_growth, "tags-condition": tags.measure_condition,
+    "tags-unused": tags.measure_untagged, "tags-umadb": tags.measure_umadb,
     "cluster": cluster.measure, "failover": cluster.measure_failover,
     "fronts": fronts.measure, "cache": fronts.measure_cache}
 
@@ -162,6 +165,10 @@ def read_options():
     parser.add_argument("--rounds", type=int, default=3)
     parser.add_argument("--growth", type=int, default=6, metavar="N",
                         help="grow to 10^N events; 7 takes 15 GB")
+    parser.add_argument("--tag-store", type=pathlib.Path, metavar="FOLDER",
+                        help="keep the large store of tags-growth there, and use it again")
+    parser.add_argument("--before-tags", type=pathlib.Path, metavar="BUILD",
+                        help="the build folder that tags-unused compares with")
     parser.add_argument("--folder", default=".",
                         help="where the stores are: the disk is measured")
     parser.add_argument("--out", default="bench", help="for the results")
