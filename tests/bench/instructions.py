@@ -53,7 +53,9 @@ def imitate(build, folder):
     for file in "launcher/rill", "launcher/srcdir":
         shutil.copy(build / file, folder / file)
     write_script(folder / "www/run.sh", f"RILL_MAKE_RUN=1 exec '{folder}/launcher/rill'")
+    run("cc", "-shared", "-fPIC", "-o", folder / "locks.so", HERE / "polled_locks.c")
     write_script(folder / "fcgi/rill.fcgi",
+                 f"LD_PRELOAD='{folder}/locks.so' "
                  f"TMPDIR='{folder}' exec {need('valgrind')} -q --tool=callgrind "
                  f"--callgrind-out-file='{folder}/counts' '{build}/fcgi/rill.fcgi'")
 
