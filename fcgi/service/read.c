@@ -108,13 +108,25 @@ read_page_within(
 	return is_read;
 }
 
+/* A run_body_f.  The other indexes wait until the default ones are built. */
+static enum err
+find_build_progress(struct txn *tx, void *arg)
+{
+	struct index_reach *reach = arg;
+	enum err e = source_reach(tx, reach);
+
+	if (e != ERR_OK || reach->position < reach->end)
+		return e;
+	return source_progress(tx, reach);
+}
+
 bool
 read_fail(struct request *r, enum err e)
 {
 	struct index_reach reach;
 
 	if (e == ERR_BEHIND)
-		e = run_read(r->server->store, source_progress, &reach);
+		e = run_read(r->server->store, find_build_progress, &reach);
 	if (e != ERR_OK)
 		return fail_with(r, e);
 	return fail_format(r, ERR_BEHIND,
