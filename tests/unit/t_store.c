@@ -205,8 +205,11 @@ run_crew(struct child *self, void *arg)
 		    &c->scribes[i].thread, NULL, c->body, &c->scribes[i]);
 	for (i = 0; i < WRITERS; i++) {
 		pthread_join(c->scribes[i].thread, NULL);
-		if (c->scribes[i].failure != ERR_OK)
-			status = 1;
+		if (c->scribes[i].failure == ERR_OK)
+			continue;
+		fprintf(stderr, "# thread %d failed: %s\n", i,
+		    err_text(c->scribes[i].failure));
+		status = 1;
 	}
 	store_close(&c->node->f.store);
 	return status;
