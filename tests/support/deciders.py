@@ -77,9 +77,12 @@ class Decider:
             event["metadata"] = {"$tags": ",".join(tags) if self.chance(0.2) else tags}
         return event
 
-    def post(self, path, document, *statuses):
+    def post(self, path, document, *statuses, minimum=START):
         """The body of the first reply that leaves no doubt; None after a trouble."""
-        request = "POST", path, json.dumps(document), {"Content-Type": JSON}
+        headers = {"Content-Type": JSON}
+        if minimum != START:
+            headers["ES-MinimumPosition"] = str(minimum)
+        request = "POST", path, json.dumps(document), headers
         end = time.monotonic() + PATIENCE_SECONDS
         while (reply := self.ask(*request)) is None and time.monotonic() < end:
             time.sleep(RETRY_SECONDS)
@@ -95,7 +98,10 @@ class Decider:
         asked = {"query": {"items": query}, "after": begin, "backwards": backwards,
                  "limit": self.random.choice([5, 20, 1000, 1000] if is_narrow else [50, 1000])}
         onwards, pages = "before" if backwards else "after", []
-        while page := self.post("/query", asked, 200):
+        reached = START  # the next page may come from a replica that is behind
+        while page := self.post("/query", asked, 200, minimum=reached):
+            assert page["after"] >= reached or backwards, f"{asked} goes back to {page['after']}"
+            reached = max(reached, page["after"])
             pages.append(page)
             if not page["more"]:
                 events = [event_of(line, tuple(line["tags"]))
