@@ -8,6 +8,9 @@
 #include "store/bdb/tbl_bulk.h"
 #include "store/bdb/write_set.h"
 
+/* Of a B-tree that has its file to itself; a split leaves it there. */
+#define ROOT_PAGE 1
+
 /* Whether the call reads a table as it is at the moment: see env_tables.c. */
 static bool
 reads_the_moment(const struct txn *tx, enum table t)
@@ -23,6 +26,44 @@ find_table(struct env *env, enum table t, DB **db)
 	return *db == NULL ? ERR_UNAVAILABLE : env_err(env_fault(env));
 }
 
+/*
+ * Hold the root page's shared latch for a call that reads a snapshot; *root is
+ * NULL for any other call.  The library only tries that latch, and relies on a
+ * page lock for waiting.  A snapshot takes no locks, so it spins while a writer
+ * copies the page (5.3.28: __bam_get_root).  Each turn takes the shared latch
+ * of the page's hash bucket, which the writer needs exclusively to finish: a
+ * few dozen readers keep it waiting for ever.  Here they sleep instead.
+ */
+static int
+pin_root(const struct txn *tx, enum table t, void **root)
+{
+	db_pgno_t number = ROOT_PAGE;
+	DB_MPOOLFILE *file;
+	DB *db;
+
+	*root = NULL;
+	if (tx->kind != TXN_READ || tx->handle == NULL ||
+	    !tables_kind(t)->has_versions)
+		return 0;
+	db = env_table(tx->env, t);
+	file = db->get_mpf(db);
+	return file->get(file, &number, tx->handle, 0, root);
+}
+
+/* Returns r, the result of the call, unless the page cannot be released. */
+static int
+unpin_root(DB *db, void *root, int r)
+{
+	DB_MPOOLFILE *file;
+	int released;
+
+	if (root == NULL)
+		return r;
+	file = db->get_mpf(db);
+	released = file->put(file, root, DB_PRIORITY_UNCHANGED, 0);
+	return released != 0 ? released : r;
+}
+
 enum err
 tbl_get_any(struct txn *tx, enum table t, struct slice key, struct tbl_value *v)
 {
@@ -30,9 +71,11 @@ tbl_get_any(struct txn *tx, enum table t, struct slice key, struct tbl_value *v)
 	uint32_t flags = v->for_update ? DB_RMW : 0;
 	DB_TXN *txn = tx->handle;
 	DB *db;
+	void *root;
 	enum err e;
 	int r;
 
+	assert(!v->for_update || tx->kind != TXN_READ);
 	if ((e = find_table(tx->env, t, &db)) != ERR_OK)
 		return e;
 	if (reads_the_moment(tx, t)) {
@@ -43,7 +86,8 @@ tbl_get_any(struct txn *tx, enum table t, struct slice key, struct tbl_value *v)
 		d.flags |= DB_DBT_PARTIAL;
 		d.dlen = (uint32_t)v->size;
 	}
-	r = db->get(db, txn, &k, &d, flags);
+	if ((r = pin_root(tx, t, &root)) == 0)
+		r = unpin_root(db, root, db->get(db, txn, &k, &d, flags));
 	v->n = d.size;
 	return r == DB_BUFFER_SMALL ? ERR_TOO_LARGE : env_err(r);
 }
@@ -225,10 +269,13 @@ tbl_cursor_begin_below(
 enum err
 tbl_cursor_get_any(struct tbl_cursor *c, uint32_t flags)
 {
+	void *root;
 	int r;
 
-	if ((r = env_fault(c->tx->env)) == 0)
-		r = c->dbc->get(c->dbc, &c->key, &c->value, flags);
+	if ((r = env_fault(c->tx->env)) == 0 &&
+	    (r = pin_root(c->tx, c->table, &root)) == 0)
+		r = unpin_root(c->dbc->dbp, root,
+		    c->dbc->get(c->dbc, &c->key, &c->value, flags));
 	if (r == 0 && (flags & DB_MULTIPLE_KEY) != 0)
 		DB_MULTIPLE_INIT(c->bulk, &c->value);
 	if (r != DB_BUFFER_SMALL)
