@@ -155,9 +155,11 @@ class Run:
             self.nemesis.tell("\n".join([traceback.format_exc(), *describe(self.lab)]))
 
     def drain(self):
-        """Updating a group makes the messages in flight due, whatever the clocks did."""
+        """Updating a group makes the messages in flight due, whatever the clocks did.  It
+        also ends timed checkpoints: a node that is stopped early would miss the last."""
         consumer = Consumer(Http, self.load)
-        answer = groups.command(self.lab.master, "POST", CONSUMED, **GROUP)
+        answer = groups.command(self.lab.master, "POST", CONSUMED, **GROUP,
+                                minCheckPointCount=1_000_000)
         assert answer.status == 200, (answer.status, answer.body)
         wait_until(lambda: consumer.attempt(lambda c: consumer.fetch(c, 100)) == 0 and
                    groups.info(self.lab.master, CONSUMED)["totalInFlightMessages"] == 0,

@@ -132,14 +132,16 @@ class Grpc:
         self.client.channel.close()
 
     @contextlib.contextmanager
-    def doubting(self):
+    def doubting(self, has_long_messages=False):
+        """If a worker ends within a long message, no status can follow, only a reset."""
         try:
             yield
         except grpc.RpcError as e:
             said = dict(e.trailing_metadata() or ())
             if said.get("exception") == "not-leader":
                 raise Redirect(said["leader-endpoint-host"]) from None
-            if e.code() in self.DOUBTS:
+            is_reset = e.code() == grpc.StatusCode.INTERNAL and "RST_STREAM" in e.details()
+            if e.code() in self.DOUBTS or has_long_messages and is_reset:
                 raise Doubt(e.code().name) from None
             raise AssertionError((e.code(), e.details(), said)) from None
 
@@ -166,7 +168,7 @@ class Grpc:
                      for m in messages if m.HasField("event"))
 
     def follow(self, after):
-        with self.doubting():
+        with self.doubting(has_long_messages=True):  # the ballast of faults.py
             for m in self.client.call_read(
                     calls.read_request(start=after + 1 if after >= 0 else "start"),
                     self.SIGNED_IN):
