@@ -33,6 +33,9 @@ find_table(struct env *env, enum table t, DB **db)
  * copies the page (5.3.28: __bam_get_root).  Each turn takes the shared latch
  * of the page's hash bucket, which the writer needs exclusively to finish: a
  * few dozen readers keep it waiting for ever.  Here they sleep instead.
+ *
+ * A read without a handle does take locks.  It must not hold the latch while it
+ * waits for one, since the lock's owner may need that latch.
  */
 static int
 pin_root(const struct txn *tx, enum table t, void **root)
