@@ -14,6 +14,8 @@
 #define DIGEST_SIZE 16
 #define KEY_MOST    (sizeof(((struct index_key *)0)->raw) + VARINT_MOST)
 
+#define REVISION_KEY slice("\0\176", 2)
+
 /* Stands before the length in the supplement.  All marks sort below it. */
 static const unsigned char supplement[] = {0, 255};
 
@@ -325,6 +327,32 @@ tbl_indexes_put_mark(
 		return tbl_mark_put(tx, TABLE_INDEXES, position);
 	return tbl_put(tx, TABLE_INDEXES, make_mark_key(key, rule),
 	    tbl_number(raw, position));
+}
+
+enum err
+tbl_indexes_get_revision(struct txn *tx, uint64_t *revision)
+{
+	unsigned char raw[VARINT_MOST];
+	struct tbl_value v = {.value = raw, .size = sizeof(raw)};
+	enum err e = tbl_get(tx, TABLE_INDEXES, REVISION_KEY, &v);
+
+	*revision = 0;
+	if (e != ERR_OK)
+		return e == ERR_NO_EVENT ? ERR_OK : e;
+	return tbl_number_read(slice(raw, v.n), revision);
+}
+
+enum err
+tbl_indexes_revise(struct txn *tx)
+{
+	unsigned char raw[VARINT_MOST];
+	uint64_t revision;
+	enum err e = tbl_indexes_get_revision(tx, &revision);
+
+	if (e != ERR_OK)
+		return e;
+	return tbl_put(
+	    tx, TABLE_INDEXES, REVISION_KEY, tbl_number(raw, revision + 1));
 }
 
 /* No block has the greatest number, so the last one stands before it. */

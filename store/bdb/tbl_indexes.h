@@ -11,9 +11,10 @@
  * Blocks are full but for the last, which grows in place: so an append changes
  * one row of each of its indexes, and most entries cost 4 to 6 bytes.
  *
- * After a move (tbl_move.h) a number may have no entry.  Such a hole has the
- * stream id 0, and may repeat the position before it.  After a block that ends
- * with a hole, blocks that would hold nothing else are not stored.
+ * After a move (tbl_move.h) or an erasure a number may have no entry.  Such a
+ * hole has the stream id 0, and may repeat the position before it.  After a
+ * block that ends with a hole, blocks that would hold nothing else need not be
+ * stored.
  *
  * The table came after layout 2: see tbl_mark.h.  Its mark is that of the
  * default rules.  Under another rule (index_rule.h) the keys begin with
@@ -24,6 +25,8 @@
  * The supplement (index_entry.h) has NUL and 255 there: versions that know
  * nothing of it do not look at keys that begin with a NUL.  It came together
  * with tags, and shares the mark of their default rule, NUL | kind.
+ *
+ * The row NUL | 126 has the table's revision v.
  */
 #ifndef STORE_BDB_TBL_INDEXES_H
 #define STORE_BDB_TBL_INDEXES_H
@@ -122,6 +125,14 @@ enum err tbl_indexes_get_mark(
     struct txn *, const struct index_rule *, uint64_t *position);
 enum err tbl_indexes_put_mark(
     struct txn *, const struct index_rule *, uint64_t position);
+
+/*
+ * The revision counts the transactions that have taken entries away.  They need
+ * not move the next position, so whoever remembers blocks must watch both.
+ * ERR_UNAVAILABLE: the table is not there.  ERR_CORRUPT.
+ */
+enum err tbl_indexes_get_revision(struct txn *, uint64_t *revision);
+enum err tbl_indexes_revise(struct txn *);
 
 /*
  * Go to the next index of a rule, in the order of keys; from one without length

@@ -38,4 +38,11 @@ const char *index_name_prefix(enum index_kind);
 /* Whether it has an entry for each stream, not for each event. */
 bool index_lists_streams(enum index_kind);
 
+/* Whether its name comes from the data or metadata of events. */
+static inline bool
+index_is_of_content(enum index_kind kind)
+{
+	return kind == INDEX_CORRELATION || kind == INDEX_TAG;
+}
+
 #endif

@@ -13,6 +13,7 @@
 #include "store/events/name.h"
 #include "store/events/page.h"
 #include "store/streams/defaults.h"
+#include "store/streams/index_cursor.h"
 #include "store/streams/index_settings.h"
 #include "store/streams/indexing.h"
 
@@ -38,9 +39,11 @@ struct indexing {
 	bool is_on;        /* the table was complete when it began */
 	bool is_confirmed; /* the heads are those at position */
 	bool is_stale;     /* the rules must be read again */
-	uint64_t position;
+	bool is_erasing;   /* this transaction has read all_rules */
+	uint64_t position, revision;
 	uint64_t opening;         /* of the tables that they were read from */
 	struct index_rules rules; /* those whose indexes get entries */
+	struct index_rules all_rules; /* with those that are behind */
 	struct buf text;
 };
 
@@ -95,17 +98,21 @@ keep_complete_rules(struct indexing *ix)
 enum err
 indexing_begin(struct indexing *ix, struct txn *tx, uint64_t position)
 {
-	uint64_t opening = env_opening(tx->env);
-	enum err e;
+	uint64_t opening = env_opening(tx->env), revision;
+	enum err e = tbl_indexes_get_revision(tx, &revision);
 
 	ix->tx = tx;
+	ix->is_erasing = false;
+	if (e != ERR_OK && e != ERR_UNAVAILABLE && e != ERR_CORRUPT)
+		return e;
 	if (ix->is_confirmed && ix->position == position &&
-	    ix->opening == opening)
+	    ix->revision == revision && ix->opening == opening)
 		return ERR_OK;
 	forget(ix);
 	ix->is_confirmed = false;
 	ix->opening = opening;
 	ix->position = position;
+	ix->revision = revision;
 	e = index_settings_read(tx, &ix->rules);
 	ix->is_on = e == ERR_OK && ix->rules.marks[0] == position;
 	keep_complete_rules(ix);
@@ -218,6 +225,92 @@ indexing_add(struct indexing *ix, const struct indexing_event *ie)
 	return e == ERR_CORRUPT ? ERR_OK : e;
 }
 
+/* Turn an entry into a hole, if its index has it. */
+static enum err
+remove_entry(struct txn *tx, const struct index_placing *p)
+{
+	struct index_cursor c = {.tx = tx, .key = p->key};
+	struct index_entry entries[INDEX_BLOCK];
+	struct index_block b;
+	unsigned int i, n;
+	int64_t number;
+	enum err e = index_cursor_open(&c);
+
+	if (e == ERR_OK)
+		e = index_cursor_seek(&c, p->entry.position);
+	if (c.is_over || index_cursor_entry(&c)->position != p->entry.position)
+		return e;
+	number = index_cursor_number(&c);
+	e = tbl_indexes_get(tx, &p->key, (uint64_t)number / INDEX_BLOCK, &b);
+	if (e != ERR_OK)
+		return e;
+	index_block_read(&b, entries);
+	entries[number % INDEX_BLOCK] =
+	    (struct index_entry){.position = p->entry.position};
+	n = b.n;
+	index_block_begin(&b, b.number);
+	for (i = 0; i < n; i++)
+		index_block_add(&b, &entries[i]);
+	return tbl_indexes_put(tx, &p->key, &b);
+}
+
+/* ERR_NO_EVENT: by this rule, the event is not in that index. */
+static enum err
+find_in_index(const struct indexing *ix, const struct index_rule *rule,
+    const struct indexing_event *ie, const struct index_key *key)
+{
+	struct buf text = {0};
+	struct index_placing p = {
+	    .text = &text, .tag_rules = &ix->all_rules.tag_rules};
+	enum err e = index_entry_find(ix->tx, rule, ie, &p);
+
+	while (e == ERR_OK && index_key_order(&p.key, key) != 0)
+		if (!index_entry_next(rule, &p))
+			e = ERR_NO_EVENT;
+	buf_fini(&text);
+	return e;
+}
+
+static enum err
+erase_by_rule(struct indexing *ix, const struct index_rule *rule,
+    const struct indexing_event *before, const struct indexing_event *after)
+{
+	struct index_placing p = {
+	    .text = &ix->text, .tag_rules = &ix->all_rules.tag_rules};
+	enum err e = index_entry_find(ix->tx, rule, before, &p);
+
+	if (e != ERR_OK)
+		return e == ERR_NO_EVENT ? ERR_OK : e;
+	if (buf_failed(&ix->text))
+		return ERR_NO_MEMORY;
+	do {
+		e = find_in_index(ix, rule, after, &p.key);
+		if (e == ERR_NO_EVENT)
+			e = remove_entry(ix->tx, &p);
+	} while (e == ERR_OK && index_entry_next(rule, &p));
+	return e;
+}
+
+enum err
+indexing_erase(struct indexing *ix, const struct indexing_event *before,
+    const struct indexing_event *after)
+{
+	const struct index_rules *all = &ix->all_rules;
+	size_t i;
+	enum err e = indexing_flush(ix);
+
+	if (e == ERR_OK && !ix->is_erasing &&
+	    (e = index_settings_read(ix->tx, &ix->all_rules)) == ERR_OK)
+		e = tbl_indexes_revise(ix->tx);
+	if (e != ERR_OK)
+		return e == ERR_UNAVAILABLE ? ERR_OK : e;
+	ix->is_erasing = true;
+	for (i = 0; i < all->n && e == ERR_OK; i++)
+		if (index_is_of_content(all->rules[i].kind))
+			e = erase_by_rule(ix, &all->rules[i], before, after);
+	return e;
+}
+
 /* By the rule that is set.  ERR_BEHIND: that is not complete. */
 static enum err
 find_named_head(struct indexing *ix, struct index_name name, struct head **hp)
@@ -236,9 +329,9 @@ find_named_head(struct indexing *ix, struct index_name name, struct head **hp)
 	return ERR_BEHIND;
 }
 
-/* Move *number down past notices, but not below the least one. */
+/* Move *number down past notices and holes, but not below the least one. */
 static enum err
-pass_notices(
+pass_unshown(
     struct txn *tx, const struct head *h, int64_t least, int64_t *number)
 {
 	struct index_entry entries[INDEX_BLOCK];
@@ -253,7 +346,8 @@ pass_notices(
 				return e == ERR_OK ? ERR_CORRUPT : e;
 			index_block_read(&b, entries);
 		}
-		if (!index_entry_is_notice(&entries[*number % INDEX_BLOCK]))
+		if (!index_entry_is_notice(&entries[*number % INDEX_BLOCK]) &&
+		    !index_entry_is_hole(&entries[*number % INDEX_BLOCK]))
 			break;
 	}
 	return ERR_OK;
@@ -271,7 +365,7 @@ indexing_last(struct indexing *ix, const struct index_name *asked,
 		return e;
 	*last = (int64_t)(h->block.number * INDEX_BLOCK + h->block.n) - 1;
 	number = *last;
-	e = pass_notices(ix->tx, h, expected, &number);
+	e = pass_unshown(ix->tx, h, expected, &number);
 	if (number == expected)
 		*last = expected;
 	return e;

@@ -5,7 +5,7 @@
  * Who appends keeps one of these from one transaction to the next: it remembers
  * the newest block of the indexes that it wrote to, so most appends read none.
  * That holds as long as nobody else has appended since, which the next position
- * tells.
+ * tells, or has taken entries away, which the table's revision tells.
  *
  * Where the table is behind (see tbl_mark.h), or damaged, events are written
  * without it, and the agent catches up: no append fails for an index's sake
@@ -37,10 +37,19 @@ enum err indexing_add(struct indexing *, const struct indexing_event *);
 enum err indexing_end(struct indexing *, uint64_t position);
 
 /*
+ * After indexing_begin(): an event is being erased.  Leave holes for the tags
+ * and correlation ids that it had before and has not afterwards, also in
+ * indexes that are behind.  Both have its number and position.  Those of a rule
+ * that has been replaced stay.  ERR_CORRUPT, ERR_NO_MEMORY, what txn.h names.
+ */
+enum err indexing_erase(struct indexing *, const struct indexing_event *before,
+    const struct indexing_event *after);
+
+/*
  * The number of an index's newest entry, one that this transaction adds
- * included; EVENT_NUMBER_NONE: it has none.  But if only notices follow the
- * expected one, it is that: not every reader is shown them.  ERR_BEHIND: the
- * index is not complete.
+ * included; EVENT_NUMBER_NONE: it has none.  But if only notices and holes
+ * follow the expected one, it is that: not every reader is shown them.
+ * ERR_BEHIND: the index is not complete.
  */
 enum err indexing_last(struct indexing *, const struct index_name *,
     int64_t expected, int64_t *last);

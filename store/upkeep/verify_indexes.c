@@ -29,7 +29,8 @@ struct check {
 	struct txn *tx;
 	struct index_rules rules;
 	uint64_t end; /* the greatest of their marks */
-	uint64_t removed;
+	uint64_t removed, revision;
+	bool has_changed;
 	struct move move;
 	struct sum wanted[INDEX_MOST_RULES], found[INDEX_MOST_RULES];
 
@@ -76,7 +77,9 @@ find_end(struct txn *tx, void *arg)
 		return e;
 	if ((e = tbl_move_get(tx, &c->move)) != ERR_OK && e != ERR_NO_EVENT)
 		return e;
-	if ((e = index_settings_read(tx, &c->rules)) == ERR_UNAVAILABLE)
+	if ((e = index_settings_read(tx, &c->rules)) == ERR_OK)
+		e = tbl_indexes_get_revision(tx, &c->revision);
+	if (e == ERR_UNAVAILABLE)
 		e = ERR_OK; /* the agent has not made the table yet */
 	c->end = 0;
 	for (i = 0; i < c->rules.n && e == ERR_OK; i++)
@@ -298,10 +301,25 @@ compare_sums(struct check *c)
 	}
 }
 
+/* Find out whether events or entries have been taken away since the start. */
+static enum err
+find_changes(struct txn *tx, void *arg)
+{
+	struct check *c = arg;
+	struct counters now;
+	uint64_t revision;
+	enum err e;
+
+	if ((e = tbl_counters_get(tx, &now)) != ERR_OK ||
+	    (e = tbl_indexes_get_revision(tx, &revision)) != ERR_OK)
+		return e;
+	c->has_changed = now.removed != c->removed || revision != c->revision;
+	return ERR_OK;
+}
+
 static enum err
 count_both(struct check *c)
 {
-	struct counters now;
 	enum err e = ERR_OK;
 
 	while (e == ERR_OK && c->from < c->end) {
@@ -318,8 +336,8 @@ count_both(struct check *c)
 		return ERR_OK;
 	}
 	if (e == ERR_OK)
-		e = verify_run(c->v, tbl_counters_read, &now);
-	if (e == ERR_OK && now.removed == c->removed)
+		e = verify_run(c->v, find_changes, c);
+	if (e == ERR_OK && !c->has_changed)
 		compare_sums(c);
 	return e;
 }
