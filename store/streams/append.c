@@ -271,14 +271,15 @@ static enum err
 check_shown(struct work *w, int64_t number)
 {
 	const struct stream_record *r = &w->stream.record;
-	const struct settings *s = name_is_meta(w->stream.name)
-				       ? &settings_of_metastream
-				       : &r->settings;
-	struct settings_limits limits =
-	    settings_limits(s, r->last, w->batch->now);
+	struct settings s =
+	    name_is_meta(w->stream.name) ? settings_of_metastream : r->settings;
+	struct settings_limits limits;
 	int64_t created;
-	enum err e;
+	enum err e = defaults_add_retention(w->tx, w->stream.name, &s);
 
+	if (e != ERR_OK)
+		return e;
+	limits = settings_limits(&s, r->last, w->batch->now);
 	if (number < limits.first)
 		return ERR_NO_EVENT;
 	e = tbl_events_created(w->tx, r->id, number, &created);

@@ -17,6 +17,7 @@
 #include "store/events/name.h"
 #include "store/events/tag_rule.h"
 #include "store/settings/acl.h"
+#include "store/settings/retention.h"
 #include "store/streams/defaults.h"
 #include "store/streams/stream.h"
 
@@ -34,6 +35,7 @@ struct defaults {
 	char *text;
 	struct lists lists;
 	struct tag_rules *tag_rules; /* NULL: there are none */
+	struct retention *retention; /* NULL: no category has any */
 	bool is_closed; /* unusable, so that only $admins have rights */
 };
 
@@ -49,6 +51,7 @@ put_back(struct defaults *d)
 	if (d == NULL || --d->references > 0)
 		return;
 	free(d->tag_rules);
+	retention_free(d->retention);
 	free(d->text);
 	free(d);
 }
@@ -232,6 +235,16 @@ are_categories(struct json_value categories, struct json_fault *fault)
 	return true;
 }
 
+/* fault->at counts from the beginning of the value. */
+static bool
+has_effect(struct slice name, struct json_value v, struct json_fault *fault)
+{
+	if (json_says(name, slice_str(RETENTION_MEMBER)))
+		return retention_check(v, fault) && are_categories(v, fault);
+	return !json_says(name, slice_str("$categoryAcl")) ||
+	       are_categories(v, fault);
+}
+
 bool
 defaults_have_effect(
     const struct json_value *document, struct json_fault *fault)
@@ -240,6 +253,7 @@ defaults_have_effect(
 	    MISSPELT_NAME("$userStreamAcl"),
 	    MISSPELT_NAME("$systemStreamAcl"),
 	    MISSPELT_NAME("$categoryAcl"),
+	    MISSPELT_NAME(RETENTION_MEMBER),
 	    MISSPELT_NAME(TAG_RULES_MEMBER),
 	};
 	struct tag_rules rules;
@@ -252,8 +266,7 @@ defaults_have_effect(
 		return false;
 	json_iter_init(&it, *document);
 	while (json_iter_member(&it, &name, &v))
-		if (json_says(name, slice_str("$categoryAcl")) &&
-		    !are_categories(v, fault)) {
+		if (!has_effect(name, v, fault)) {
 			fault->at += (size_t)(v.text.p - document->text.p);
 			return false;
 		}
@@ -310,6 +323,34 @@ read_tag_rules(struct slice data)
 	return NULL;
 }
 
+/*
+ * Retention with any fault, which only an import can bring, counts as none:
+ * what it hid by mistake would be scavenged.
+ */
+static enum err
+read_retention(
+    const struct txn *tx, const struct event *ev, struct retention **r)
+{
+	struct json_value document, v, found = {JSON_NULL, {"", 0}};
+	struct json_fault fault;
+	struct json_iter it;
+	struct slice name;
+
+	if (!json_parse(&document, ev->data, NULL))
+		return ERR_OK;
+	for (json_iter_init(&it, document); json_iter_member(&it, &name, &v);)
+		if (json_says(name, slice_str(RETENTION_MEMBER)))
+			found = v;
+	if (retention_check(found, &fault))
+		return retention_read(found, r);
+	if (tx->kind == TXN_READ)
+		log_error("defaults",
+		    RETENTION_MEMBER " in event %" PRId64 " of " DEFAULTS_STREAM
+				     " is invalid and has no effect: %s",
+		    ev->number, fault.why);
+	return ERR_OK;
+}
+
 static enum err
 read_defaults(struct txn *tx, const struct event *ev, struct defaults **out)
 {
@@ -320,7 +361,9 @@ read_defaults(struct txn *tx, const struct event *ev, struct defaults **out)
 	d->opening = env_opening(tx->env);
 	d->event.number = ev->number;
 	d->event.created = ev->created;
-	if ((d->text = malloc(ev->data.n + 1)) == NULL) {
+	if ((d->text = malloc(ev->data.n + 1)) == NULL ||
+	    read_retention(tx, ev, &d->retention) != ERR_OK) {
+		free(d->text);
 		free(d);
 		return ERR_NO_MEMORY;
 	}
@@ -401,6 +444,21 @@ defaults_get_tag_rules(struct txn *tx, const struct tag_rules **rules)
 	enum err e = defaults_get(tx, &d);
 
 	*rules = d != NULL ? d->tag_rules : NULL;
+	return e;
+}
+
+enum err
+defaults_add_retention(struct txn *tx, struct slice stream, struct settings *s)
+{
+	const struct defaults *d;
+	struct slice category;
+	enum err e;
+
+	if (name_is_system(stream) || (category = name_category(stream)).n == 0)
+		return ERR_OK;
+	e = defaults_get(tx, &d);
+	if (e == ERR_OK && d != NULL && d->retention != NULL)
+		retention_apply(d->retention, category, s);
 	return e;
 }
 

@@ -1,6 +1,6 @@
 /*
- * defaults - the $acl that streams without their own lists have, and the
- * rules for tags (tag_rule.h).
+ * defaults - the $acl that streams without their own lists have, the retention
+ * of categories (retention.h), and the rules for tags (tag_rule.h).
  *
  * They stand in the newest event of $settings:
  *
@@ -26,6 +26,7 @@
 struct defaults;
 struct json_fault;
 struct json_value;
+struct settings;
 struct tag_rules;
 struct txn;
 
@@ -36,8 +37,8 @@ bool defaults_check(struct slice data, struct json_fault *fault);
 
 /*
  * Whether all that such a document seems to set has an effect: no member is
- * misspelt, streams can have the categories, and the tag rules are valid.  If
- * not, *fault says what was meant.
+ * misspelt, streams can have the categories, and retention and tag rules are
+ * valid.  If not, *fault says what was meant.
  */
 bool defaults_have_effect(
     const struct json_value *document, struct json_fault *fault);
@@ -51,6 +52,15 @@ enum err defaults_get(struct txn *, const struct defaults **);
 
 /* The same for the tag rules alone. */
 enum err defaults_get_tag_rules(struct txn *, const struct tag_rules **);
+
+/*
+ * Give a stream's settings the $maxAge and $maxCount of its category, each
+ * unless they have their own.  System streams have no category here.  The
+ * result is for settings_limits(), and must not be stored.  Fails as
+ * defaults_get().
+ */
+enum err defaults_add_retention(
+    struct txn *, struct slice stream, struct settings *);
 
 /* Whether a write to this stream may change them. */
 bool defaults_are_in(struct slice stream);

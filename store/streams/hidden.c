@@ -5,6 +5,7 @@
 #include "store/bdb/tbl_events.h"
 #include "store/bdb/tbl_streams.h"
 #include "store/events/filter.h"
+#include "store/streams/defaults.h"
 #include "store/streams/hidden.h"
 #include "store/streams/index_merge.h"
 #include "store/streams/stream.h"
@@ -55,19 +56,53 @@ find_time(struct txn *tx, uint64_t position, int64_t *ticks)
 	return tbl_events_created(tx, row.stream_id, row.number, ticks);
 }
 
+/* Whether a stream's newest event was written before a position. */
+static enum err
+find_whether_before(
+    struct txn *tx, struct slice name, uint64_t position, bool *is)
+{
+	struct stream_record r;
+	enum err e = tbl_streams_get(tx, name, &r);
+
+	if (e == ERR_OK)
+		e = check_before(tx, r.id, r.last, position);
+	*is = e == ERR_OK;
+	return e == ERR_NO_STREAM || e == ERR_NO_EVENT ? ERR_OK : e;
+}
+
+/* Find those of a stream's settings that were written before a position. */
+static enum err
+find_settings(
+    struct txn *tx, struct slice name, uint64_t position, struct settings *s)
+{
+	char meta[STREAM_MAX_META_NAME];
+	struct stream_record r;
+	bool is_before;
+	enum err e = find_whether_before(
+	    tx, name_meta(meta, name), position, &is_before);
+
+	*s = (struct settings){0};
+	if (is_before && (e = tbl_streams_get(tx, name, &r)) == ERR_OK) {
+		*s = r.settings;
+		s->acl = slice("", 0); /* it points into r */
+	}
+	if (e != ERR_OK)
+		return e;
+	e = find_whether_before(
+	    tx, slice_str(DEFAULTS_STREAM), position, &is_before);
+	return is_before ? defaults_add_retention(tx, name, s) : e;
+}
+
 static enum err
 set_limits(struct txn *tx, struct stream *s, uint64_t position, int64_t last)
 {
-	char name[STREAM_MAX_META_NAME];
 	struct settings_limits limits = {0, INT64_MIN};
-	struct stream_record meta;
+	struct settings settings;
 	int64_t ticks;
-	enum err e = tbl_streams_get(tx, name_meta(name, s->name), &meta);
+	enum err e = find_settings(tx, s->name, position, &settings);
 
-	if (e == ERR_OK)
-		e = check_before(tx, meta.id, meta.last, position);
 	if (e == ERR_OK && (e = find_time(tx, position, &ticks)) == ERR_OK)
-		limits = settings_limits(&s->settings, last, ticks);
+		limits = settings_limits(&settings, last, ticks);
 	s->first = limits.first;
 	s->oldest = limits.oldest;
 	return e == ERR_NO_STREAM || e == ERR_NO_EVENT ? ERR_OK : e;

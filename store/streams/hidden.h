@@ -17,8 +17,9 @@ struct txn;
 
 /*
  * If the filter shows hidden events, give a stream the limits that it had at
- * the filter's position; metadata that was written later hides nothing.  found
- * is what stream_lookup() returned.  Returns what that would have returned.
+ * the filter's position; metadata or $settings that were written later hide
+ * nothing.  found is what stream_lookup() returned.  Returns what that would
+ * have returned.
  */
 enum err hidden_reveal(
     struct txn *, const struct filter *, struct stream *, enum err found);

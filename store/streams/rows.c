@@ -8,6 +8,7 @@
 #include "store/bdb/tbl_events.h"
 #include "store/events/event.h"
 #include "store/events/name.h"
+#include "store/streams/defaults.h"
 #include "store/streams/indexing.h"
 #include "store/streams/link.h"
 #include "store/streams/pending_rows.h"
@@ -100,11 +101,15 @@ look_up(struct rows *rs, const struct target *t, struct slice name,
     struct stream *s)
 {
 	const struct stream_record *r = &t->record;
+	struct settings settings = r->settings;
 	struct settings_limits limits;
+	enum err e;
 
 	if (!slice_eq(name, t->name))
 		return stream_lookup(rs->tx, name, s);
-	limits = settings_limits(&r->settings, r->last, clock_now_ticks());
+	if ((e = defaults_add_retention(rs->tx, name, &settings)) != ERR_OK)
+		return e;
+	limits = settings_limits(&settings, r->last, clock_now_ticks());
 	s->id = r->id;
 	s->first = limits.first > r->first ? limits.first : r->first;
 	s->last = r->last;

@@ -9,6 +9,7 @@
 #include "store/bdb/tbl_event_ids.h"
 #include "store/bdb/tbl_events.h"
 #include "store/bdb/tbl_streams.h"
+#include "store/streams/defaults.h"
 #include "store/streams/link.h"
 #include "store/streams/stream.h"
 
@@ -78,6 +79,8 @@ stream_lookup(struct txn *tx, struct slice name, struct stream *s)
 	s->last = r.last;
 	if (!name_is_meta(name))
 		s->settings = keep_settings(s, &r.settings);
+	if ((e = defaults_add_retention(tx, name, &s->settings)) != ERR_OK)
+		return e;
 	find_limits(s, &r);
 	if (base != ERR_OK || r.is_deleted)
 		return base != ERR_OK ? base : ERR_DELETED;

@@ -37,7 +37,7 @@ struct stream {
  * Look a stream up.  ERR_NO_STREAM: never written, or soft-deleted.
  * ERR_DELETED: deleted for good.  In these cases, too, settings and base are
  * filled in for the access check; they are all zero if the stream has no
- * record.
+ * record.  The settings include the retention of the stream's category.
  */
 enum err stream_lookup(struct txn *, struct slice name, struct stream *);
 

@@ -76,6 +76,7 @@ static const struct setting of_defaults[MAX_SETTINGS] = {
     {"$userStreamAcl", is_acl},
     {"$systemStreamAcl", is_acl},
     {"$categoryAcl", NULL},
+    {"$categoryRetention", NULL},
 };
 
 static void

@@ -16,6 +16,7 @@
 #include "store/bdb/txn.h"
 #include "store/events/name.h"
 #include "store/events/page.h"
+#include "store/streams/defaults.h"
 #include "store/streams/rows.h"
 #include "store/streams/target.h"
 #include "store/upkeep/scavenge.h"
@@ -111,23 +112,25 @@ find_whether_gone(struct txn *tx, struct slice name,
 	return e == ERR_NO_STREAM ? ERR_OK : e;
 }
 
-/* What of the stream is to stay. */
-static struct settings_limits
-limits_of(
-    const struct candidate *c, struct slice name, const struct stream_record *r)
+/* Find what of the stream is to stay. */
+static enum err
+find_limits(struct txn *tx, const struct candidate *c,
+    const struct stream_record *r, struct settings_limits *limits)
 {
-	if (c->is_gone)
-		return (struct settings_limits){INT64_MAX, INT64_MAX};
-	return settings_limits(
-	    name_is_meta(name) ? &settings_of_metastream : &r->settings,
-	    r->last, clock_now_ticks());
+	struct settings s =
+	    name_is_meta(c->name) ? settings_of_metastream : r->settings;
+	enum err e = defaults_add_retention(tx, c->name, &s);
+
+	*limits = c->is_gone ? (struct settings_limits){INT64_MAX, INT64_MAX}
+			     : settings_limits(&s, r->last, clock_now_ticks());
+	return e;
 }
 
 static void
-add_candidate(struct pass *p, struct slice name, struct candidate c)
+add_candidate(struct pass *p, struct candidate c)
 {
-	c.name = slice(p->names.p + p->names.n, name.n);
-	buf_add_slice(&p->names, name);
+	buf_add_slice(&p->names, c.name);
+	c.name.p = p->names.p + p->names.n - c.name.n;
 	p->streams[p->nstreams++] = c;
 }
 
@@ -137,21 +140,21 @@ look_at_stream(void *arg, struct slice name, const struct stream_record *r)
 {
 	struct pass *p = arg;
 	int64_t n = r->last - r->first + 1;
-	struct candidate c = {.id = r->id,
+	struct candidate c = {.name = name,
+	    .id = r->id,
 	    .first = r->first,
 	    .last = r->last,
 	    .mean_bytes = n <= 0 ? 0 : (size_t)(r->bytes / (uint64_t)n)};
 	struct settings_limits limits;
 	enum err e = find_whether_gone(p->tx, name, r, &c.is_gone);
 
-	if (e != ERR_OK)
+	if (e != ERR_OK || (e = find_limits(p->tx, &c, r, &limits)) != ERR_OK)
 		return e;
 	c.has_ids = c.is_gone && r->forgotten < (uint64_t)(r->last + 1);
-	limits = limits_of(&c, name, r);
 	/* The age of events is looked at later. */
 	if (c.has_ids || (c.first <= c.last && (limits.first > c.first ||
 						   limits.oldest > INT64_MIN)))
-		add_candidate(p, name, c);
+		add_candidate(p, c);
 	memcpy(p->last_name, name.p, name.n);
 	p->last_name_len = name.n;
 	return ++p->looked_at < STREAMS_AT_ONCE ? ERR_OK : ERR_TOO_LARGE;
@@ -269,9 +272,9 @@ make_plan(struct txn *tx, void *arg)
 	enum err e;
 
 	page_reset(p->page);
-	if ((e = tbl_streams_get(tx, c->name, &r)) != ERR_OK)
+	if ((e = tbl_streams_get(tx, c->name, &r)) != ERR_OK ||
+	    (e = find_limits(tx, c, &r, &limits)) != ERR_OK)
 		return e;
-	limits = limits_of(c, c->name, &r);
 	e = tbl_events_find_gap(tx, c->id, c->first, &gap);
 	if (e != ERR_OK && e != ERR_NO_EVENT)
 		return e;
@@ -307,7 +310,8 @@ remove_group(struct pass *p, struct rows *rs, const struct group *g)
 		return e;
 	if (t.record.id != g->stream->id || t.record.first != g->first)
 		return ERR_CORRUPT;
-	limits = limits_of(g->stream, name, &t.record);
+	if ((e = find_limits(rs->tx, g->stream, &t.record, &limits)) != ERR_OK)
+		return e;
 	for (i = 0; i < g->n; i++) {
 		const struct victim *v = &p->victims[g->at + i];
 

@@ -2,7 +2,7 @@
 
 import json
 
-from events import ADMIN, basic
+from events import ADMIN, basic, event, write
 from node import START_SECONDS, wait_until
 
 JSON = {"Content-Type": "application/json"}
@@ -13,10 +13,10 @@ def test_what_a_replica_shows_may_be_cached_at_once(lab):
     for number in range(20):
         lab.master.store_event("cached", number)
         path = f"/streams/cached/{number}"
-        event = wait_until(
+        shown = wait_until(
             lambda path=path: (got := replica.request("GET", path)).status == 200 and got,
             START_SECONDS, "the replica has the event")
-        assert event.headers["cache-control"] == "max-age=31536000, public"
+        assert shown.headers["cache-control"] == "max-age=31536000, public"
         tag = replica.request("GET", "/streams/cached").headers["etag"]
         assert replica.request(
             "GET", "/streams/cached", headers={"If-None-Match": tag}).status == 304
@@ -39,3 +39,16 @@ def test_a_replica_forgets_a_password_that_was_changed_at_the_master(lab):
     wait_until(lambda: status_with("the first") == 401, START_SECONDS,
                "it refuses the old password")
     assert status_with("the second") == 200
+
+
+def test_a_replica_follows_the_retention_of_a_category(lab):
+    def first_status():
+        return lab.followers[0].request("GET", "/streams/retained-1/0").status
+
+    for number in range(2):
+        lab.master.store_event("retained-1", number)
+    for limits, status in ({}, 200), ({"$maxCount": 1}, 404), (None, 200):
+        write(lab.master, "$settings",
+              [event({"$categoryRetention": {"retained": limits}})], ADMIN)
+        wait_until(lambda status=status: first_status() == status, START_SECONDS,
+                   "the replica has the settings")

@@ -89,6 +89,39 @@ who_goes_on_passes_what_is_hidden(void **state)
 	page_free(&r.page);
 }
 
+static size_t
+count_shown_since(struct fixture *f, uint64_t position)
+{
+	struct filter filter = {.shows_hidden = true, .hidden_since = position};
+	struct source s = {.name = slice_str("order-1"), .filter = &filter};
+	struct source_walk w = {.n = 10};
+	struct page *pg = page_new();
+	size_t n;
+
+	assert_int_equal(fixture_walk(f, &s, &w, pg), ERR_OK);
+	n = page_count(pg);
+	page_free(&pg);
+	return n;
+}
+
+static void
+retention_from_after_a_position_hides_nothing_there(void **state)
+{
+	struct fixture *f = *state;
+	struct event settings = {.type = slice_str("settings"),
+	    .data = slice_str(
+		"{\"$categoryRetention\":{\"order\":{\"$maxCount\":1}}}")};
+	uint64_t before;
+
+	fixture_fill(f, "order-1", 3, 10);
+	fixture_describe(f, "order-1", "{\"$tb\":1}");
+	before = fixture_end(f);
+	assert_int_equal(
+	    fixture_put(f, "$settings", &settings).outcome, ERR_OK);
+	assert_int_equal(count_shown_since(f, before), 2);
+	assert_int_equal(count_shown_since(f, fixture_end(f)), 1);
+}
+
 /* With which (a+)+ takes more steps than it may, and than most do. */
 #define TOO_LONG "aaaaaaaaaaaaaaaaaaaaaaaaaaaaaa!"
 #define LONG     "aaaaaaaaaaaa!"
@@ -151,6 +184,7 @@ main(void)
 	    FIXTURE_TEST(a_walk_down_has_the_same_events),
 	    FIXTURE_TEST(a_walk_down_ends_before_the_first_number),
 	    FIXTURE_TEST(who_goes_on_passes_what_is_hidden),
+	    FIXTURE_TEST(retention_from_after_a_position_hides_nothing_there),
 	    FIXTURE_TEST(a_pattern_that_takes_too_long_is_an_error),
 	    FIXTURE_TEST(a_pattern_that_takes_long_ends_a_walk_early),
 	};
