@@ -106,6 +106,13 @@ caching_briefly(
 	add_tag(r, tag);
 }
 
+static void
+mix_if_erased(struct etag *tag, const struct event *ev)
+{
+	if ((ev->flags & EVENT_ERASED) != 0)
+		etag_mix(tag, -1 - (int64_t)ev->position);
+}
+
 struct etag
 caching_tag(struct request *r, int64_t position, int64_t hidden)
 {
@@ -119,6 +126,11 @@ caching_tag(struct request *r, int64_t position, int64_t hidden)
 	}
 	for (i = 0; i < n; i++) {
 		e = page_entry(r->page, i);
+		mix_if_erased(&tag, &e->event);
+		if (e->link == LINK_RESOLVED)
+			mix_if_erased(&tag, &e->target);
+		if (e->via_stream.n > 0)
+			mix_if_erased(&tag, &e->via);
 		if (e->link == LINK_NONE)
 			continue;
 		etag_mix(&tag, (int64_t)i);

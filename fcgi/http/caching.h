@@ -32,7 +32,7 @@ void caching_briefly(
  * is 0, or a number that changes with the events that are left out, for
  * settings hide them or scavenging removed them.  If links of the page are
  * followed, it also depends on which of them lead to something that this reader
- * may see.
+ * may see.  And it depends on which events are erased.
  */
 struct etag caching_tag(struct request *, int64_t position, int64_t hidden);
 

@@ -29,6 +29,14 @@ print_id(struct json_out *o, const char *name, const struct guid *id)
 	json_out_plain_member(o, name, slice(text, GUID_TEXT_LEN));
 }
 
+/* Unlike the metadata, a client that appends cannot forge this. */
+static void
+print_redacted(struct json_out *o, const struct event *ev)
+{
+	if ((ev->flags & EVENT_ERASED) != 0)
+		json_out_bool_member(o, "isRedacted", true);
+}
+
 void
 entry_json_content(struct json_out *o, const struct entry *e)
 {
@@ -43,6 +51,7 @@ entry_json_content(struct json_out *o, const struct entry *e)
 	print_value(o, ev->data, event_data_is_json(ev));
 	json_out_name(o, "metadata");
 	print_value(o, ev->metadata, event_metadata_is_json(ev));
+	print_redacted(o, ev);
 	json_out_close(o, '}');
 }
 
@@ -112,6 +121,7 @@ print_rich(struct json_out *o, const struct entry *e, enum embed embed)
 	json_out_bool_member(o, "isMetaData", with_text && ev->metadata.n > 0);
 	json_out_bool_member(o, "isLinkMetaData",
 	    with_text && is_link && e->event.metadata.n > 0);
+	print_redacted(o, ev);
 	json_out_int_member(o, "positionEventNumber", e->event.number);
 	json_out_string_member(o, "positionStreamId", e->stream);
 }

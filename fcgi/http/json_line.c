@@ -160,6 +160,8 @@ print_members(
 	print_text(b, ",\"eventType\":", ev->type);
 	print_text(b, ",\"eventId\":", slice_str(id));
 	print_text(b, ",\"updated\":", slice_str(updated));
+	if ((ev->flags & EVENT_ERASED) != 0)
+		buf_add_str(b, ",\"isRedacted\":true");
 	if (e->tags.p != NULL)
 		print_tags(b, e->tags);
 	if (event_content_type_is_json(ev) != data.is_json)

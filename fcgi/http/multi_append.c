@@ -362,8 +362,9 @@ leave_list(struct request *r, const struct write_options *o)
 	struct append *a;
 	struct task *t;
 
-	p->change =
-	    (struct change){p->list.appends, p->list.tasks, p->list.condition};
+	p->change = (struct change){.appends = p->list.appends,
+	    .tasks = p->list.tasks,
+	    .condition = p->list.condition};
 	for (a = p->list.appends; a != NULL; a = a->next) {
 		a->who = r->who;
 		a->as_kurrentdb = o->as_kurrentdb;

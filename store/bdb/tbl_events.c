@@ -36,6 +36,16 @@ tbl_events_insert(struct txn *tx, uint64_t stream_id, int64_t number,
 	    slice(ne->record, ne->record_len));
 }
 
+enum err
+tbl_events_replace(struct txn *tx, uint64_t stream_id, int64_t number,
+    const struct new_event *ne)
+{
+	unsigned char key[EVENT_KEY_MOST];
+
+	return tbl_put(tx, TABLE_EVENTS, make_key(key, stream_id, number),
+	    slice(ne->record, ne->record_len));
+}
+
 bool
 tbl_events_is_gap(const struct events_row *row, struct events_gap *gap)
 {

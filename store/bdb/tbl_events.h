@@ -34,6 +34,10 @@ struct events_range {
 enum err tbl_events_insert(
     struct txn *, uint64_t stream_id, int64_t number, const struct new_event *);
 
+/* Write an event in place of the one that has this number. */
+enum err tbl_events_replace(
+    struct txn *, uint64_t stream_id, int64_t number, const struct new_event *);
+
 /*
  * Read the event whose number is set into the page's memory, but add no entry
  * to the page.  ERR_NO_EVENT, ERR_TOO_LARGE.

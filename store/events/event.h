@@ -55,6 +55,9 @@ struct buf;
 /* Metadata that sets nothing: the server that it came from ignored it. */
 #define EVENT_IGNORED 32u
 
+/* Its data and metadata are gone: see store/streams/erasure.h. */
+#define EVENT_ERASED 64u
+
 struct event {
 	int64_t number;
 	uint64_t position;

@@ -14,6 +14,7 @@
 #include "store/node/status_msg.h"
 #include "store/node/task_msg.h"
 #include "store/streams/condition.h"
+#include "store/streams/erasure.h"
 
 #define HEAD_SIZE   40
 #define AT_KIND     2
@@ -150,7 +151,23 @@ encode_list(struct buf *b, const struct change *c)
 	}
 }
 
-/* The kind of the message that a change makes, and of its answer. */
+static void
+encode_erasure(struct buf *b, const struct change *c)
+{
+	const unsigned char head[LIST_HEAD] = {MSG_VERSION, FORWARD_ERASURE};
+	size_t i, begin;
+
+	buf_add(b, head, sizeof(head));
+	begin = begin_item(b);
+	encode_append(b, c->appends, c->appends->who);
+	end_item(b, begin);
+	for (i = 0; i < c->erasure->n; i++) {
+		msg_add_part(b, c->erasure->items[i].stream);
+		msg_add_number(b, (uint64_t)c->erasure->items[i].number);
+	}
+}
+
+/* The kind of a change's answer and, but for an erasure, of its message. */
 static unsigned char
 kind_of(const struct change *c)
 {
@@ -166,7 +183,9 @@ forward_msg_encode(struct buf *b, const struct change *c)
 {
 	unsigned char kind = kind_of(c);
 
-	if (kind == FORWARD_LIST)
+	if (c->erasure != NULL)
+		encode_erasure(b, c);
+	else if (kind == FORWARD_LIST)
 		encode_list(b, c);
 	else if (kind == FORWARD_TASK)
 		task_msg_encode(b, c->tasks);
@@ -369,6 +388,29 @@ decode_batch(struct forward_request *f, struct slice whole)
 }
 
 static enum err
+decode_erasure(struct forward_request *f, struct slice rest)
+{
+	struct erasure *er = f->erasure = xcalloc(1, sizeof(*er));
+	struct erasure_item item;
+	struct slice append;
+	const char *why;
+
+	f->change.erasure = er;
+	if (!msg_take_part(&rest, &append))
+		return ERR_CORRUPT;
+	while (rest.n > 0) {
+		if (er->n == ERASURE_MOST_EVENTS ||
+		    !msg_take_part(&rest, &item.stream) ||
+		    !msg_take_number(&rest, &item.number) ||
+		    !name_check(item.stream, &why) ||
+		    !erasure_is_allowed(&item))
+			return ERR_CORRUPT;
+		er->items[er->n++] = item;
+	}
+	return decode_append(f, append, &f->change.appends);
+}
+
+static enum err
 decode_request(struct forward_request *f, struct slice m)
 {
 	struct part *p;
@@ -384,6 +426,8 @@ decode_request(struct forward_request *f, struct slice m)
 		return decode_list(f, slice_from(m, LIST_HEAD));
 	if (msg_is(m, FORWARD_BATCH))
 		return decode_batch(f, m);
+	if (msg_is(m, FORWARD_ERASURE))
+		return decode_erasure(f, slice_from(m, LIST_HEAD));
 	return decode_append(f, m, &f->change.appends);
 }
 
@@ -422,6 +466,7 @@ forward_request_free(struct forward_request **fp)
 		free(p);
 	}
 	condition_free(&f->change.condition);
+	free(f->erasure);
 	free(f->batch);
 	free(f->bytes);
 	free(f);

@@ -38,6 +38,11 @@
  *   version 1 | FORWARD_BATCH 1 | for each: length 4, request
  *   version 1 | FORWARD_BATCH 1 | for each: answer
  *
+ * An append beside which events are erased; it is answered as an append:
+ *
+ *   version 1 | FORWARD_ERASURE 1 | length 4, request |
+ *   for each event: name length 4, name | number 8
+ *
  * Whatever a node does not know, it answers as an append.
  */
 #ifndef STORE_NODE_FORWARD_MSG_H
@@ -71,6 +76,7 @@ struct forward_request {
 	struct append **batch;     /* or else these appends, */
 	size_t nbatch;             /* unless there are none */
 	struct part *parts;        /* of the change or the batch */
+	struct erasure *erasure;   /* the change's */
 	char *bytes;
 };
 

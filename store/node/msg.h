@@ -27,6 +27,7 @@ struct subscription_settings;
 #define FORWARD_STATUS    5
 #define FORWARD_BATCH     6
 #define FORWARD_CONDITION 7
+#define FORWARD_ERASURE   8
 
 /* Whether a message is of this kind. */
 bool msg_is(struct slice, unsigned char kind);

@@ -19,6 +19,7 @@
 #include "store/node/tally.h"
 #include "store/node/wakeup.h"
 #include "store/node/writer.h"
+#include "store/streams/erasure.h"
 #include "store/streams/indexing.h"
 #include "store/subscriptions/change.h"
 
@@ -35,7 +36,7 @@ struct job {
 	const struct change *change;
 	struct job *next;
 	size_t bytes;
-	size_t events; /* and conditions, and tasks */
+	size_t events; /* and conditions, tasks, and those erased */
 	int64_t queued_us;
 	enum err result;
 	/* Called with the result; NULL: a thread waits for it. */
@@ -386,6 +387,8 @@ job_of(const struct change *c)
 		j.events += a->n > 0 ? a->n : 1;
 	for (t = c->tasks; t != NULL; t = t->next)
 		j.events++;
+	if (c->erasure != NULL)
+		j.events += c->erasure->n;
 	return j;
 }
 

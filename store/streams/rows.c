@@ -211,6 +211,27 @@ rows_add(struct rows *rs, struct target *t, const struct rows_event *re)
 	return ERR_OK;
 }
 
+enum err
+rows_replace(struct rows *rs, struct target *t, const struct event *before,
+    const struct event *after)
+{
+	struct stream_record *r = &t->record;
+	struct new_event ne;
+	enum err e = new_event_init(&ne, after);
+
+	if (e != ERR_OK)
+		return e;
+	new_event_place(&ne, after->position, after->created);
+	e = tbl_events_replace(rs->tx, r->id, after->number, &ne);
+	r->bytes = r->bytes - event_record_size(before) + ne.record_len;
+	new_event_fini(&ne);
+	if (e != ERR_OK)
+		return e;
+	return indexing_erase(rs->indexing,
+	    &(struct indexing_event){t->name, r->id, before},
+	    &(struct indexing_event){t->name, r->id, after});
+}
+
 void
 rows_seek(struct rows *rs, uint64_t position)
 {

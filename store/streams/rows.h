@@ -21,6 +21,7 @@
 #include "store/bdb/tbl_counters.h"
 #include "store/streams/target.h"
 
+struct event;
 struct id_row;
 struct new_event;
 
@@ -77,6 +78,14 @@ struct rows_event {
 	bool is_apart;      /* a link that gets no entry in its category */
 };
 enum err rows_add(struct rows *, struct target *, const struct rows_event *);
+
+/*
+ * Write what is left of an event that is erased, and take it out of the indexes
+ * that its data and metadata had put it in; indexing is set.  ERR_NO_MEMORY,
+ * ERR_CORRUPT.
+ */
+enum err rows_replace(struct rows *, struct target *,
+    const struct event *before, const struct event *after);
 
 /*
  * Make this the next position.  No event may have it or a later one, and the

@@ -1,6 +1,7 @@
 #include "config.h"
 
 #include "store/streams/condition.h"
+#include "store/streams/erasure.h"
 #include "store/subscriptions/change.h"
 
 /* What the tasks allow for the appends beside them. */
@@ -66,6 +67,8 @@ change_apply(const struct change *c, struct append_batch *batch)
 {
 	if (c->appends == NULL)
 		return task_apply(c->tasks, batch, false);
+	if (c->erasure != NULL)
+		return erasure_apply(c->erasure, c->appends, batch);
 	if (c->appends->next == NULL && c->tasks == NULL &&
 	    c->condition == NULL)
 		return append_apply(c->appends, batch);
@@ -104,9 +107,12 @@ change_each_stream(const struct change *c, change_stream_f *each, void *arg)
 {
 	const struct append *a;
 	struct task *t;
+	size_t i;
 
 	for (a = c->appends; a != NULL; a = a->next)
 		each(arg, a->stream);
+	for (i = 0; c->erasure != NULL && i < c->erasure->n; i++)
+		each(arg, c->erasure->items[i].stream);
 	for (t = c->tasks; t != NULL; t = t->next)
 		task_each_woken(t, each, arg);
 }

@@ -2,7 +2,7 @@
  * change - what is asked to be written, all of it or nothing.
  *
  * It is one task of a consumer group, or appends, beside which messages may be
- * acknowledged.
+ * acknowledged, or one append beside which events are erased.
  */
 #ifndef STORE_SUBSCRIPTIONS_CHANGE_H
 #define STORE_SUBSCRIPTIONS_CHANGE_H
@@ -13,11 +13,13 @@
 #include "store/subscriptions/task.h"
 
 struct condition;
+struct erasure;
 
 struct change {
 	struct append *appends;      /* to streams that differ; NULL: none */
 	struct task *tasks;          /* beside appends each is a TASK_ANSWER */
 	struct condition *condition; /* of the appends, by who asks; or NULL */
+	const struct erasure *erasure; /* beside one append alone; or NULL */
 };
 
 /*

@@ -1,0 +1,190 @@
+/*
+ * erase - /admin/erase: taking the data out of events.
+ */
+#include "config.h"
+
+#include <inttypes.h>
+#include <jansson.h>
+
+#include "fcgi/http/json_out.h"
+#include "fcgi/http/media.h"
+#include "fcgi/http/options.h"
+#include "fcgi/http/response.h"
+#include "fcgi/http/routes.h"
+#include "fcgi/server/request.h"
+#include "fcgi/server/server.h"
+#include "store/base/identity.h"
+#include "store/base/log.h"
+#include "store/events/tag.h"
+#include "store/node/store.h"
+#include "store/upkeep/erase.h"
+
+#define MAX_BODY   16384 /* bytes */
+#define MAX_REASON 1000
+
+/* Returns what is wrong with the member, or NULL. */
+static const char *
+read_member(struct erase *er, struct slice name, const json_t *v)
+{
+	const struct slice text =
+	    slice(json_string_value(v), json_string_length(v));
+
+	if (slice_is(name, "stream")) {
+		er->choice.stream = text;
+		return text.n > 0 ? NULL : "must be the name of a stream";
+	}
+	if (slice_is(name, "number")) {
+		er->choice.number = json_integer_value(v);
+		return json_is_integer(v) && er->choice.number >= 0
+			   ? NULL
+			   : "must be an event number";
+	}
+	if (slice_is(name, "tag")) {
+		er->choice.tag = text;
+		return text.n > 0 && text.n <= TAG_MAX_BYTES
+			   ? NULL
+			   : "must be a string of 1 to 255 bytes";
+	}
+	if (slice_is(name, "reason")) {
+		er->reason = text;
+		return json_is_string(v) && text.n <= MAX_REASON
+			   ? NULL
+			   : "must be a string of at most 1000 bytes";
+	}
+	if (slice_is(name, "dryRun")) {
+		er->is_dry_run = json_is_true(v);
+		return json_is_boolean(v) ? NULL : "must be true or false";
+	}
+	return "is unknown: use \"stream\", \"number\", \"tag\", \"dryRun\" "
+	       "and "
+	       "\"reason\"";
+}
+
+static bool
+check_choice(struct request *r, const struct erasure_choice *c)
+{
+	const bool has_number = c->number != EVENT_NUMBER_NONE;
+
+	if ((c->stream.n > 0) == (c->tag.n > 0))
+		return fail_because(
+		    r, ERR_INVALID, "Give either \"stream\" or \"tag\".");
+	if (c->tag.n > 0)
+		return !has_number || fail_because(r, ERR_INVALID,
+					  "\"number\" goes with \"stream\", "
+					  "not with \"tag\".");
+	return read_check_name(r, c->stream) &&
+	       (erasure_is_allowed(&(struct erasure_item){
+		    c->stream, has_number ? c->number : 0}) ||
+		   fail_because(r, ERR_INVALID,
+		       "Tombstones and events of streams that start with $ "
+		       "cannot be erased."));
+}
+
+/*
+ * Nothing is ignored, not even a query: a misspelt "dryRun" or "number" would
+ * erase more than was meant.  The texts are borrowed from the body.
+ */
+static bool
+read_request(struct request *r, json_t *body, struct erase *er)
+{
+	char quoted[LOG_QUOTE_SIZE];
+	const char *name, *why;
+	json_t *value;
+
+	if (r->uri.query.n > 0)
+		return fail_because(r, ERR_INVALID,
+		    "This path takes no query: put everything in the body.");
+	if (!json_is_object(body))
+		return fail_because(r, ERR_INVALID,
+		    "The body must be a JSON object that names each member "
+		    "once, such as {\"stream\": \"customer-17\"}.");
+	json_object_foreach(body, name, value)
+		if ((why = read_member(er, slice_str(name), value)) != NULL)
+			return fail_format(r, ERR_INVALID, "%s %s.",
+			    log_quote(quoted, slice_str(name)), why);
+	return check_choice(r, &er->choice);
+}
+
+static void
+fail_erasure(struct request *r, const struct erase *er, enum err e)
+{
+	if (e == ERR_DELETED)
+		fail_because(r, ERR_CONFLICT,
+		    "The stream $erasures has been permanently deleted, so an "
+		    "erasure cannot be recorded.");
+	else if (!er->is_dry_run &&
+		 (er->counts.events > 0 || e == ERR_NOT_ACKED))
+		fail_format(r, e,
+		    "The erasure was interrupted (%s) after at least %" PRIu64
+		    " events. Send the request again to complete it.",
+		    err_text(e), er->counts.events);
+	else
+		fail_with(r, e);
+}
+
+static void
+print_result(struct request *r, const struct erase *er)
+{
+	struct json_out o = {.buf = &r->reply.body};
+
+	r->http->content_type = media_content_type(r->http->wanted);
+	json_out_open(&o, '{');
+	json_out_bool_member(&o, "dryRun", er->is_dry_run);
+	json_out_int_member(&o, "events", (int64_t)er->counts.events);
+	json_out_int_member(&o, "bytes", (int64_t)er->counts.bytes);
+	json_out_int_member(&o, "streams", (int64_t)er->counts.streams);
+	json_out_int_member(
+	    &o, "alreadyErased", (int64_t)er->counts.already_erased);
+	json_out_open_member(&o, "projections", '[');
+	json_out_close(&o, ']');
+	json_out_open_member(&o, "copies", '[');
+	json_out_close(&o, ']');
+	json_out_bool_member(&o, "moreCopies", true);
+	json_out_close(&o, '}');
+}
+
+static void
+ignore_event(void *arg, const struct entry *entry)
+{
+	(void)arg;
+	(void)entry;
+}
+
+static void
+carry_out(struct request *r, struct erase *er)
+{
+	struct store *st = r->server->store;
+	enum err e = store_await(st, store_deadline(st));
+
+	er->each = ignore_event;
+	if (e == ERR_OK && (e = erase_run(st, er)) == ERR_OK)
+		print_result(r, er);
+	else
+		fail_erasure(r, er, e);
+}
+
+static void
+serve_erasure(struct request *r)
+{
+	struct erase er = {.choice = {.number = EVENT_NUMBER_NONE},
+	    .login = identity_login(r->who)};
+	json_t *body;
+
+	if (!identity_is_admin(r->who)) {
+		fail_because(
+		    r, ERR_DENIED, "Only members of $admins can erase events.");
+		return;
+	}
+	if (!http_read_body(r, MAX_BODY))
+		return;
+	body = json_loadb(r->body.p, r->body.n, JSON_REJECT_DUPLICATES, NULL);
+	if (read_request(r, body, &er))
+		carry_out(r, &er);
+	json_decref(body);
+}
+
+const struct resource http_erase_routes[] = {
+    {"/admin/erase", "POST, OPTIONS",
+	{POST(&media_json, &media_json, serve_erasure)}},
+    {.path = NULL},
+};

@@ -1,0 +1,190 @@
+#include "config.h"
+
+#include <inttypes.h>
+#include <stdlib.h>
+
+#include "store/base/alloc.h"
+#include "store/base/buf.h"
+#include "store/base/identity.h"
+#include "store/base/json.h"
+#include "store/events/page.h"
+#include "store/events/tag.h"
+#include "store/node/run.h"
+#include "store/node/submit.h"
+#include "store/upkeep/erase.h"
+
+struct progress {
+	struct store *store;
+	struct erase *asked;
+	char id[GUID_TEXT_LEN + 1];
+	struct erasure_scan scan;
+	struct erasure next;        /* what the next change erases */
+	struct erase_counts counts; /* with that change */
+	struct buf streams;         /* a bit for each id that was counted */
+	bool has_started;
+	uint64_t end; /* the position behind the last change */
+};
+
+static void
+count_stream(struct progress *p, uint64_t id)
+{
+	const char bit = (char)(1 << id % 8);
+
+	while (p->streams.n <= id / 8 && !buf_failed(&p->streams))
+		buf_add_char(&p->streams, 0);
+	if (buf_failed(&p->streams) || (p->streams.p[id / 8] & bit) != 0)
+		return;
+	p->streams.p[id / 8] |= bit;
+	p->counts.streams++;
+}
+
+static void
+plan_event(struct progress *p, const struct entry *entry, uint64_t stream_id)
+{
+	const struct erasure_item item = {entry->stream, entry->event.number};
+	const struct event *ev = &entry->event;
+	struct event after = *ev;
+
+	if (!erasure_is_allowed(&item))
+		return;
+	p->asked->each(p->asked->arg, entry);
+	if ((ev->flags & EVENT_ERASED) != 0) {
+		p->counts.already_erased++;
+		return;
+	}
+	erasure_blank(&after);
+	p->next.items[p->next.n++] = item;
+	p->counts.events++;
+	p->counts.bytes += ev->data.n - after.data.n + ev->metadata.n;
+	count_stream(p, stream_id);
+}
+
+static enum err
+plan_change(struct progress *p)
+{
+	size_t i;
+	enum err e = run_read(p->store, erasure_scan_read, &p->scan);
+
+	if (e != ERR_OK)
+		return e;
+	p->scan.from = p->scan.next;
+	p->next.n = 0;
+	for (i = 0; i < page_count(p->scan.page); i++)
+		plan_event(
+		    p, page_entry(p->scan.page, i), p->scan.stream_ids[i]);
+	return buf_error(&p->streams);
+}
+
+static void
+add_text(struct buf *b, const char *name, struct slice text)
+{
+	buf_printf(b, ",\"%s\":", name);
+	json_quote(b, text);
+}
+
+/* Of a tag only the key is kept: its value may be what has to go. */
+static void
+print_record(struct buf *b, const struct progress *p)
+{
+	const struct erasure_choice *c = &p->asked->choice;
+
+	buf_printf(b, "{\"erasureId\":\"%s\"", p->id);
+	add_text(b, "user", p->asked->login);
+	if (c->stream.n > 0)
+		add_text(b, "stream", c->stream);
+	else
+		add_text(b, "tagKey", tag_key(c->tag));
+	if (c->number != EVENT_NUMBER_NONE)
+		buf_printf(b, ",\"number\":%" PRId64, c->number);
+	if (p->asked->reason.n > 0)
+		add_text(b, "reason", p->asked->reason);
+	if (p->scan.is_over)
+		buf_printf(b,
+		    ",\"events\":%" PRIu64 ",\"bytes\":%" PRIu64
+		    ",\"streams\":%" PRIu64 ",\"alreadyErased\":%" PRIu64,
+		    p->counts.events, p->counts.bytes, p->counts.streams,
+		    p->counts.already_erased);
+	buf_add_char(b, '}');
+}
+
+static enum err
+make_record(struct new_event *ne, const struct progress *p)
+{
+	struct event ev = {.flags = EVENT_DATA_IS_JSON,
+	    .type = slice_str(
+		p->scan.is_over ? "$ErasureCompleted" : "$ErasureStarted")};
+	struct buf data = {0};
+	enum err e;
+
+	print_record(&data, p);
+	guid_random(&ev.id);
+	ev.data = buf_slice(&data);
+	e = buf_failed(&data) ? ERR_NO_MEMORY : new_event_init(ne, &ev);
+	buf_fini(&data);
+	return e;
+}
+
+static enum err
+submit_next(struct progress *p)
+{
+	struct new_event record = {.record = NULL};
+	struct append a = {.kind = APPEND_EMPTY,
+	    .stream = slice_str(ERASURE_STREAM),
+	    .expected = EXPECT_ANY,
+	    .who = identity_server()};
+	enum err e;
+
+	if (!p->has_started || p->scan.is_over) {
+		if ((e = make_record(&record, p)) != ERR_OK)
+			return e;
+		a.kind = APPEND_EVENTS;
+		a.events = &record;
+		a.n = 1;
+	}
+	e = submit_change(
+	    p->store, &(struct change){.appends = &a, .erasure = &p->next});
+	new_event_fini(&record);
+	p->has_started = true;
+	if (e == ERR_OK && a.has_position)
+		p->end = a.position + 1;
+	return e;
+}
+
+static enum err
+erase_next(struct progress *p)
+{
+	enum err e = plan_change(p);
+
+	if (e == ERR_OK && !p->asked->is_dry_run &&
+	    (p->next.n > 0 || (p->has_started && p->scan.is_over)))
+		e = submit_next(p);
+	if (e == ERR_OK)
+		p->asked->counts = p->counts;
+	return e;
+}
+
+enum err
+erase_run(struct store *st, struct erase *asked)
+{
+	struct progress *p = xcalloc(1, sizeof(*p));
+	struct guid id;
+	enum err e;
+
+	asked->counts = p->counts;
+	p->store = st;
+	p->asked = asked;
+	p->scan.choice = asked->choice;
+	p->scan.page = page_new();
+	guid_random(&id);
+	guid_print(p->id, &id);
+	if ((e = submit_catch_up(st)) == ERR_OK)
+		e = run_read_end(st, &p->scan.end);
+	while (e == ERR_OK && !p->scan.is_over)
+		e = erase_next(p);
+	if (e == ERR_OK)
+		e = run_await_end(st, p->end);
+	page_free(&p->scan.page);
+	buf_fini(&p->streams);
+	free(p);
+	return e;
+}

@@ -1,0 +1,53 @@
+/*
+ * erase - erasing one event, those of a stream, or those with a tag.
+ *
+ * It works on any node: it reads there, and submits small changes to the master
+ * (store/streams/erasure.h).  Events that are appended meanwhile stay.
+ *
+ * The last change writes $ErasureCompleted to $erasures.  If there are several,
+ * the first writes $ErasureStarted, so that nothing is erased without a record.
+ * If nothing is left to erase, nothing is written.  docs/erasure.md says what
+ * these events hold.
+ */
+#ifndef STORE_UPKEEP_ERASE_H
+#define STORE_UPKEEP_ERASE_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "store/base/err.h"
+#include "store/base/slice.h"
+#include "store/streams/erasure_scan.h"
+
+struct entry;
+struct store;
+
+/* Two erasures that run at the same time may both count an event. */
+struct erase_counts {
+	uint64_t events, streams;
+	uint64_t bytes; /* of data and metadata */
+	uint64_t already_erased;
+};
+
+/* Is shown each chosen event as it was, also one that was erased already. */
+typedef void erase_each_f(void *arg, const struct entry *);
+
+struct erase {
+	struct erasure_choice choice; /* no system stream */
+	struct slice login, reason;   /* for the record; may be empty */
+	bool is_dry_run;
+	erase_each_f *each;
+	void *arg;
+	struct erase_counts counts; /* out; after a failure, up to there */
+};
+
+/*
+ * Checks no right.  When it returns ERR_OK, this node has applied all of it.
+ * After a failure a part may be erased, and it is safe to repeat.
+ *
+ * ERR_DELETED: $erasures is deleted for good.  Else as erasure_scan_read(),
+ * run_read(), submit_catch_up() and submit_change().
+ */
+enum err erase_run(struct store *, struct erase *);
+
+#endif
