@@ -207,6 +207,24 @@ tbl_events_created(
 	return e;
 }
 
+/* A row that is too short for them is a gap's. */
+enum err
+tbl_events_flags(
+    struct txn *tx, uint64_t stream_id, int64_t number, unsigned int *flags)
+{
+	unsigned char key[EVENT_KEY_MOST];
+	unsigned char raw[EVENT_PLACE_SIZE + sizeof(struct guid) + 1];
+	struct tbl_value head = {
+	    .value = raw, .size = sizeof(raw), .is_head = true};
+	enum err e =
+	    tbl_get(tx, TABLE_EVENTS, make_key(key, stream_id, number), &head);
+
+	if (e != ERR_OK || head.n < sizeof(raw))
+		return e == ERR_OK ? ERR_NO_EVENT : e;
+	*flags = raw[sizeof(raw) - 1];
+	return ERR_OK;
+}
+
 static size_t
 bulk_size(const struct events_range *range, int64_t from)
 {

@@ -78,6 +78,10 @@ enum err tbl_events_position(
 enum err tbl_events_created(
     struct txn *, uint64_t stream_id, int64_t number, int64_t *created);
 
+/* The same with its flags. */
+enum err tbl_events_flags(
+    struct txn *, uint64_t stream_id, int64_t number, unsigned int *flags);
+
 /*
  * Add the events of a range to the page, in ascending order; numbers that
  * are not there are left out.  The entries' streams are not filled in.

@@ -8,6 +8,7 @@
 #include "store/bdb/tbl.h"
 #include "store/bdb/tbl_indexes.h"
 #include "store/bdb/tbl_mark.h"
+#include "store/bdb/tbl_retired.h"
 
 #define HASHED      255 /* in place of the length */
 #define HAS_RULE    128 /* added to the kind */
@@ -43,24 +44,61 @@ prefix_size(unsigned char first)
 	return first >= HAS_RULE ? INDEX_PREFIX_MOST : 1;
 }
 
+/* End a key that has its prefix with the digest of a name. */
+static void
+put_digest(struct index_key *k, struct slice name)
+{
+	size_t at = prefix_size(k->raw[0]);
+	struct sha256_ctx sha;
+
+	k->raw[at++] = HASHED;
+	sha256_init(&sha);
+	sha256_update(&sha, name.n, (const uint8_t *)name.p);
+	sha256_digest(&sha, DIGEST_SIZE, k->raw + at);
+	k->n = at + DIGEST_SIZE;
+}
+
 void
 index_key_make(struct index_key *k, const struct index_name *name)
 {
 	size_t at = put_prefix(k->raw, name->kind, name->rule);
-	struct sha256_ctx sha;
 
-	if (name->of.n <= INDEX_NAME_MOST) {
-		k->raw[at++] = (unsigned char)name->of.n;
-		if (name->of.n > 0)
-			memcpy(k->raw + at, name->of.p, name->of.n);
-		k->n = at + name->of.n;
+	if (name->of.n > INDEX_NAME_MOST) {
+		put_digest(k, name->of);
 		return;
 	}
-	k->raw[at++] = HASHED;
-	sha256_init(&sha);
-	sha256_update(&sha, name->of.n, (const uint8_t *)name->of.p);
-	sha256_digest(&sha, DIGEST_SIZE, k->raw + at);
-	k->n = at + DIGEST_SIZE;
+	k->raw[at++] = (unsigned char)name->of.n;
+	if (name->of.n > 0)
+		memcpy(k->raw + at, name->of.p, name->of.n);
+	k->n = at + name->of.n;
+}
+
+static bool
+is_of_content(unsigned char first)
+{
+	return index_is_of_content((enum index_kind)(first % HAS_RULE));
+}
+
+bool
+tbl_indexes_shows_content(struct slice start)
+{
+	const unsigned char *raw = (const unsigned char *)start.p;
+
+	return start.n > 0 && is_of_content(raw[0]) &&
+	       start.n > prefix_size(raw[0]) + 1 &&
+	       raw[prefix_size(raw[0])] != HASHED;
+}
+
+bool
+tbl_indexes_key_retired(const struct index_key *k, struct index_key *out)
+{
+	const struct slice raw = slice(k->raw, k->n);
+
+	if (!tbl_indexes_shows_content(raw))
+		return false;
+	*out = *k;
+	put_digest(out, slice_from(raw, prefix_size(k->raw[0]) + 1));
+	return true;
 }
 
 bool
@@ -283,6 +321,39 @@ tbl_indexes_delete(struct txn *tx, const struct index_key *k, uint64_t number)
 	return tbl_delete(tx, TABLE_INDEXES, make_key(key, k, number));
 }
 
+/* The last block goes first, so that no reader finds it without block 0. */
+static enum err
+delete_ends(struct txn *tx, const struct index_key *k, struct index_block *last)
+{
+	enum err e;
+
+	if ((e = tbl_indexes_last(tx, k, last)) != ERR_OK ||
+	    (e = tbl_indexes_delete(tx, k, last->number)) != ERR_OK)
+		return e;
+	return last->number > 0 ? tbl_indexes_delete(tx, k, 0) : ERR_OK;
+}
+
+enum err
+tbl_indexes_rename(
+    struct txn *tx, const struct index_key *from, const struct index_key *to)
+{
+	struct index_block last, holes = {.number = 0};
+	enum err e;
+
+	/* An earlier version may have used the name while it was retired. */
+	if ((e = delete_ends(tx, to, &last)) != ERR_OK && e != ERR_NO_EVENT)
+		return e;
+	if ((e = delete_ends(tx, from, &last)) != ERR_OK)
+		return e;
+	index_block_pad(&holes, INDEX_BLOCK);
+	if (last.number > 0 && (e = tbl_indexes_put(tx, to, &holes)) != ERR_OK)
+		return e;
+	index_block_begin(&holes, last.number);
+	index_block_pad(&holes, last.n - 1);
+	index_block_add(&holes, &(struct index_entry){.position = last.last});
+	return tbl_indexes_put(tx, to, &holes);
+}
+
 static struct slice
 make_mark_key(
     unsigned char raw[1 + INDEX_PREFIX_MOST], const struct index_rule *rule)
@@ -411,6 +482,44 @@ tbl_indexes_next(
 	tbl_cursor_close(&c);
 	return e == ERR_OK && !tbl_indexes_key_has_rule(k, rule) ? ERR_NO_EVENT
 								 : e;
+}
+
+/* A key behind this index, and behind its like if it could not be retired. */
+static struct slice
+make_key_behind(unsigned char raw[KEY_MOST], const struct index_key *k)
+{
+	struct index_key last = *k;
+	const size_t at = is_of_content(k->raw[0]) ? prefix_size(k->raw[0]) : 1;
+
+	if (!is_of_content(k->raw[0]) || k->raw[at] == HASHED) {
+		last.n = sizeof(last.raw);
+		memset(last.raw + at, UINT8_MAX, last.n - at);
+	}
+	return make_key(raw, &last, UINT64_MAX);
+}
+
+enum err
+tbl_indexes_next_named(struct txn *tx, struct index_key *k)
+{
+	unsigned char key[KEY_MOST];
+	struct tbl_cursor c;
+	uint64_t number;
+	enum err e;
+
+	if (k->n == 0)
+		*k = (struct index_key){.n = 1};
+	do {
+		c.value = (DBT){.flags = DB_DBT_USERMEM | DB_DBT_PARTIAL};
+		e = tbl_cursor_begin(
+		    &c, tx, TABLE_INDEXES, make_key_behind(key, k));
+		if (e == ERR_OK)
+			e = read_key(tbl_cursor_key(&c), k, &number);
+		tbl_cursor_close(&c);
+		if (e == ERR_OK && number == UINT64_MAX)
+			return ERR_CORRUPT;
+	} while (
+	    e == ERR_OK && !tbl_indexes_shows_content(slice(k->raw, k->n)));
+	return e;
 }
 
 enum err

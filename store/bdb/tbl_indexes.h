@@ -26,7 +26,7 @@
  * nothing of it do not look at keys that begin with a NUL.  It came together
  * with tags, and shares the mark of their default rule, NUL | kind.
  *
- * The row NUL | 126 has the table's revision v.
+ * The row NUL | 126 has the table's revision v: see tbl_retired.h.
  */
 #ifndef STORE_BDB_TBL_INDEXES_H
 #define STORE_BDB_TBL_INDEXES_H
@@ -125,14 +125,6 @@ enum err tbl_indexes_get_mark(
     struct txn *, const struct index_rule *, uint64_t *position);
 enum err tbl_indexes_put_mark(
     struct txn *, const struct index_rule *, uint64_t position);
-
-/*
- * The revision counts the transactions that have taken entries away.  They need
- * not move the next position, so whoever remembers blocks must watch both.
- * ERR_UNAVAILABLE: the table is not there.  ERR_CORRUPT.
- */
-enum err tbl_indexes_get_revision(struct txn *, uint64_t *revision);
-enum err tbl_indexes_revise(struct txn *);
 
 /*
  * Go to the next index of a rule, in the order of keys; from one without length

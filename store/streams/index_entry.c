@@ -193,6 +193,8 @@ index_entry_find(struct txn *tx, const struct index_rule *rule,
 
 	if (index_entry_is_supplement(rule))
 		return find_in_supplement(ie, out);
+	if (index_is_of_content(rule->kind) && (ev->flags & EVENT_ERASED) != 0)
+		return ERR_NO_EVENT;
 	if (rule->kind == INDEX_TAG)
 		return find_first_tag(rule, ie, out);
 	if (!index_entry_may_be_of(ie->stream) ||

@@ -3,6 +3,7 @@
 #include "store/bdb/tbl_all.h"
 #include "store/bdb/tbl_events.h"
 #include "store/bdb/tbl_move.h"
+#include "store/bdb/tbl_retired.h"
 #include "store/streams/index_entry.h"
 #include "store/streams/index_merge.h"
 #include "store/streams/index_numbering.h"
@@ -207,6 +208,9 @@ rewrite_tail(struct numbering *w)
 
 	if (first > w->link.number)
 		first = w->link.number;
+	/* A hole may be all that is left of a retired index. */
+	if (e == ERR_OK && w->link.stream.n == 0)
+		e = tbl_indexes_revise(r.tx);
 	if (e == ERR_OK && (e = index_rewrite_begin(&r, first)) == ERR_OK)
 		e = merge_link(w, &r, true);
 	while (e == ERR_OK && w->has_link &&

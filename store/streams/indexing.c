@@ -8,6 +8,7 @@
 #include "store/bdb/tbl_all.h"
 #include "store/bdb/tbl_events.h"
 #include "store/bdb/tbl_indexes.h"
+#include "store/bdb/tbl_retired.h"
 #include "store/bdb/tbl_streams.h"
 #include "store/events/event.h"
 #include "store/events/name.h"
@@ -27,6 +28,7 @@ struct head {
 	struct head *next;       /* of its chain */
 	struct head *next_dirty; /* of those to be written */
 	bool is_dirty;
+	bool is_retired; /* the block stands under another key */
 	struct index_key key;
 	struct index_block block;
 };
@@ -125,6 +127,25 @@ chain_of(struct indexing *ix, const struct index_key *k)
 	return &ix->chains[slice_hash(slice(k->raw, k->n)) % CHAINS];
 }
 
+/* Read the newest block of the head's index, which may be empty. */
+static enum err
+read_head(const struct indexing *ix, struct head *h)
+{
+	struct index_key retired;
+	enum err e = tbl_indexes_last(ix->tx, &h->key, &h->block);
+
+	h->is_dirty = h->is_retired = false;
+	if (e == ERR_NO_EVENT && ix->revision > 0 &&
+	    tbl_indexes_key_retired(&h->key, &retired)) {
+		e = tbl_indexes_last(ix->tx, &retired, &h->block);
+		h->is_retired = e == ERR_OK;
+	}
+	if (e != ERR_NO_EVENT)
+		return e;
+	index_block_begin(&h->block, 0);
+	return ERR_OK;
+}
+
 static enum err
 find_head(struct indexing *ix, const struct index_key *k, struct head **hp)
 {
@@ -139,15 +160,9 @@ find_head(struct indexing *ix, const struct index_key *k, struct head **hp)
 		}
 	h = xmalloc(sizeof(*h));
 	h->key = *k;
-	h->is_dirty = false;
-	e = tbl_indexes_last(ix->tx, k, &h->block);
-	if (e != ERR_OK && e != ERR_NO_EVENT) {
+	if ((e = read_head(ix, h)) != ERR_OK) {
 		free(h);
 		return e;
-	}
-	if (e == ERR_NO_EVENT) {
-		h->block.number = h->block.len = 0;
-		h->block.n = 0;
 	}
 	h->next = *chain;
 	*hp = *chain = h;
@@ -169,10 +184,15 @@ limit_heads(struct indexing *ix)
 static enum err
 add_entry(struct indexing *ix, struct head *h, const struct index_entry *entry)
 {
+	struct index_key retired;
 	enum err e = ERR_OK;
 
 	if (h->block.n > 0 && entry->position <= h->block.last)
 		return ERR_OK;
+	if (h->is_retired && tbl_indexes_key_retired(&h->key, &retired) &&
+	    (e = tbl_indexes_rename(ix->tx, &retired, &h->key)) != ERR_OK)
+		return e;
+	h->is_retired = false;
 	if (h->block.n == INDEX_BLOCK) {
 		if (h->is_dirty)
 			e = tbl_indexes_put(ix->tx, &h->key, &h->block);
@@ -267,6 +287,8 @@ find_in_index(const struct indexing *ix, const struct index_rule *rule,
 	while (e == ERR_OK && index_key_order(&p.key, key) != 0)
 		if (!index_entry_next(rule, &p))
 			e = ERR_NO_EVENT;
+	if (buf_failed(&text))
+		e = ERR_NO_MEMORY;
 	buf_fini(&text);
 	return e;
 }
@@ -471,7 +493,7 @@ add_rows(struct txn *tx, const struct index_rules *rules,
 	struct indexing *ix = indexing_new();
 	struct page *pg = page_new();
 	size_t i;
-	enum err e = ERR_OK;
+	enum err e = tbl_indexes_get_revision(tx, &ix->revision);
 
 	ix->tx = tx;
 	ix->is_on = true;

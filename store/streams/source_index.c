@@ -420,6 +420,14 @@ find_unread(struct walk *w, const struct index_entry *entry, struct found *f)
 	return find_written(w, entry, f);
 }
 
+/* An erasure misses the entries of a rule that is not set at the time. */
+static bool
+is_outdated(const struct walk *w, const struct found *f)
+{
+	return index_is_of_content(w->source->index.kind) &&
+	       (f->event.flags & EVENT_ERASED) != 0;
+}
+
 /*
  * Show an entry, unless its event has gone, or it is a notice.  Of a stream
  * that is listed the first event is taken that is there.  Neither holds for a
@@ -440,7 +448,8 @@ show_entry(struct walk *w, int64_t number, const struct index_entry *entry)
 		e = find_unread(w, entry, &f);
 	if (e != ERR_OK)
 		return e == ERR_NO_EVENT ? ERR_OK : e;
-	if (written(&f)->created >= w->source->stream.oldest)
+	if (written(&f)->created >= w->source->stream.oldest &&
+	    !is_outdated(w, &f))
 		return add_entry(w, number, &f);
 	w->view.passed++;
 	return ERR_OK;

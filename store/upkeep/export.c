@@ -153,13 +153,16 @@ add_document(struct work *w, const char *type, uint64_t position)
 	buf_fail_with(&w->lines, &w->document);
 }
 
+/* Its index may have been retired since it was queued. */
 static enum err
 print_block(struct txn *tx, void *arg)
 {
 	struct work *w = arg;
+	enum err e;
 
 	buf_reset(&w->document);
-	return numbering_print_block(tx, &w->document, &w->cursor, w->x->end);
+	e = numbering_print_block(tx, &w->document, &w->cursor, w->x->end);
+	return e == ERR_NO_EVENT && w->document.n == 0 ? ERR_OK : e;
 }
 
 /* Add the blocks of indexes that end below a position. */

@@ -10,6 +10,7 @@
 #include "store/bdb/tbl_events.h"
 #include "store/bdb/tbl_indexes.h"
 #include "store/bdb/tbl_move.h"
+#include "store/bdb/tbl_retired.h"
 #include "store/bdb/tbl_streams.h"
 #include "store/events/page.h"
 #include "store/streams/index_entry.h"
@@ -30,7 +31,7 @@ struct check {
 	struct index_rules rules;
 	uint64_t end; /* the greatest of their marks */
 	uint64_t removed, revision;
-	bool has_changed;
+	bool is_scavenged, is_revised; /* since the start */
 	struct move move;
 	struct sum wanted[INDEX_MOST_RULES], found[INDEX_MOST_RULES];
 
@@ -183,20 +184,57 @@ want_events(struct txn *tx, void *arg)
 	return e;
 }
 
+/* Find out whether events or entries have been taken away since the start. */
+static enum err
+find_changes(struct txn *tx, void *arg)
+{
+	struct check *c = arg;
+	struct counters now;
+	uint64_t revision;
+	enum err e;
+
+	if ((e = tbl_counters_get(tx, &now)) != ERR_OK ||
+	    (e = tbl_indexes_get_revision(tx, &revision)) != ERR_OK)
+		return e;
+	c->is_scavenged = now.removed != c->removed;
+	c->is_revised = revision != c->revision;
+	return ERR_OK;
+}
+
 /* The block before it in its index, if there is one, must be full. */
-static void
+static enum err
 check_order(struct check *c, const struct index_key *k, uint64_t number)
 {
 	bool goes_on =
 	    slice_eq(slice(c->key.raw, c->key.n), slice(k->raw, k->n));
+	enum err e;
 
-	if (goes_on ? c->n != INDEX_BLOCK ||
-			  (number != c->number + 1 && !c->ends_with_hole)
-		    : number != 0)
+	if (goes_on ? c->n == INDEX_BLOCK &&
+			  (number == c->number + 1 || c->ends_with_hole)
+		    : number == 0)
+		return ERR_OK;
+	if ((e = find_changes(c->tx, c)) == ERR_OK && !c->is_revised)
 		verify_fault(c->v,
 		    "An index of kind %d is missing entries before its block "
 		    "%" PRIu64 ".",
 		    k->raw[0], number);
+	return e;
+}
+
+/* ERR_NO_EVENT: its event may have been erased while the rule was not set. */
+static enum err
+check_not_erased(const struct check *c, const struct index_rule *rule,
+    const struct index_entry *entry)
+{
+	unsigned int flags;
+	enum err e;
+
+	if (rule->id == 0 || !index_is_of_content(rule->kind))
+		return ERR_OK;
+	e = tbl_events_flags(c->tx, entry->stream_id, entry->number, &flags);
+	if (e == ERR_OK && (flags & EVENT_ERASED) != 0)
+		return ERR_NO_EVENT;
+	return e == ERR_NO_EVENT ? ERR_OK : e;
 }
 
 /*
@@ -217,7 +255,8 @@ count_entry(
 	if (i == c->rules.n || entry->position >= c->rules.marks[i] ||
 	    entry->position >= c->end)
 		return ERR_OK;
-	e = tbl_all_get(c->tx, entry->position, &row);
+	if ((e = check_not_erased(c, &c->rules.rules[i], entry)) == ERR_OK)
+		e = tbl_all_get(c->tx, entry->position, &row);
 	if (e == ERR_OK && is_checked(c, entry,
 			       entry->stream_id == row.stream_id &&
 				   entry->number == row.number))
@@ -232,11 +271,11 @@ look_at_block(void *arg, const struct index_key *k, const struct index_block *b)
 	struct index_entry entries[INDEX_BLOCK];
 	struct check *c = arg;
 	unsigned int i;
-	enum err e = ERR_OK;
+	enum err e;
 
 	if (!tbl_indexes_key_has_kind(k))
 		return ERR_CORRUPT;
-	check_order(c, k, b->number);
+	e = check_order(c, k, b->number);
 	index_block_read(b, entries);
 	for (i = 0; i < b->n && e == ERR_OK; i++)
 		e = count_entry(c, k, &entries[i]);
@@ -301,22 +340,6 @@ compare_sums(struct check *c)
 	}
 }
 
-/* Find out whether events or entries have been taken away since the start. */
-static enum err
-find_changes(struct txn *tx, void *arg)
-{
-	struct check *c = arg;
-	struct counters now;
-	uint64_t revision;
-	enum err e;
-
-	if ((e = tbl_counters_get(tx, &now)) != ERR_OK ||
-	    (e = tbl_indexes_get_revision(tx, &revision)) != ERR_OK)
-		return e;
-	c->has_changed = now.removed != c->removed || revision != c->revision;
-	return ERR_OK;
-}
-
 static enum err
 count_both(struct check *c)
 {
@@ -337,7 +360,7 @@ count_both(struct check *c)
 	}
 	if (e == ERR_OK)
 		e = verify_run(c->v, find_changes, c);
-	if (e == ERR_OK && !c->has_changed)
+	if (e == ERR_OK && !c->is_scavenged && !c->is_revised)
 		compare_sums(c);
 	return e;
 }
