@@ -21,12 +21,13 @@ async function readPage(node, path, signal) {
   return { events: linesOf(answer), next: nextOf(answer) };
 }
 
-/** Whether earlier runs wrote all that a stream shows up to an event.
+/** Whether earlier runs wrote all that a stream shows up to an event.  An erased event has lost its stamp, and
+ * does not count.
  * @param {import("./node.mjs").Node} node @param {string} stream @param {number} last @param {By} by */
 async function isAllEarlier(node, stream, last, { stamp, signal }) {
   for (let path = /** @type {string | null} */ (`${address(stream)}/${last}/backward/${PAGE}`); path !== null; ) {
     const { events, next } = await readPage(node, path, signal);
-    if (events.some(({ metadata }) => stamp.writerOf(metadata) !== "earlier")) return false;
+    if (events.some(({ metadata, isRedacted }) => !isRedacted && stamp.writerOf(metadata) !== "earlier")) return false;
     path = events.length > 0 ? next : null;
   }
   return true;

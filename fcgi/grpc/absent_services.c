@@ -38,7 +38,8 @@ static void
 refuse_redaction(struct request *r)
 {
 	fail_titled(r, ERR_NO_ROUTE, "Rill has no Redaction service",
-	    "To remove data, delete or truncate its stream, and scavenge.");
+	    "To remove the data of events, use rillctl erase or POST "
+	    "/admin/erase.");
 }
 
 static void

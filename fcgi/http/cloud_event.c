@@ -201,6 +201,8 @@ print_others(struct printer *p, struct slice source)
 		    p->buf, ",\"subject\":", entry_subject_stream(p->entry));
 	if (!p->has_time)
 		print_text(p->buf, ",\"time\":", slice_str(created));
+	if ((ev->flags & EVENT_ERASED) != 0)
+		buf_add_str(p->buf, ",\"isredacted\":true");
 }
 
 static void

@@ -8,15 +8,15 @@
 
 #include "fcgi/http/json_out.h"
 #include "fcgi/http/media.h"
-#include "fcgi/http/options.h"
 #include "fcgi/http/response.h"
 #include "fcgi/http/routes.h"
 #include "fcgi/server/request.h"
 #include "fcgi/server/server.h"
+#include "fcgi/service/read.h"
 #include "store/base/identity.h"
 #include "store/base/log.h"
 #include "store/events/tag.h"
-#include "store/node/store.h"
+#include "store/projections/traces.h"
 #include "store/upkeep/erase.h"
 
 #define MAX_BODY   16384 /* bytes */
@@ -123,7 +123,40 @@ fail_erasure(struct request *r, const struct erase *er, enum err e)
 }
 
 static void
-print_result(struct request *r, const struct erase *er)
+print_copy(struct json_out *o, const struct traces_copy *copy)
+{
+	json_out_open_item(o, '{');
+	json_out_string_member(o, "stream", slice_str(copy->stream));
+	json_out_int_member(o, "number", copy->number);
+	json_out_name(o, "projection");
+	if (copy->projection == NULL)
+		buf_add_str(o->buf, "null");
+	else
+		json_out_string(o, slice_str(copy->projection));
+	json_out_close(o, '}');
+}
+
+static void
+print_traces(struct json_out *o, const struct traces *t)
+{
+	size_t i;
+
+	json_out_open_member(o, "projections", '[');
+	for (i = 0; i < t->readers.n; i++)
+		if (t->readers.all[i].has_read) {
+			json_out_item(o);
+			json_out_string(o, slice_str(t->readers.all[i].name));
+		}
+	json_out_close(o, ']');
+	json_out_open_member(o, "copies", '[');
+	for (i = 0; i < t->ncopies; i++)
+		print_copy(o, &t->copies[i]);
+	json_out_close(o, ']');
+	json_out_bool_member(o, "moreCopies", t->has_more);
+}
+
+static void
+print_result(struct request *r, const struct erase *er, const struct traces *t)
 {
 	struct json_out o = {.buf = &r->reply.body};
 
@@ -135,32 +168,25 @@ print_result(struct request *r, const struct erase *er)
 	json_out_int_member(&o, "streams", (int64_t)er->counts.streams);
 	json_out_int_member(
 	    &o, "alreadyErased", (int64_t)er->counts.already_erased);
-	json_out_open_member(&o, "projections", '[');
-	json_out_close(&o, ']');
-	json_out_open_member(&o, "copies", '[');
-	json_out_close(&o, ']');
-	json_out_bool_member(&o, "moreCopies", true);
+	print_traces(&o, t);
 	json_out_close(&o, '}');
 }
 
 static void
-ignore_event(void *arg, const struct entry *entry)
+carry_out(struct request *r, struct erase er)
 {
-	(void)arg;
-	(void)entry;
-}
+	struct traces traces;
+	enum err e = traces_init(&traces, r->server->store);
 
-static void
-carry_out(struct request *r, struct erase *er)
-{
-	struct store *st = r->server->store;
-	enum err e = store_await(st, store_deadline(st));
-
-	er->each = ignore_event;
-	if (e == ERR_OK && (e = erase_run(st, er)) == ERR_OK)
-		print_result(r, er);
-	else
-		fail_erasure(r, er, e);
+	er.each = traces_add;
+	er.arg = &traces;
+	if (e == ERR_OK && (e = erase_run(r->server->store, &er)) == ERR_OK) {
+		traces_search(&traces);
+		print_result(r, &er, &traces);
+	} else {
+		fail_erasure(r, &er, e);
+	}
+	traces_fini(&traces);
 }
 
 static void
@@ -179,7 +205,7 @@ serve_erasure(struct request *r)
 		return;
 	body = json_loadb(r->body.p, r->body.n, JSON_REJECT_DUPLICATES, NULL);
 	if (read_request(r, body, &er))
-		carry_out(r, &er);
+		carry_out(r, er);
 	json_decref(body);
 }
 

@@ -68,7 +68,7 @@ static unsigned int
 known_flags(struct request *r)
 {
 	unsigned int known =
-	    ~(EVENT_LINK_COUNTS | EVENT_SENT_AS | EVENT_IGNORED);
+	    ~(EVENT_LINK_COUNTS | EVENT_SENT_AS | EVENT_IGNORED | EVENT_ERASED);
 
 	if (slice_is(request_query(r, "links"), "marked"))
 		known |= EVENT_LINK_COUNTS;
@@ -76,6 +76,8 @@ known_flags(struct request *r)
 		known |= EVENT_SENT_AS;
 	if (slice_is(request_query(r, "ignored"), "marked"))
 		known |= EVENT_IGNORED;
+	if (slice_is(request_query(r, "erased"), "marked"))
+		known |= EVENT_ERASED;
 	return known;
 }
 

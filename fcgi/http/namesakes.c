@@ -77,7 +77,9 @@ find_owner(struct txn *tx, struct search *s, const struct stream *st,
 	sent->owner = e == ERR_OK ? ITSELF : NOBODY;
 	if (e == ERR_OK)
 		e = stream_event(tx, st, number, s->page);
-	if (e == ERR_OK) {
+	/* Of an erased event, as of a hidden one, the source is not known. */
+	if (e == ERR_OK &&
+	    (page_entry(s->page, 0)->event.flags & EVENT_ERASED) == 0) {
 		cloud_name_print(&name, &page_entry(s->page, 0)->event);
 		if (name.n == 0)
 			print_other(&name, s->url, &sent->event->id);

@@ -238,6 +238,8 @@ reply_event(struct serving *s)
 		caching_briefly(r, &s->source.stream, &tag);
 	else
 		caching_forever(r, &s->source.stream);
+	if ((entry_subject(e)->flags & EVENT_ERASED) != 0)
+		reply_header(&r->reply, "ES-IsRedacted", "True");
 	print_event(r, e);
 	if (s->source.is_own)
 		caching_store_response(r, &s->source.stream, NULL);

@@ -271,6 +271,7 @@
 
   /** Whether a line is no event for this projection. */
   function isLeftOut(told) {
+    if (told.isRedacted === true) return true; // a handler would fail on the missing data
     if (told.link?.metadata?.$projection === ownName && ownName !== "") return true; // that would never end
     if (told.eventType === "$>" && !told.link) return !showsLinks(); // else it leads nowhere
     if (isEventStore4) return isIndexedDeletion(told);

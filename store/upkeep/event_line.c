@@ -10,6 +10,7 @@
 #include "store/base/json_string.h"
 #include "store/base/log.h"
 #include "store/events/name.h"
+#include "store/streams/erasure.h"
 #include "store/upkeep/event_line.h"
 
 #define COUNT(a)   (sizeof(a) / sizeof((a)[0]))
@@ -121,6 +122,8 @@ print_event(struct buf *b, const struct event *ev)
 		buf_add_str(b, ",\"inCategory\":true");
 	if ((ev->flags & EVENT_IGNORED) != 0)
 		buf_add_str(b, ",\"ignored\":true");
+	if ((ev->flags & EVENT_ERASED) != 0)
+		buf_add_str(b, ",\"erased\":true");
 	print_bytes(b, "metadata", ev->metadata);
 	print_bytes(b, "data", ev->data);
 }
@@ -175,7 +178,8 @@ enum {
 	SEEN_NEXT = 1024,
 	SEEN_IN_CATEGORY = 2048,
 	SEEN_SENT_AS = 4096,
-	SEEN_IGNORED = 8192
+	SEEN_IGNORED = 8192,
+	SEEN_ERASED = 16384
 };
 
 #define NEEDED         (SEEN_STREAM | SEEN_NUMBER | SEEN_ID | SEEN_TYPE)
@@ -329,6 +333,8 @@ static const struct member members[] = {
 	"\"inCategory\" must be true or false"},
     {"ignored", SEEN_IGNORED, read_flag, PLACE(event.flags), EVENT_IGNORED,
 	"\"ignored\" must be true or false"},
+    {"erased", SEEN_ERASED, read_flag, PLACE(event.flags), EVENT_ERASED,
+	"\"erased\" must be true or false"},
     {"metadata", SEEN_METADATA, read_value, PLACE(event.metadata),
 	EVENT_METADATA_IS_JSON, ""},
     {"metadataText", SEEN_METADATA, read_text, PLACE(event.metadata), 0,
@@ -434,6 +440,19 @@ set_flag(struct reading *r, struct slice *part, unsigned int flag)
 		r->line->event.flags |= flag;
 }
 
+/* Data behind the flag could never be erased. */
+static bool
+is_blank(const struct event_line *l)
+{
+	struct event blank = l->event;
+
+	erasure_blank(&blank);
+	return erasure_is_allowed(
+		   &(struct erasure_item){l->stream, l->event.number}) &&
+	       blank.data.n == l->event.data.n &&
+	       slice_eq(blank.metadata, l->event.metadata);
+}
+
 static bool
 complete_line(struct reading *r, struct event_line_fault *f)
 {
@@ -445,6 +464,10 @@ complete_line(struct reading *r, struct event_line_fault *f)
 				 "\"stream\" and no other members");
 	if ((r->seen & NEEDED) != NEEDED)
 		return refuse_missing(f, NEEDED & ~r->seen);
+	if ((ev->flags & EVENT_ERASED) != 0 && !is_blank(r->line))
+		return REFUSE(f,
+		    "an erased event must be in an ordinary stream, with no "
+		    "data and the metadata " ERASURE_METADATA);
 	if ((r->seen & SEEN_DATA_FLAG) == 0)
 		set_flag(r, &ev->data, EVENT_DATA_IS_JSON);
 	if ((r->seen & SEEN_METADATA_FLAG) == 0)

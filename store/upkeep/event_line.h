@@ -17,6 +17,7 @@
  *   "inCategory"      true, of an event that has EVENT_LINK_COUNTS, such as a
  *                     link with an entry in its category; else it is not there
  *   "ignored"         true, of metadata that has EVENT_IGNORED; likewise
+ *   "erased"          true, of an event that has EVENT_ERASED; likewise
  *   "metadata"        not there if it has no bytes
  *   "data"            likewise
  *

@@ -4,6 +4,7 @@ import grpc
 import pytest
 
 from calls import Client, event, events_of, kinds, read_request, trailers
+from erasing import ERASED_BYTES, erase
 from events import ADMIN, new_name, started
 from patient import PatientNode
 
@@ -270,3 +271,12 @@ def test_an_empty_uuid_option_means_structured(client):
     request = read_request(stream, count=1)
     request.options.uuid_form.ClearField("text")
     assert next(client.call_read(request)).event.event.id.HasField("bits")
+
+
+def test_an_erased_event_has_no_data_and_says_so(node, client):
+    stream, sent = new_name(), event(b'{"name": "Ann"}', metadata=b"Ann")
+    client.append(stream, sent)
+    erase(node, stream=stream)
+    client.append(stream, sent)
+    assert [(m.event.event.data, m.event.event.metadata) for m in client.read(stream)
+            if m.HasField("event")] == [(b"", ERASED_BYTES)]

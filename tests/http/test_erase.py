@@ -4,14 +4,13 @@ import json
 
 import pytest
 
-from events import (ADMIN, JSON, assert_refused, event, fill, get, link,
+from erasing import ERASED, ask, erase, lines, redacted
+from events import (ADMIN, assert_refused, event, fill, get, link,
                     new_name, path, post, set_metadata, started, stored_ids,
                     write)
 from node import Node, rillctl
 from users import make_user
 
-LINES = "application/x-ndjson"
-ERASED = {"$erased": True}
 SECRET = "Ann-Lindqvist"
 
 
@@ -23,33 +22,8 @@ def own_node(tmp_path_factory):
         yield node
 
 
-def ask(node, body, headers=ADMIN, where="/admin/erase"):
-    text = body if isinstance(body, str) else json.dumps(body)
-    return node.request("POST", where, text, {"Content-Type": JSON, **headers})
-
-
-def erase(node, **body):
-    answer = ask(node, body)
-    assert answer.status == 200, answer.body
-    return answer.json()
-
-
 def counts(result):
     return result["events"], result["streams"], result["alreadyErased"]
-
-
-def lines(node, stream, headers=None):
-    answer = get(node, path(stream, 0, "forward", 4096), LINES,
-                 {**ADMIN, **(headers or {})})
-    if answer.status == 404:
-        return []
-    assert answer.status == 200, answer.body
-    return [json.loads(line) for line in answer.body.splitlines()]
-
-
-def redacted(node, stream):
-    return [line["eventNumber"] for line in lines(node, stream)
-            if line.get("isRedacted")]
 
 
 def exported(node):

@@ -104,6 +104,9 @@ APART = {
     "store/node": {
         "batch": "what runs in the transaction, and may run again",
     },
+    "store/projections": {
+        "readers": "reads JSON with jansson, whose names clash with our parser's",
+    },
     "store/streams": {
         "index_rewrite": "knows blocks, and nothing of links",
         "interleave": "only sorts, and is tested by itself",

@@ -8,6 +8,7 @@ import pytest
 import calls
 import tcp
 from calls import pb
+from erasing import ERASED_BYTES, erase
 from events import fill, link, new_name
 from tcp import END, data_of, event, numbered
 
@@ -201,3 +202,11 @@ def test_all_is_read_through_a_filter(connection, name, command, start, order):
             assert page.result == 0
             found, at, is_end = found + data_of(page.events), following(page), page.is_end
         assert found == data[::order]
+
+
+def test_an_erased_event_has_no_data_and_says_so(node, connection, name):
+    connection.append(name, event(b'{"name": "Ann"}', metadata=b"Ann"))
+    erase(node, stream=name)
+    record = connection.read_event(name, 0).event.event
+    assert (record.type, record.data, record.metadata, record.is_json) == (
+        b"tested", b"", ERASED_BYTES, 0)

@@ -12,6 +12,7 @@
 
 #include "store/base/identity.h"
 #include "store/node/forward_msg.h"
+#include "store/streams/erasure.h"
 #include "store/node/msg.h"
 
 #define COUNT(a) (sizeof(a) / sizeof((a)[0]))
@@ -392,6 +393,46 @@ a_master_that_does_not_understand_is_not_available(void **state)
 	buf_fini(&b);
 }
 
+/* Send an erasure of this event and one more.  Returns what decoding does. */
+static enum err
+send_erasure(struct erasure_item item, size_t cut)
+{
+	struct append a = {
+	    .kind = APPEND_EMPTY, .stream = slice_str(ERASURE_STREAM)};
+	const struct erasure er = {{{slice_str("a"), 1}, item}, 2};
+	struct forward_request *f;
+	struct buf b = {0};
+	enum err e;
+
+	forward_msg_encode(&b, &(struct change){.appends = &a, .erasure = &er});
+	if ((e = forward_msg_decode(&f, slice(b.p, b.n - cut))) == ERR_OK) {
+		assert_int_equal(f->change.erasure->n, 2);
+		assert_int_equal(
+		    f->change.erasure->items[1].number, item.number);
+		assert_true(
+		    slice_eq(f->change.erasure->items[1].stream, item.stream));
+	}
+	forward_request_free(&f);
+	buf_fini(&b);
+	return e;
+}
+
+static void
+an_erasure_arrives_only_whole_and_of_ordinary_events(void **state)
+{
+	const struct erasure_item good = {slice_str("b"), 7},
+				  bad[] = {{slice_str("$user-admin"), 0},
+				      {slice_str(""), 0}, {slice_str("b"), -1},
+				      {slice_str("b"), EVENT_NUMBER_TOMB}};
+	size_t i;
+
+	(void)state;
+	assert_int_equal(send_erasure(good, 0), ERR_OK);
+	assert_int_equal(send_erasure(good, 1), ERR_CORRUPT);
+	for (i = 0; i < COUNT(bad); i++)
+		assert_int_equal(send_erasure(bad[i], 0), ERR_CORRUPT);
+}
+
 int
 main(void)
 {
@@ -414,6 +455,8 @@ main(void)
 		sample_free),
 	    cmocka_unit_test_setup_teardown(
 		a_deletion_is_no_part_of_a_list, sample_make, sample_free),
+	    cmocka_unit_test(
+		an_erasure_arrives_only_whole_and_of_ordinary_events),
 	    cmocka_unit_test(each_append_of_a_list_has_its_answer),
 	    cmocka_unit_test(
 		a_master_that_does_not_understand_is_not_available),

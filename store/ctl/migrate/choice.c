@@ -16,6 +16,7 @@
 #include "store/ctl/text.h"
 #include "store/events/index_name.h"
 #include "store/events/name.h"
+#include "store/streams/erasure.h"
 
 /* The streams that a server keeps for itself, as patterns for fnmatch(). */
 static const struct {
@@ -237,6 +238,7 @@ bool
 ctl_choice_shares(struct slice stream)
 {
 	return ctl_choice_yields(stream) || ctl_moved_groups_wants(stream) ||
+	       slice_is(stream, ERASURE_STREAM) ||
 	       slice_starts(stream, "$projection-") ||
 	       slice_starts(stream, "$projected-");
 }

@@ -57,7 +57,8 @@ bool ctl_choice_yields(struct slice stream);
 
 /*
  * Whether this node writes to the stream, or what comes is changed on the way:
- * these, and a Rill's projections.  Then an event is the same if it has the id.
+ * these, $erasures, and a Rill's projections.  Then an event is the same if it
+ * has the id.
  */
 bool ctl_choice_shares(struct slice stream);
 

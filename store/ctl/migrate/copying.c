@@ -21,6 +21,7 @@
 #include "store/ctl/text.h"
 #include "store/events/name.h"
 #include "store/node/run.h"
+#include "store/streams/erasure.h"
 #include "store/streams/index_settings.h"
 #include "store/upkeep/first_events.h"
 #include "store/upkeep/id_backfill.h"
@@ -299,7 +300,8 @@ take_event(struct migration *m, struct ctl_part_event *ev)
 	yields = ctl_choice_yields(l.stream) &&
 		 (l.event.number > 0 || text != NULL ||
 		     (m->args->closed && !name_is_account(l.stream)));
-	yields = yields || ctl_moved_groups_wants(l.stream);
+	yields = yields || ctl_moved_groups_wants(l.stream) ||
+		 slice_is(l.stream, ERASURE_STREAM);
 	e = import_batch_add(m->batch, &l, 0, yields);
 	free(text);
 	return e;

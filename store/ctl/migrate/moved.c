@@ -87,11 +87,22 @@ has_data(const struct ctl_part_event *there, struct slice here)
 	return is;
 }
 
+/* An event that was erased here is known by its id alone. */
+static bool
+has_content(const struct ctl_part_event *there, const struct event *here)
+{
+	if ((here->flags & EVENT_ERASED) != 0)
+		return guid_cmp(&here->id, &there->line.event.id) == 0;
+	return has_data(there, here->data) &&
+	       slice_eq(here->metadata, there->line.event.metadata);
+}
+
 /* Whether it is the same event, as it comes by AtomPub. */
 static bool
 is_damaged(const struct ctl_part_event *there, const struct event *here)
 {
 	return guid_cmp(&here->id, &there->line.event.id) == 0 &&
+	       (there->line.event.flags & EVENT_ERASED) == 0 &&
 	       (here->data.n == 0 || ctl_part_is_damaged(here->data) ||
 		   ctl_part_is_damaged(here->metadata));
 }
@@ -122,8 +133,7 @@ judge_event(
 	e = tbl_events_get(tx, m->page, id, &here);
 	if (e != ERR_OK)
 		return e == ERR_NO_EVENT ? ERR_OK : e;
-	if (slice_eq(here.type, there->type) && has_data(ev, here.data) &&
-	    slice_eq(here.metadata, there->metadata))
+	if (slice_eq(here.type, there->type) && has_content(ev, &here))
 		ev->verdict =
 		    has_position(m, ev, &here) ? CTL_SAME : CTL_RENUMBERED;
 	else

@@ -140,8 +140,9 @@ read_event(struct ctl_part *part, const Pb__RecordedEvent *m,
 		ctl_part_adapt(out, is_json);
 		return true;
 	}
-	ev->flags = m->flags & (EVENT_DATA_IS_JSON | EVENT_METADATA_IS_JSON |
-				   EVENT_SENT_AS | EVENT_IGNORED);
+	ev->flags =
+	    m->flags & (EVENT_DATA_IS_JSON | EVENT_METADATA_IS_JSON |
+			   EVENT_SENT_AS | EVENT_IGNORED | EVENT_ERASED);
 	out->line.is_apart = (m->flags & EVENT_LINK_COUNTS) == 0;
 	return true;
 }

@@ -93,7 +93,8 @@ ask_for_page(struct ctl_source *s, struct ctl_call *call)
 {
 	char *path =
 	    s->is_rill ? xasprintf(EXPORT
-			     "%s?links=marked&content=marked&ignored=marked",
+			     "%s?links=marked&content=marked&ignored=marked"
+			     "&erased=marked",
 			     s->place)
 		       : xasprintf("/streams/%%24all/%s/forward/%zu?embed=body",
 			     s->place, s->count);

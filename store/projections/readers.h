@@ -1,0 +1,42 @@
+/*
+ * readers - which projections read some events, as far as their sources tell.
+ *
+ * How far a projection has come does not count.  In doubt it is a reader.
+ */
+#ifndef STORE_PROJECTIONS_READERS_H
+#define STORE_PROJECTIONS_READERS_H
+
+#include <stdbool.h>
+#include <stddef.h>
+
+#include "store/base/err.h"
+#include "store/events/index_rule.h"
+
+struct entry;
+struct json_t; /* jansson's */
+struct store;
+
+struct projection_reader {
+	char *name;
+	struct json_t *source; /* the definition's member "definition" */
+	bool has_read;
+};
+
+struct projection_readers {
+	struct projection_reader *all; /* in the order of names */
+	size_t n;
+	struct index_rule categories;
+};
+
+/*
+ * List all projections.  Call projection_readers_fini() whatever the result.
+ * Returns what run_read() does.
+ */
+enum err projection_readers_init(struct projection_readers *, struct store *);
+void projection_readers_fini(struct projection_readers *);
+
+/* Mark those that read this event or, if it is a link, its target through it.
+ */
+void projection_readers_note(struct projection_readers *, const struct entry *);
+
+#endif

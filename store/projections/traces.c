@@ -1,0 +1,246 @@
+#include "config.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "store/base/alloc.h"
+#include "store/base/buf.h"
+#include "store/base/json_string.h"
+#include "store/bdb/tbl_all.h"
+#include "store/bdb/tbl_events.h"
+#include "store/bdb/tbl_streams.h"
+#include "store/events/page.h"
+#include "store/node/run.h"
+#include "store/projections/projection.h"
+#include "store/projections/traces.h"
+#include "store/streams/link.h"
+
+#define ROWS 512 /* in one snapshot */
+
+/* Of the set of causes, which has two keys for each: a power of two. */
+#define SLOTS (1u << 19)
+_Static_assert(SLOTS >= 4 * TRACES_MOST_CAUSES, "the set is at most half full");
+
+/* A tbl_streams_each_f.  The record of a deleted projection's stream stays. */
+static enum err
+look_at_first(void *arg, struct slice name, const struct stream_record *r)
+{
+	struct traces *t = arg;
+
+	(void)r;
+	if (slice_starts(name, PROJECTION_STREAM) && t->causes == NULL)
+		t->causes = xcalloc(SLOTS, sizeof(*t->causes));
+	return ERR_TAKEN; /* ends the walk */
+}
+
+/* A store that has never had a projection is spared the search. */
+static enum err
+prepare_set(struct txn *tx, void *arg)
+{
+	struct tbl_streams_walk walk = {.after = slice_str(PROJECTION_STREAM),
+	    .each = look_at_first,
+	    .arg = arg};
+	enum err e = tbl_streams_each(tx, &walk);
+
+	return e == ERR_TAKEN ? ERR_OK : e;
+}
+
+enum err
+traces_init(struct traces *t, struct store *st)
+{
+	enum err e;
+
+	*t = (struct traces){
+	    .store = st, .next = UINT64_MAX, .page = page_new()};
+	e = projection_readers_init(&t->readers, st);
+	return e == ERR_OK ? run_read(st, prepare_set, t) : e;
+}
+
+void
+traces_fini(struct traces *t)
+{
+	size_t i;
+
+	for (i = 0; i < t->ncopies; i++) {
+		free(t->copies[i].stream);
+		free(t->copies[i].projection);
+	}
+	free(t->copies);
+	free(t->causes);
+	page_free(&t->page);
+	projection_readers_fini(&t->readers);
+}
+
+/* What stands for the event that a link with this target leads to. */
+static struct guid
+link_key(struct slice stream, int64_t number)
+{
+	char text[BUF_INT_SIZE + 1 + STREAM_MAX_META_NAME + 1];
+	struct guid key;
+
+	snprintf(text, sizeof(text), "%" PRId64 "@%.*s", number, (int)stream.n,
+	    stream.p);
+	guid_from_name(&key, slice_str(text));
+	return key;
+}
+
+/* The slot that has the key, or the empty one where it belongs. */
+static struct guid *
+find_slot(const struct traces *t, const struct guid *key)
+{
+	size_t i = slice_hash(slice(key->b, sizeof(key->b))) % SLOTS;
+
+	while (
+	    !guid_is_zero(&t->causes[i]) && guid_cmp(&t->causes[i], key) != 0)
+		i = (i + 1) % SLOTS;
+	return &t->causes[i];
+}
+
+static bool
+is_cause(const struct traces *t, struct guid key)
+{
+	return !guid_is_zero(find_slot(t, &key));
+}
+
+static void
+add_cause(struct traces *t, struct guid key)
+{
+	*find_slot(t, &key) = key;
+}
+
+void
+traces_add(void *traces, const struct entry *e)
+{
+	struct traces *t = traces;
+
+	if (t->causes == NULL)
+		return;
+	projection_readers_note(&t->readers, e);
+	if (t->ncauses == TRACES_MOST_CAUSES) {
+		t->has_more = true;
+		return;
+	}
+	t->ncauses++;
+	add_cause(t, e->event.id);
+	add_cause(t, link_key(e->stream, e->event.number));
+	if (e->event.position < t->next)
+		t->next = e->event.position;
+}
+
+static bool
+names_cause(const struct traces *t, struct json_value metadata)
+{
+	const struct json_value v = json_member(metadata, "$causedBy");
+	struct guid id;
+
+	return v.kind == JSON_STRING &&
+	       guid_parse(&id, slice(v.text.p + 1, v.text.n - 2)) &&
+	       is_cause(t, id);
+}
+
+/* Whether it says no more than where an event comes from. */
+static bool
+has_only_marks(struct json_value metadata)
+{
+	static const char *const marks[] = {
+	    "$causedBy", "$s", "$c", "$p", "$v", "$projection"};
+	const size_t n = sizeof(marks) / sizeof(marks[0]);
+	struct json_value v;
+	struct json_iter it;
+	struct slice name;
+	size_t i = 0;
+
+	json_iter_init(&it, metadata);
+	while (i < n && json_iter_member(&it, &name, &v))
+		for (i = 0; i < n && !slice_is(name, marks[i]); i++)
+			continue;
+	return i < n;
+}
+
+static void
+add_copy(struct traces *t, const struct entry *e, struct json_value metadata)
+{
+	const struct json_value by = json_member(metadata, "$projection");
+	struct traces_copy copy = {.stream = xstrndup(e->stream.p, e->stream.n),
+	    .number = e->event.number};
+	struct buf name = {.limit = 6 * PROJECTION_MAX_NAME};
+
+	if (by.kind == JSON_STRING)
+		json_unescape(&name, by.text);
+	if (name.n > 0 && !buf_failed(&name))
+		copy.projection = xstrndup(name.p, name.n);
+	buf_fini(&name);
+	t->copies = xrealloc(t->copies, (t->ncopies + 1) * sizeof(copy));
+	t->copies[t->ncopies++] = copy;
+}
+
+static enum err
+look_at_event(struct txn *tx, struct traces *t, const struct all_row *row)
+{
+	struct entry e = {.event = {.number = row->number}};
+	char name[STREAM_MAX_META_NAME];
+	struct json_value metadata;
+	struct slice target;
+	int64_t number;
+	bool is_link, is_copy;
+	enum err err = tbl_events_get(tx, t->page, row->stream_id, &e.event);
+
+	if (err != ERR_OK)
+		return err == ERR_NO_EVENT ? ERR_OK : err;
+	t->bytes += event_record_size(&e.event);
+	is_link = link_parse(&e.event, &number, &target);
+	is_copy = json_parse(&metadata, e.event.metadata, NULL) &&
+		  names_cause(t, metadata) &&
+		  !(is_link && has_only_marks(metadata)) &&
+		  !is_cause(t, e.event.id);
+	if (!is_copy && !(is_link && is_cause(t, link_key(target, number))))
+		return ERR_OK;
+	e.stream.p = name;
+	err = tbl_streams_name(tx, row->stream_id, name, &e.stream.n);
+	if (err != ERR_OK)
+		return err;
+	projection_readers_note(&t->readers, &e);
+	if (is_copy) {
+		add_copy(t, &e, metadata);
+		traces_add(t, &e);
+	}
+	return ERR_OK;
+}
+
+static bool
+may_go_on(const struct traces *t)
+{
+	return t->next < t->end && t->read < TRACES_MOST_READ &&
+	       t->bytes < TRACES_MOST_BYTES && t->ncopies < TRACES_MOST_COPIES;
+}
+
+/* A run_body_f.  When it is repeated, it goes on where it had come to. */
+static enum err
+read_on(struct txn *tx, void *arg)
+{
+	struct traces *t = arg;
+	struct all_row rows[ROWS];
+	size_t i, n = ROWS;
+	enum err e = tbl_all_read(tx, t->next, rows, &n);
+
+	if (e == ERR_OK && n == 0)
+		t->next = t->end;
+	for (i = 0; e == ERR_OK && i < n && may_go_on(t); i++) {
+		page_reset(t->page);
+		if ((e = look_at_event(tx, t, &rows[i])) == ERR_OK)
+			t->next = rows[i].position + 1;
+		t->read++;
+	}
+	return e;
+}
+
+void
+traces_search(struct traces *t)
+{
+	enum err e = run_read_end(t->store, &t->end);
+
+	while (e == ERR_OK && may_go_on(t))
+		e = run_read(t->store, read_on, t);
+	t->has_more = t->has_more || e != ERR_OK || t->next < t->end;
+}

@@ -1,0 +1,60 @@
+/*
+ * traces - where projections may have put the data of some events.
+ *
+ * A projection that reads an event may keep its data in a state.  What it emits
+ * names the event in $causedBy; such a copy is found by reading the events that
+ * follow, as far as the bounds allow.  Copies of copies count too, and so does
+ * a projection that reads a copy or a link.
+ */
+#ifndef STORE_PROJECTIONS_TRACES_H
+#define STORE_PROJECTIONS_TRACES_H
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include "store/base/err.h"
+#include "store/projections/readers.h"
+
+struct entry;
+struct guid;
+struct page;
+struct store;
+
+#define TRACES_MOST_COPIES 1000
+#define TRACES_MOST_CAUSES 100000  /* events whose copies are looked for */
+#define TRACES_MOST_READ   1000000 /* events, from the first of those on */
+#define TRACES_MOST_BYTES  (512u << 20)
+
+struct traces_copy {
+	char *stream;
+	int64_t number;
+	char *projection; /* NULL: the copy does not name it */
+};
+
+struct traces {
+	struct projection_readers readers;
+	struct traces_copy *copies; /* but for those that are erased */
+	size_t ncopies;
+	bool has_more; /* a bound was reached, or reading failed */
+
+	/* Private. */
+	struct store *store;
+	struct guid *causes; /* a set; NULL: there never was a projection */
+	size_t ncauses;
+	uint64_t next, end; /* positions that are left to read */
+	uint64_t read, bytes;
+	struct page *page;
+};
+
+/* Call traces_fini() whatever the result.  Returns what run_read() does. */
+enum err traces_init(struct traces *, struct store *);
+void traces_fini(struct traces *);
+
+/* Add an event whose traces are wanted. */
+void traces_add(void *traces, const struct entry *);
+
+/* Find the copies: once, after the last event was added. */
+void traces_search(struct traces *);
+
+#endif
