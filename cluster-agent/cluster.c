@@ -1,6 +1,8 @@
 #include "config.h"
 
+#include <assert.h>
 #include <signal.h>
+#include <stdio.h>
 #include <sys/resource.h>
 
 #include "cluster-agent/cluster.h"
@@ -143,6 +145,83 @@ cluster_leave(const char *dir, struct env *env)
 	if (e != ERR_OK)
 		log_error("cluster", "leaving the cluster: %s", err_text(e));
 	return e;
+}
+
+static struct cluster_purge
+purge_of_member(
+    const struct cluster *c, const struct survey *s, const Pb__ClusterMember *m)
+{
+	const struct conf_node *listed =
+	    conf_cluster_find(c->node.conf->cluster, m->listen);
+	const char *url = listed == NULL ? m->listen : listed->url;
+	struct cluster_purge p = {.is_heard = survey_find(s, m->id) != NULL};
+	size_t i;
+
+	for (i = s->n; i-- > 0;)
+		if (s->nodes[i].status->id == m->id) {
+			url = s->nodes[i].status->url;
+			p.purged = i == 0 ? c->node.purged
+					  : s->nodes[i].status->purged;
+		}
+	snprintf(p.url, sizeof(p.url), "%s", url);
+	return p;
+}
+
+size_t
+cluster_list_purges(
+    struct cluster *c, struct cluster_purge nodes[CLUSTER_MAX_MEMBERS])
+{
+	struct survey s = {0};
+	const Pb__Cluster *cluster;
+	size_t n = 0;
+
+	static_assert(CLUSTER_MAX_MEMBERS == SURVEY_MAX_MEMBERS, "");
+	peers_survey(c->node.peers, &s);
+	cluster = survey_self(&s)->cluster;
+	for (; cluster != NULL && n < cluster->n_members; n++)
+		nodes[n] = purge_of_member(c, &s, cluster->members[n]);
+	survey_fini(&s);
+	return n;
+}
+
+void
+cluster_note_purged(struct cluster *c, int64_t request)
+{
+	if (c != NULL)
+		c->node.purged = request;
+}
+
+bool
+cluster_drop_log(struct cluster *c, uint64_t index)
+{
+	if (c == NULL)
+		return true;
+	if (c->node.consensus == NULL)
+		return false;
+	if (c->node.drop_index != index) {
+		consensus_seal_log(c->node.consensus, index);
+		c->node.drop_ms = clock_mono_ms();
+		c->node.drop_index = index;
+	}
+	return !cluster_node_drops_log(&c->node);
+}
+
+bool
+cluster_is_asked_for_entry(struct cluster *c)
+{
+	struct survey s = {0};
+	bool is_asked;
+	size_t i;
+
+	if (c == NULL || c->node.consensus == NULL ||
+	    !consensus_leads(c->node.consensus))
+		return false;
+	is_asked = cluster_node_drops_log(&c->node);
+	peers_survey(c->node.peers, &s);
+	for (i = 1; i < s.nheard; i++)
+		is_asked = is_asked || s.nodes[i].status->drops_log;
+	survey_fini(&s);
+	return is_asked;
 }
 
 bool

@@ -12,6 +12,7 @@
 #define CLUSTER_AGENT_CLUSTER_H
 
 #include <stdbool.h>
+#include <stddef.h>
 #include <stdint.h>
 
 #include "store/base/err.h"
@@ -64,7 +65,34 @@ enum err cluster_command(struct cluster *, struct cluster_call *);
  */
 enum err cluster_leave(const char *dir, struct env *);
 
+/* A member's part in purges: see purger.h. */
+#define CLUSTER_MAX_MEMBERS 16
+#define CLUSTER_URL_SIZE    512
+struct cluster_purge {
+	char
+	    url[CLUSTER_URL_SIZE]; /* if that is unknown, its agent's address */
+	int64_t purged;            /* as it last said; 0: never */
+	bool is_heard;
+};
+
+/* Fill in one for each member, and return how many there are. */
+size_t cluster_list_purges(
+    struct cluster *, struct cluster_purge[CLUSTER_MAX_MEMBERS]);
+
 /* The rest accept NULL. */
+
+/* Tell the others the last request for which this node has purged. */
+void cluster_note_purged(struct cluster *, int64_t request);
+
+/*
+ * Have the entries up to this one, which is applied, removed from the Raft
+ * log's files.  Never waits; true: they are gone.  It takes a later entry, and
+ * members that are away may need a copy of the store afterwards.
+ */
+bool cluster_drop_log(struct cluster *, uint64_t index);
+
+/* Whether this node leads, and a member needs a later entry for that. */
+bool cluster_is_asked_for_entry(struct cluster *);
 
 /*
  * Whether the agent has to restart.  Calls nothing that could hang; to be asked

@@ -9,6 +9,7 @@
 #include "cluster-agent/cluster.h"
 #include "cluster-agent/commands.h"
 #include "cluster-agent/group_history.h"
+#include "cluster-agent/purger.h"
 #include "cluster-agent/scavenger.h"
 #include "cluster-agent/supervisor.h"
 #include "store/base/clock.h"
@@ -80,6 +81,49 @@ name_pass(
 		    "id", pass->id, "isNew", is_new));
 }
 
+/* For what scavenger_ask() has returned. */
+static void
+refuse_pass(struct control_client *cl, enum err e)
+{
+	char why[CONTROL_WHY_SIZE];
+
+	if (e == ERR_NOT_MASTER) {
+		control_refuse(cl, e,
+		    "This node is not the master: scavenge on the master.");
+	} else if (e == ERR_BUSY) {
+		control_refuse(cl, e,
+		    "An export is in progress: scavenge when it has finished.");
+	} else if (e == ERR_TAKEN) {
+		control_refuse(cl, e, "The store is already being scavenged.");
+	} else {
+		snprintf(why, sizeof(why), "Scavenging cannot start: %s.",
+		    e == ERR_DISK_FULL ? ROOM : err_text(e));
+		control_refuse(cl, e, why);
+	}
+}
+
+static void
+purge(struct control_client *cl, const json_t *request, void *arg)
+{
+	const struct commands *c = arg;
+	const json_t *begin = json_object_get(request, "begin");
+	struct scavenger_pass pass = {.must_purge = true};
+	json_t *report;
+	enum err e;
+
+	if (json_object_size(request) != 1U + json_is_boolean(begin))
+		control_refuse(cl, ERR_INVALID,
+		    "This command takes \"begin\", true or false.");
+	else if (json_is_true(begin) &&
+		 (e = scavenger_ask(c->scavenger, &pass)) != ERR_OK &&
+		 e != ERR_TAKEN)
+		refuse_pass(cl, e);
+	else if ((e = purger_report(c->purger, &report)) != ERR_OK)
+		control_refuse(cl, e, "The store cannot be read just now.");
+	else
+		control_result(cl, report);
+}
+
 static void
 scavenge(struct control_client *cl, const json_t *request, void *arg)
 {
@@ -94,17 +138,9 @@ scavenge(struct control_client *cl, const json_t *request, void *arg)
 		control_refuse(cl, ERR_INVALID,
 		    "This command takes \"wait\" and \"record\", true or "
 		    "false.");
-	else if ((e = scavenger_ask(c->scavenger, &pass)) == ERR_NOT_MASTER)
-		control_refuse(cl, e,
-		    "This node is not the master: scavenge on the master.");
-	else if (e == ERR_DISK_FULL)
-		control_refuse(cl, e, "Scavenging cannot start: " ROOM ".");
-	else if (e == ERR_BUSY)
-		control_refuse(cl, e,
-		    "An export is in progress: scavenge when it has finished.");
-	else if (e != ERR_OK && !json_is_true(record))
-		control_refuse(
-		    cl, ERR_TAKEN, "The store is already being scavenged.");
+	else if ((e = scavenger_ask(c->scavenger, &pass)) != ERR_OK &&
+		 (e != ERR_TAKEN || !json_is_true(record)))
+		refuse_pass(cl, e);
 	else if (json_is_true(wait))
 		follow_pass(cl, c->scavenger, pass.number);
 	else
@@ -370,6 +406,7 @@ const struct control_command commands_table[] = {
     {"note_backup", note_backup},
     {"ping", ping},
     {"priority", ask_cluster},
+    {"purge", purge},
     {"rebuild", rebuild},
     {"remove", ask_cluster},
     {"replace", ask_cluster},

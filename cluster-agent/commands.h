@@ -21,7 +21,11 @@
  *              stopped; without one, whichever ran.  Refused as "invalid": it
  *              is not running.
  *   scavenging what scavenger_status() says.
- *   group_history  {"stepSeconds": N}.  Before that, the samples of the
+ *   purge      {"requested": TIME or null, "isComplete", "nodes": [{"url",
+ *              "state"}]}; a state is "waiting" for the master's scavenge,
+ *              "purging", "complete" or "away".  With {"begin": true} one is
+ *              requested first.  Refused as "scavenge" is, but never as
+ * "taken". group_history  {"stepSeconds": N}.  Before that, the samples of the
  *              request's "stream" and "group" from "sinceMs" (since 1970) on
  *              come as progress, oldest first: {"samples": [[seconds since
  *              1970, delivered, backlog], ...]}.
@@ -66,11 +70,13 @@ struct cluster;
 struct conf;
 struct group_history;
 struct keeper;
+struct purger;
 struct scavenger;
 
 /* The arg of each command. */
 struct commands {
 	struct scavenger *scavenger;
+	struct purger *purger;
 	struct cluster *cluster; /* NULL: the node is alone */
 	const struct conf *conf;
 	struct keeper *keeper;

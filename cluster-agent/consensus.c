@@ -638,6 +638,15 @@ consensus_pin(struct consensus *c, uint64_t index)
 }
 
 void
+consensus_seal_log(struct consensus *c, uint64_t index)
+{
+	mutex_lock(&c->mutex);
+	if (!c->is_halted)
+		raft_log_seal(c->log, index);
+	mutex_unlock(&c->mutex);
+}
+
+uint64_t
 consensus_tend_log(
     struct consensus *c, uint64_t needed, consensus_flush_f *flush, void *arg)
 {
@@ -668,4 +677,5 @@ consensus_tend_log(
 	if (keep_from > first)
 		raft_log_remove_files(folder, keep_from);
 	free(folder);
+	return keep_from;
 }

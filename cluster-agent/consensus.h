@@ -117,13 +117,17 @@ void consensus_hurry(struct consensus *);
 /* Keep what members lack from here on, however long the log; UINT64_MAX: no. */
 void consensus_pin(struct consensus *, uint64_t index);
 
+/* As raft_log_seal(). */
+void consensus_seal_log(struct consensus *, uint64_t index);
+
 /*
  * Make a spare segment, and remove the entries before needed, or more if the
  * log is too long.  flush is called first, and makes the tables durable.  This
- * waits for the disk; one thread does it.
+ * waits for the disk; one thread does it.  Returns the first entry that is
+ * left.
  */
 typedef bool consensus_flush_f(void *arg);
-void consensus_tend_log(
+uint64_t consensus_tend_log(
     struct consensus *, uint64_t needed, consensus_flush_f *flush, void *arg);
 
 #endif

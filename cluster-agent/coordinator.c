@@ -40,7 +40,9 @@
 #define ROOM_BYTES    (256 << 20) /* free, to keep the log for a copy */
 #define DIAL_MS       4000
 #define FILE_AGAIN_MS 1000
-#define ANSWER_MS     100 /* for the command that asked for a rebuild */
+#define AWAY_MS       10000 /* of silence, then a purge keeps no entry for it */
+#define LAGGING_MS    60000 /* that a purge waits for members that are heard */
+#define ANSWER_MS     100   /* for the command that asked for a rebuild */
 
 struct coordinator {
 	struct cluster_node *node;
@@ -48,6 +50,8 @@ struct coordinator {
 	struct custody *custody;
 	struct loop loop, tending;
 	_Atomic uint64_t needed; /* the first entry that a member may lack */
+	_Atomic uint64_t
+	    needed_nearby; /* the same for those that are not away */
 
 	struct joining joining;
 	struct survey survey;
@@ -294,15 +298,35 @@ index_behind_copy(struct coordinator *c)
 		   : UINT64_MAX;
 }
 
+/* A purge does not wait for ever: who lacks entries then has to fetch a copy.
+ */
+static uint64_t
+first_needed(const struct coordinator *c, uint64_t pinned)
+{
+	const uint64_t by_all = c->needed;
+	uint64_t needed = c->needed_nearby;
+
+	if (!cluster_node_drops_log(c->node))
+		return by_all;
+	if (clock_mono_ms() - c->node->drop_ms >= LAGGING_MS)
+		needed = UINT64_MAX;
+	if (needed > pinned)
+		needed = pinned;
+	return needed > by_all ? needed : by_all;
+}
+
 static void *
 tend_on(void *arg)
 {
 	struct coordinator *c = arg;
+	struct cluster_node *node = c->node;
+	uint64_t pinned;
 
 	while (loop_rest(&c->tending, TEND_MS)) {
-		consensus_pin(c->node->consensus, index_behind_copy(c));
-		consensus_tend_log(c->node->consensus, c->needed, flush_tables,
-		    c->joining.env);
+		pinned = index_behind_copy(c);
+		consensus_pin(node->consensus, pinned);
+		node->log_first = consensus_tend_log(node->consensus,
+		    first_needed(c, pinned), flush_tables, c->joining.env);
 	}
 	return NULL;
 }
@@ -364,7 +388,7 @@ note_members(struct coordinator *c)
 {
 	const Pb__Cluster *cluster = survey_self(&c->survey)->cluster;
 	const Pb__NodeStatus *node;
-	uint64_t needed = UINT64_MAX, last;
+	uint64_t needed = UINT64_MAX, nearby = UINT64_MAX, last;
 	size_t i, k;
 
 	for (i = 0; i < cluster->n_members; i++) {
@@ -375,7 +399,11 @@ note_members(struct coordinator *c)
 			    node->cluster != NULL)
 				last = node->applied;
 		needed = last < needed ? last : needed;
+		if (last < nearby && survey_silence_ms(&c->survey,
+					 cluster->members[i]->id) < AWAY_MS)
+			nearby = last;
 	}
+	c->needed_nearby = nearby;
 	c->needed = needed;
 }
 

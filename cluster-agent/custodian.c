@@ -16,6 +16,7 @@
 #include "cluster-agent/group_history.h"
 #include "cluster-agent/master_file.h"
 #include "cluster-agent/moved_store.h"
+#include "cluster-agent/purger.h"
 #include "cluster-agent/raft_log.h"
 #include "cluster-agent/scavenger.h"
 #include "cluster-agent/store_copy.h"
@@ -57,6 +58,7 @@ struct custodian {
 	struct env *env;
 	uint64_t end; /* of what was recovered */
 	struct keeper *keeper;
+	struct purger *purger;
 	struct scavenger *scavenger;
 	struct archivist *archivist;
 	struct chronicler *chronicler; /* NULL: there is no history */
@@ -170,9 +172,13 @@ start_services(struct custodian *c)
 {
 	struct store *store =
 	    c->cluster == NULL ? c->lone_store : cluster_store(c->cluster);
-	const struct scavenger_plan plan = {
-	    c->conf->scavenge_hours, SCAVENGE_GRACE_MS, c->tally, store};
+	struct scavenger_plan plan = {.every_hours = c->conf->scavenge_hours,
+	    .grace_ms = SCAVENGE_GRACE_MS,
+	    .tally = c->tally,
+	    .history = store};
 
+	plan.purger = c->purger =
+	    purger_new(c->conf, c->env, c->keeper, c->cluster);
 	c->scavenger = scavenger_start(c->env, c->conf->data, plan, c->role);
 	c->archivist = archivist_start(c->conf, c->env,
 	    c->cluster == NULL ? NULL : cluster_store(c->cluster), c->keeper);
@@ -180,6 +186,7 @@ start_services(struct custodian *c)
 	c->group_timer = group_timer_start(store, c->conf->data, c->cluster);
 	c->group_history = group_history_start(store, GROUP_HISTORY_STEP_MS);
 	c->commands = (struct commands){.scavenger = c->scavenger,
+	    .purger = c->purger,
 	    .archivist = c->archivist,
 	    .group_history = c->group_history,
 	    .keeper = c->keeper,
@@ -290,6 +297,7 @@ retire(struct custodian *c)
 	control_stop(&c->control);
 	group_history_stop(&c->group_history);
 	scavenger_stop(&c->scavenger);
+	purger_free(&c->purger);
 	group_timer_stop(&c->group_timer);
 	store_close(&c->lone_store);
 	archivist_stop(&c->archivist);

@@ -62,6 +62,33 @@ cluster_command(struct cluster *c, struct cluster_call *call)
 	abort();
 }
 
+size_t
+cluster_list_purges(
+    struct cluster *c, struct cluster_purge nodes[CLUSTER_MAX_MEMBERS])
+{
+	(void)c, (void)nodes;
+	abort();
+}
+
+void
+cluster_note_purged(struct cluster *c, int64_t request)
+{
+	(void)c, (void)request;
+}
+
+bool
+cluster_drop_log(struct cluster *c, uint64_t index)
+{
+	(void)index;
+	return c == NULL;
+}
+
+bool
+cluster_is_asked_for_entry(struct cluster *c)
+{
+	return c != NULL;
+}
+
 bool
 cluster_has_failed(struct cluster *c)
 {

@@ -70,6 +70,8 @@ own_status_announce(const struct cluster_node *node, const struct joining *j,
 	s.is_untouched = j->row.is_untouched;
 	s.position = j->row.position;
 	s.skipped = (int64_t)j->row.skipped;
+	s.purged = node->purged;
+	s.drops_log = cluster_node_drops_log(node);
 	if (node->consensus == NULL) {
 		s.was_member = j->state.cluster != 0;
 		s.move = moved_store_stage(j->dir);

@@ -48,6 +48,7 @@ struct raft_log {
 	struct segment *segments; /* never none */
 	size_t nsegments;
 	uint32_t segment_bytes;
+	uint64_t sealed; /* a segment with this entry takes no more */
 	struct entry_place *places;
 	size_t nplaces, places_size;
 	int fd;            /* of the last segment */
@@ -404,6 +405,8 @@ is_time_for_segment(const struct raft_log *l)
 {
 	const uint32_t bytes = last_segment(l)->bytes;
 
+	if (bytes > 0 && last_segment(l)->first <= l->sealed)
+		return true;
 	if (l->flushed < raft_log_last(l) || bytes == 0)
 		return bytes >= OVERSIZE * l->segment_bytes;
 	return bytes >= l->segment_bytes || (l->has_spare && !l->is_allocated);
@@ -546,6 +549,12 @@ raft_log_keep_from(
 		   raft_log_last(l) - s[-1].first < MAX_ENTRIES))
 		s--;
 	return s->first;
+}
+
+void
+raft_log_seal(struct raft_log *l, uint64_t index)
+{
+	l->sealed = index;
 }
 
 void

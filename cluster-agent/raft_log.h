@@ -82,6 +82,9 @@ uint64_t raft_log_flushed(const struct raft_log *);
 uint64_t raft_log_keep_from(
     const struct raft_log *, uint64_t needed, uint64_t max_bytes);
 
+/* Add no more entries to a segment that has this one, so that it can go. */
+void raft_log_seal(struct raft_log *, uint64_t index);
+
 /* Forget the segments that end before an index; their files stay. */
 void raft_log_forget(struct raft_log *, uint64_t index);
 

@@ -1,7 +1,6 @@
 #include "config.h"
 
 #include <assert.h>
-#include <errno.h>
 #include <jansson.h>
 #include <stdlib.h>
 #include <string.h>
@@ -9,35 +8,24 @@
 #include <time.h>
 
 #include "cluster-agent/mark.h"
+#include "cluster-agent/purger.h"
 #include "cluster-agent/scavenge_history.h"
 #include "cluster-agent/scavenger.h"
+#include "cluster-agent/tidier.h"
 #include "store/base/alloc.h"
 #include "store/base/clock.h"
 #include "store/base/log.h"
 #include "store/base/loop.h"
 #include "store/bdb/compact.h"
 #include "store/bdb/tbl_counters.h"
-#include "store/bdb/tbl_move.h"
 #include "store/node/role.h"
-#include "store/upkeep/tidy.h"
 #include "store/upkeep/upgrade.h"
 
 #define FILE_NAME     "scavenged"
 #define LOOK_EVERY_MS 1000 /* whether it is time for a pass, or to tidy */
 
-#define TIDY_FILE     "tidied"
-#define TIDY_MS       5000
-#define NOTE_EVERY_MS 10000
-#define QUIET_STEPS   2 /* until a replica compacts */
-#define IDLE_STEPS    5 /* until files are made smaller */
-
-struct tidying {
-	struct tidy tidy;
-	uint64_t noted; /* the position in the file */
-	int64_t noted_ms;
-	unsigned int idle_steps;
-	enum err outcome; /* of the last step */
-};
+#define QUIET_STEPS    2     /* until a replica compacts */
+#define PURGE_AGAIN_MS 60000 /* after a purge has failed */
 
 struct scavenger {
 	struct env *env;
@@ -47,7 +35,9 @@ struct scavenger {
 	struct role *role;     /* or NULL */
 	struct store *history; /* or NULL */
 	enum err recorded;     /* what the last write to it ended with */
-	struct tidying tidying;
+	struct purger *purger; /* or NULL */
+	int64_t purge_ms; /* no purge is resumed before, in clock_mono_ms() */
+	struct tidier tidier;
 	/* How many events were removed: at the last look, and the last
 	 * compaction. */
 	uint64_t removed, compacted;
@@ -55,8 +45,9 @@ struct scavenger {
 	enum err upgraded; /* what the last upgrade ended with */
 	struct loop loop;  /* its mutex is of what follows */
 	bool is_running;
-	unsigned int holds; /* how many callers want nothing to be removed */
-	bool compact;       /* also compact in the next pass: somebody asked */
+	unsigned int holds;  /* how many callers want nothing to be removed */
+	unsigned int askers; /* how many are about to begin a pass */
+	bool is_requested;   /* the pass: so it also compacts, and purges */
 	struct scavenger_pass pass; /* if it is not over, it is to be made */
 	struct scavenger_pass last;
 };
@@ -64,13 +55,17 @@ struct scavenger {
 json_t *
 scavenger_report(const struct scavenge *s)
 {
+	static const char *const phases[] = {[SCAVENGE_REMOVING] = "removing",
+	    [SCAVENGE_COMPACTING] = "compacting",
+	    [SCAVENGE_SWEEPING] = "sweeping",
+	    [SCAVENGE_PURGING] = "purging"};
+
 	return json_pack("{s:s, s:I, s:I, s:I, s:I, s:I, s:I, s:I, s:I}",
-	    "phase", s->phase == SCAVENGE_REMOVING ? "removing" : "compacting",
-	    "streams", (json_int_t)s->streams, "events", (json_int_t)s->events,
-	    "bytes", (json_int_t)s->bytes, "ids", (json_int_t)s->ids, "damaged",
-	    (json_int_t)s->damaged, "bytesBefore", (json_int_t)s->bytes_before,
-	    "bytesAfter", (json_int_t)s->bytes_after, "milliseconds",
-	    (json_int_t)s->ms);
+	    "phase", phases[s->phase], "streams", (json_int_t)s->streams,
+	    "events", (json_int_t)s->events, "bytes", (json_int_t)s->bytes,
+	    "ids", (json_int_t)s->ids, "damaged", (json_int_t)s->damaged,
+	    "bytesBefore", (json_int_t)s->bytes_before, "bytesAfter",
+	    (json_int_t)s->bytes_after, "milliseconds", (json_int_t)s->ms);
 }
 
 /* Only a master scavenges: its replicas get the changes from it. */
@@ -126,6 +121,13 @@ is_due(const struct scavenger *sc)
 	       !is_moving_in(sc);
 }
 
+static bool
+has_waiting_purge(const struct scavenger *sc)
+{
+	return sc->purger != NULL && clock_mono_ms() >= sc->purge_ms &&
+	       may_scavenge(sc) && purger_waiting(sc->purger) != 0;
+}
+
 /* A tidy_go_on_f.  Tidying makes way for a pass. */
 static bool
 may_tidy(void *arg)
@@ -160,96 +162,6 @@ upgrade(struct scavenger *sc)
 		    tables_kind(u.table)->file, (unsigned long long)u.position,
 		    err_text(e));
 	sc->upgraded = e;
-}
-
-static void
-read_tidied(struct scavenger *sc)
-{
-	struct tidying *t = &sc->tidying;
-	char *path = xasprintf("%s/" TIDY_FILE, sc->dir);
-	json_t *line = json_load_file(path, 0, NULL);
-	json_int_t position = 0, pages = 0;
-
-	if (line != NULL &&
-	    json_unpack(line, "{s:I, s:I}", "position", &position, "pages",
-		&pages) == 0 &&
-	    position >= 0 && pages >= 0) {
-		t->tidy.position = t->noted = (uint64_t)position;
-		t->tidy.pages = (uint64_t)pages;
-	}
-	json_decref(line);
-	free(path);
-}
-
-static void
-write_tidied(struct scavenger *sc)
-{
-	struct tidying *t = &sc->tidying;
-	char *path = xasprintf("%s/" TIDY_FILE, sc->dir);
-	json_t *line = json_pack("{s:I, s:I}", "position",
-	    (json_int_t)t->tidy.position, "pages", (json_int_t)t->tidy.pages);
-
-	if (json_dump_file(line, path, JSON_COMPACT) != 0)
-		log_warn("tidy", "writing %s: %s", path, strerror(errno));
-	json_decref(line);
-	free(path);
-	t->noted = t->tidy.position;
-	t->noted_ms = clock_mono_ms();
-}
-
-/* Log what a step came to, but not the same thing each second. */
-static void
-log_tidying(struct tidying *t, enum err e)
-{
-	bool is_known = e == t->outcome;
-
-	t->outcome = e;
-	/* The agent stops, or somebody else says so. */
-	if (!is_known && e != ERR_OK && e != ERR_UNAVAILABLE &&
-	    e != ERR_RECOVERY && e != ERR_DISK_FULL && e != ERR_BUSY)
-		log_warn("tidy", "aborted: %s", err_text(e));
-}
-
-/* Tidy what was appended since the last time, for at most TIDY_MS. */
-static enum err
-tidy_on(struct scavenger *sc)
-{
-	int64_t end = clock_mono_ms() + TIDY_MS;
-	bool is_tidy = tbl_move_is_loading(sc->env); /* then it can wait */
-	enum err e = ERR_OK;
-
-	while (e == ERR_OK && !is_tidy && clock_mono_ms() < end)
-		e = tidy_run(sc->env, &sc->tidying.tidy, &is_tidy);
-	log_tidying(&sc->tidying, e);
-	return e;
-}
-
-/*
- * When nothing was appended, for some of these times, files that are empty in
- * part are made smaller.
- */
-static void
-tidy_or_shrink(struct scavenger *sc)
-{
-	struct tidying *t = &sc->tidying;
-	uint64_t before = t->tidy.position, pages;
-	enum err e = tidy_on(sc);
-
-	t->idle_steps = t->tidy.position == before ? t->idle_steps + 1 : 0;
-	if (e == ERR_OK && t->idle_steps >= IDLE_STEPS &&
-	    tidy_may_shrink(sc->env, &t->tidy)) {
-		pages = t->tidy.pages;
-		e = tidy_shrink(sc->env, &t->tidy);
-		log_tidying(t, e);
-		log_debug("tidy", "empty pages=%llu released: %s",
-		    (unsigned long long)pages, err_text(e));
-		write_tidied(sc);
-		t->idle_steps = 0;
-	}
-	if (t->tidy.position != t->noted &&
-	    (t->idle_steps > 0 ||
-		clock_mono_ms() >= t->noted_ms + NOTE_EVERY_MS))
-		write_tidied(sc);
 }
 
 /* A scavenge_go_on_f. */
@@ -299,6 +211,30 @@ record_pass(struct scavenger *sc,
 	sc->recorded = e;
 }
 
+/*
+ * Between passes: request the purge that is scheduled, and do this node's part
+ * of one that another master has begun, or an earlier agent.
+ */
+static void
+attend_purge(struct scavenger *sc)
+{
+	const int64_t now = clock_mono_ms();
+	enum err e;
+
+	if (sc->purger == NULL || now < sc->purge_ms)
+		return;
+	if (now >= sc->first_ms && may_scavenge(sc) &&
+	    purger_is_due(sc->purger) && !is_moving_in(sc))
+		e = purger_request(sc->purger);
+	else
+		e = purger_run(sc->purger, may_tidy, sc);
+	if (e == ERR_OK || e == ERR_UNAVAILABLE || e == ERR_RECOVERY)
+		return;
+	log_warn(
+	    "purge", "aborted, and tried again in a minute: %s", err_text(e));
+	sc->purge_ms = clock_mono_ms() + PURGE_AGAIN_MS;
+}
+
 /* Between passes.  The mutex is unlocked meanwhile. */
 static void
 upgrade_and_tidy(struct scavenger *sc)
@@ -311,19 +247,20 @@ upgrade_and_tidy(struct scavenger *sc)
 		upgrade(sc);
 	else
 		compact_replica(sc);
-	tidy_or_shrink(sc);
+	attend_purge(sc);
+	tidier_step(&sc->tidier);
 	mutex_lock(&sc->loop.mutex);
 	sc->is_running = false;
 	pthread_cond_broadcast(&sc->loop.changed);
 }
 
 static void
-begin_pass(struct scavenger *sc, bool compact)
+begin_pass(struct scavenger *sc, bool is_requested)
 {
 	struct guid id;
 
 	assert(mutex_is_held(&sc->loop.mutex));
-	sc->compact = compact;
+	sc->is_requested = is_requested;
 	sc->pass = (struct scavenger_pass){.number = sc->pass.number + 1};
 	guid_random(&id);
 	guid_print(sc->pass.id, &id);
@@ -337,8 +274,11 @@ await_pass(struct scavenger *sc)
 
 	mutex_lock(&sc->loop.mutex);
 	while (!sc->loop.stopping && (sc->pass.is_over || sc->holds > 0)) {
-		if (sc->holds == 0 && is_due(sc)) {
-			begin_pass(sc, false);
+		const bool may_begin = sc->holds == 0 && sc->askers == 0;
+		const bool purges = may_begin && has_waiting_purge(sc);
+
+		if (purges || (may_begin && is_due(sc))) {
+			begin_pass(sc, purges);
 			continue;
 		}
 		mutex_wait_until(&sc->loop.mutex, &sc->loop.changed,
@@ -388,17 +328,51 @@ was_interrupted(enum err e, bool is_cancelled)
 				    e == ERR_NOT_ACKED);
 }
 
+/* A purger_go_on_f, whose arg is the pass's struct scavenge. */
+static bool
+show_purging(void *arg)
+{
+	const struct scavenge *s = arg;
+
+	return show_progress(s->arg, s);
+}
+
+/* The phases of a pass that follow scavenge_run(). */
+static enum err
+purge_after(struct scavenger *sc, struct scavenge *s, int64_t request)
+{
+	const int64_t start = clock_mono_ms();
+	enum err e;
+
+	s->phase = SCAVENGE_SWEEPING;
+	e = purger_prepare(sc->purger, request, show_purging, s);
+	if (e == ERR_OK) {
+		s->phase = SCAVENGE_PURGING;
+		e = purger_run(sc->purger, show_purging, s);
+	}
+	s->ms += clock_mono_ms() - start;
+	return e;
+}
+
 static void
 make_pass(struct scavenger *sc)
 {
+	const bool purges = sc->is_requested && sc->purger != NULL;
+	const int64_t request = purges ? purger_waiting(sc->purger) : 0;
 	struct scavenge s = {
-	    .go_on = show_progress, .arg = sc, .compact = sc->compact};
+	    .go_on = show_progress, .arg = sc, .compact = sc->is_requested};
 	enum err e = scavenge_run(sc->env, &s);
 	bool is_cancelled;
 
+	if (e == ERR_OK && purges)
+		e = purge_after(sc, &s, request);
 	mutex_lock(&sc->loop.mutex);
 	is_cancelled = sc->pass.is_cancelled;
 	mutex_unlock(&sc->loop.mutex);
+	if (purges && is_cancelled)
+		purger_withdraw(sc->purger, request);
+	else if (purges && e != ERR_OK && !was_interrupted(e, false))
+		sc->purge_ms = clock_mono_ms() + PURGE_AGAIN_MS;
 	log_pass(&s, is_cancelled ? ERR_OK : e);
 	/* After a failure, too, or it would be tried again and again. */
 	if (!was_interrupted(e, is_cancelled))
@@ -471,10 +445,11 @@ scavenger_start(struct env *env, const char *dir, struct scavenger_plan plan,
 	sc->first_ms = clock_mono_ms() + plan.grace_ms;
 	sc->role = role;
 	sc->history = plan.history;
-	sc->tidying.tidy =
-	    (struct tidy){.go_on = may_tidy, .arg = sc, .tally = plan.tally};
-	sc->tidying.noted_ms = clock_mono_ms();
-	read_tidied(sc);
+	sc->purger = plan.purger;
+	sc->tidier = (struct tidier){.env = env,
+	    .dir = dir,
+	    .tidy = {.go_on = may_tidy, .arg = sc, .tally = plan.tally}};
+	tidier_begin(&sc->tidier);
 	sc->pass.is_over = true;
 	loop_start(&sc->loop, scavenge_on, sc, "scavenge");
 	return sc;
@@ -488,10 +463,28 @@ scavenger_stop(struct scavenger **scp)
 	if (sc == NULL)
 		return;
 	loop_stop(&sc->loop);
-	if (sc->tidying.tidy.position != sc->tidying.noted)
-		write_tidied(sc);
+	tidier_end(&sc->tidier);
 	free(sc);
 	*scp = NULL;
+}
+
+/*
+ * Store the request before anybody is told that the pass has begun, so that it
+ * outlives this agent.  The mutex is unlocked meanwhile.
+ */
+static enum err
+request_purge(struct scavenger *sc)
+{
+	enum err e;
+
+	if (sc->purger == NULL)
+		return ERR_OK;
+	sc->askers++;
+	mutex_unlock(&sc->loop.mutex);
+	e = purger_request(sc->purger);
+	mutex_lock(&sc->loop.mutex);
+	sc->askers--;
+	return e;
 }
 
 enum err
@@ -504,15 +497,18 @@ scavenger_ask(struct scavenger *sc, struct scavenger_pass *pass)
 	if (!compact_has_room(sc->env))
 		return ERR_DISK_FULL;
 	mutex_lock(&sc->loop.mutex);
-	if (!sc->pass.is_over) {
-		e = ERR_TAKEN;
-	} else if (sc->holds > 0) {
+	if (sc->pass.is_over && sc->holds > 0)
 		e = ERR_BUSY;
-	} else {
+	else if (sc->pass.is_over || !sc->is_requested || pass->must_purge)
+		e = request_purge(sc);
+	if (e == ERR_OK && !sc->pass.is_over)
+		e = ERR_TAKEN;
+	if (e == ERR_OK) {
 		begin_pass(sc, true);
 		pthread_cond_broadcast(&sc->loop.changed);
 	}
-	sc->pass.is_recorded |= pass->is_recorded;
+	if (!sc->pass.is_over)
+		sc->pass.is_recorded |= pass->is_recorded;
 	*pass = sc->pass;
 	mutex_unlock(&sc->loop.mutex);
 	return e;

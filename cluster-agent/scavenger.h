@@ -1,13 +1,13 @@
 /*
  * scavenger - when the store is scavenged: now and then, or when asked for.
  *
- * A thread of its own makes one pass at a time; between passes it fills tables
- * that came later (upgrade.h), and tidies (tidy.h), some seconds at a time.
+ * A thread of its own makes one pass at a time.  A pass that was asked for ends
+ * with a purge (purger.h).  Between passes the thread fills tables that came
+ * later (upgrade.h), does its part of other purges, and tidies (tidier.h).
  *
  * What the last pass did stands in the file `scavenged` of the data folder, as
  * a line of JSON; the file's time is when it did it, so that a node that is
- * started often is scavenged nevertheless.  How far tidying has come stands in
- * `tidied`; without it, it looks at the whole store once more.
+ * started often is scavenged nevertheless.
  */
 #ifndef CLUSTER_AGENT_SCAVENGER_H
 #define CLUSTER_AGENT_SCAVENGER_H
@@ -21,6 +21,7 @@
 
 struct env;
 struct json_t; /* jansson's */
+struct purger;
 struct role;
 struct scavenger;
 struct store;
@@ -32,6 +33,7 @@ struct scavenger_plan {
 	int64_t grace_ms;         /* from the start, in which none begins */
 	struct tally *tally;   /* of the requests that tidying makes way for */
 	struct store *history; /* see scavenge_history.h; NULL: nowhere */
+	struct purger *purger; /* NULL: nothing is purged */
 };
 
 /* Only a master scavenges; without a role it is one.  All must stay. */
@@ -46,6 +48,7 @@ struct scavenger_pass {
 	uint64_t number;            /* counted from the agent's start */
 	char id[GUID_TEXT_LEN + 1]; /* unique across nodes and restarts */
 	bool is_recorded;           /* in the history */
+	bool must_purge;            /* see scavenger_ask() */
 	bool is_over;
 	bool is_cancelled;
 	enum err outcome; /* if it is over */
@@ -55,8 +58,9 @@ struct scavenger_pass {
 /*
  * Begin a pass, without waiting for it.  pass->is_recorded says whether it is
  * to be in the history; the rest is filled in.  ERR_TAKEN: there is one
- * already, and all this applies to that one.  ERR_BUSY: see scavenger_hold().
- * ERR_NOT_MASTER.  ERR_DISK_FULL: see compact_has_room().
+ * already, and all this applies to that one.  Another follows it if it does not
+ * purge, or with pass->must_purge.  ERR_BUSY: see scavenger_hold().
+ * ERR_DISK_FULL: see compact_has_room().  The errors of purger_request().
  */
 enum err scavenger_ask(struct scavenger *, struct scavenger_pass *pass);
 

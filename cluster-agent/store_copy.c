@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include "cluster-agent/cluster_node.h"
+#include "cluster-agent/purger.h"
 #include "cluster-agent/store_copy.h"
 #include "store/base/alloc.h"
 #include "store/base/clock.h"
@@ -373,7 +374,9 @@ replace_store(const char *dir, const char *folder)
 	if (files_have(folder, COMPLETE)) {
 		if (repmgr_store_forget(dir) != ERR_OK)
 			return EIO;
-		if ((error = sweep_store(dir, NULL)) == 0 &&
+		/* The sender may not have purged as far as this node had. */
+		if ((error = files_remove(dir, PURGER_FILE)) == 0 &&
+		    (error = sweep_store(dir, NULL)) == 0 &&
 		    (error = move_file(folder, COMPLETE, folder, MOVING)) == 0)
 			error = files_flush_names(folder);
 	}

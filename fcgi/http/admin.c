@@ -1,5 +1,5 @@
 /*
- * admin - /admin/...: backups, scavenging, shutdown, and the node's role.
+ * admin - /admin/...: backups, scavenges, purges, shutdown, the node's role.
  */
 #include "config.h"
 
@@ -147,6 +147,22 @@ show_scavenge(struct request *r)
 }
 
 static void
+show_purge(struct request *r)
+{
+	if (operations_check_right(r))
+		reply_report(r, json_pack("{s:s}", "command", "purge"), 200);
+}
+
+static void
+purge(struct request *r)
+{
+	if (operations_check_right(r))
+		reply_report(r,
+		    json_pack("{s:s, s:b}", "command", "purge", "begin", 1),
+		    202);
+}
+
+static void
 show_backup(struct request *r)
 {
 	if (operations_check_right(r))
@@ -196,6 +212,8 @@ const struct resource http_admin_routes[] = {
     {"/admin/node/priority/*", "POST, OPTIONS",
 	{POST(NULL, NULL, set_priority)}},
     {"/admin/node/resign", "POST, OPTIONS", {POST(NULL, NULL, resign)}},
+    {"/admin/purge", "GET, POST, OPTIONS",
+	{ASK(NULL, show_purge), POST(NULL, NULL, purge)}},
     {"/admin/scavenge", "GET, POST, OPTIONS",
 	{GET(NULL, show_scavenge), POST(NULL, &media_info, scavenge)}},
     {"/admin/scavenge/current", "GET, DELETE, OPTIONS",

@@ -162,6 +162,9 @@ static const struct option {
     OPTION(scavenge_hours, NUMBER, "store",
 	"Hours between scavenges, which remove hidden events; 0: only on "
 	"request."),
+    OPTION(purge_hours, NUMBER, "store",
+	"Hours between purges, which overwrite removed and erased data; 0: "
+	"only on request."),
     OPTION(backup_log_mb, NUMBER, "store",
 	"Log kept for incremental backups, in MiB."),
     OPTION(backup_folder, TEXT, "store",

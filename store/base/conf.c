@@ -25,7 +25,7 @@
 #define FOLDER \
 	"the path of a folder, of 1 to 1023 bytes without control characters"
 #define ADDRESSES "an array of at most 100 IP addresses, as in [\"127.0.0.1\"]"
-#define MEMBERS   35 /* rows of members[] */
+#define MEMBERS   36 /* rows of members[] */
 
 /* A file while it is read. */
 struct file {
@@ -151,6 +151,7 @@ static const struct conf_member members[MEMBERS] = {
     {FIELD(durability), .read = conf_read_word, .must = "\"disk\" or \"os\"",
 	.words = {"disk", "os"}},
     NUMBER(scavenge_hours, 0, 8760),
+    NUMBER(purge_hours, 0, 8760),
     NUMBER(backup_log_mb, 0, 1048576),
     {FIELD(backup_folder), .read = conf_read_text, .must = FOLDER},
     NUMBER(password_cost, 1, 11),

@@ -82,6 +82,7 @@ struct conf {
 	unsigned max_input_mb;           /* 1 to 65536; 768 */
 	enum conf_durability durability; /* "disk" or "os"; "disk" */
 	unsigned scavenge_hours;         /* 0 to 8760; 24; 0: when asked */
+	unsigned purge_hours;            /* 0 to 8760; 0: when asked */
 	unsigned backup_log_mb;          /* 0 to 1048576; 0; see rill.json(5) */
 	char *backup_folder;    /* absolute, outside of data; NULL: none */
 	unsigned password_cost; /* 1 to 11, see crypt(5); 5 */

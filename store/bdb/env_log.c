@@ -7,9 +7,11 @@
 #include <unistd.h>
 
 #include "store/base/alloc.h"
+#include "store/base/clock.h"
 #include "store/base/files.h"
 #include "store/base/log.h"
 #include "store/bdb/env.h"
+#include "store/bdb/env_copy.h"
 #include "store/bdb/env_io.h"
 #include "store/bdb/env_log.h"
 #include "store/bdb/env_room.h"
@@ -23,6 +25,17 @@
 #define SPARE_ROOM 4
 
 #define PIECE_BYTES ((size_t)1 << 20)
+
+/*
+ * The record of DB_ENV->log_printf(), which recovery skips: type, transaction
+ * and previous LSN, then the length of the text; the rest may be zeros.  That
+ * call takes only 2 KiB at a time.
+ */
+#define DEBUG_RECORD      47
+#define DEBUG_AT_LENGTH   16
+#define DEBUG_OTHER_BYTES 36
+
+#define RENEW_TRIES 10
 
 /* Each piece is flushed, so that others who flush files wait little. */
 static int
@@ -137,6 +150,56 @@ env_remove_logs(
 		    *n);
 	free(names);
 	return ERR_OK;
+}
+
+/*
+ * Each record is as long as the log's buffer, and so overwrites all of it. The
+ * library has no call that ends a file.  *file gets the new one's number.
+ */
+static int
+pad_log(DB_ENV *h, uint32_t *file)
+{
+	const uint32_t type = DEBUG_RECORD,
+		       length = ENV_LOG_BUFFER_BYTES - DEBUG_OTHER_BYTES;
+	DBT record = {.data = xcalloc(1, ENV_LOG_BUFFER_BYTES),
+	    .size = ENV_LOG_BUFFER_BYTES};
+	DB_LSN first = {0}, lsn = {0};
+	int r;
+
+	memcpy(record.data, &type, sizeof(type));
+	memcpy((char *)record.data + DEBUG_AT_LENGTH, &length, sizeof(length));
+	r = h->log_put(h, &first, &record, DB_FLUSH);
+	while (r == 0 && lsn.file <= first.file)
+		r = h->log_put(h, &lsn, &record, DB_FLUSH);
+	free(record.data);
+	*file = lsn.file;
+	return r;
+}
+
+/* A checkpoint reaches back to where the oldest open transaction began. */
+enum err
+env_renew_log(struct env *env)
+{
+	const struct env_log_need nothing = {0};
+	char name[ENV_LOG_NAME_SIZE];
+	unsigned int try, removed;
+	const char *dir;
+	uint32_t file;
+	enum err e;
+
+	if ((e = env_err(env->handle->get_home(env->handle, &dir))) != ERR_OK ||
+	    (e = env_err(pad_log(env->handle, &file))) != ERR_OK)
+		return e;
+	env_copy_log_name(name, file - 1);
+	for (try = 0; try < RENEW_TRIES; try++) {
+		if ((e = env_checkpoint(env, 0)) != ERR_OK ||
+		    (e = env_remove_logs(env, &nothing, &removed)) != ERR_OK)
+			return e;
+		if (!files_have(dir, name))
+			return env_err(files_flush_names(dir));
+		clock_sleep_ms(1 << try);
+	}
+	return ERR_BUSY;
 }
 
 static bool

@@ -41,6 +41,15 @@ enum err env_remove_logs(
  */
 enum err env_prepare_log(struct env *);
 
+/*
+ * Pad the log until it goes on in a new file, write a checkpoint there, and
+ * remove all older files, also those that backups have not read.  Nothing that
+ * was logged before the call is left, in the log's buffer either.
+ * ERR_BUSY: a transaction that was open then has not ended.  ERR_RECOVERY,
+ * ERR_DISK_FULL, ERR_IO.
+ */
+enum err env_renew_log(struct env *);
+
 /* The number in the name of a log file, log.NNNNNNNNNN. */
 uint32_t env_log_number(const char *path);
 

@@ -10,6 +10,7 @@
 #include "store/bdb/tbl_counters.h"
 #include "store/bdb/tbl_indexes.h"
 #include "store/bdb/tbl_retired.h"
+#include "store/bdb/tree_page.h"
 
 /*
  * Replace an item of an internal page, and log that (5.3.28: bt_put.c).  The
@@ -18,28 +19,9 @@
  */
 int __bam_irep(DBC *, void *page, uint32_t slot, DBT *head, DBT *key);
 
-/*
- * Latch a page exclusively, and mark it to be written (mp_fset.c).  The public
- * DB_MPOOLFILE->get() drops DB_MPOOL_DIRTY while it checks its flags.
- */
-int __memp_dirty(DB_MPOOLFILE *, void *page_pointer, void *thread, DB_TXN *,
-    DB_CACHE_PRIORITY, uint32_t flags);
-
-/* Pages as dbinc/db_page.h lays them out, without checksums. */
-#define ROOT_PAGE     1
-#define TYPE_INTERNAL 3
-#define TYPE_LEAF     5
-#define ITEM_IN_PAGE  1 /* an item's type: not deleted, and no overflow */
-#define LEAF_HEAD     3 /* bytes of a leaf's item before its key */
-#define ALIGNMENT     4 /* of items */
-
-struct tree_page {
-	DB_LSN lsn;
-	db_pgno_t number, previous, next;
-	uint16_t items, free_end;
-	uint8_t level, type;
-	uint16_t offsets[];
-};
+#define ITEM_IN_PAGE 1 /* an item's type: not deleted, and no overflow */
+#define LEAF_HEAD    3 /* bytes of a leaf's item before its key */
+#define ALIGNMENT    4 /* of items */
 
 struct item_head {
 	uint16_t length; /* of the key, which follows */

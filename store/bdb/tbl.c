@@ -6,10 +6,8 @@
 #include "store/bdb/handles.h"
 #include "store/bdb/tbl.h"
 #include "store/bdb/tbl_bulk.h"
+#include "store/bdb/tree_page.h"
 #include "store/bdb/write_set.h"
-
-/* Of a B-tree that has its file to itself; a split leaves it there. */
-#define ROOT_PAGE 1
 
 /* Whether the call reads a table as it is at the moment: see env_tables.c. */
 static bool

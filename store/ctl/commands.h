@@ -85,6 +85,13 @@ int ctl_rebuild_cluster(const struct ctl_args *);
 int ctl_scavenge(const struct ctl_args *);
 int ctl_scavenge_remote(struct ctl_remote *);
 
+/* Waits for all nodes that are heard.  EX_TEMPFAIL: one is away. */
+int ctl_purge(const struct ctl_args *);
+int ctl_purge_remote(struct ctl_remote *);
+
+int ctl_purge_status(const struct ctl_args *);
+int ctl_purge_status_remote(struct ctl_remote *);
+
 /* The store may be in use or not.  EX_DATAERR: it is not whole. */
 int ctl_verify(const struct ctl_args *);
 

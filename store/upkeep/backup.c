@@ -539,7 +539,7 @@ find_reason(struct work *w)
 	if (w->old.last_log < w->next.last_log && files_size(ours, &n) != 0)
 		snprintf(w->reason, sizeof(w->reason),
 		    "the log written since the previous backup is no longer "
-		    "available; see backup_log_mb in rill.json(5)");
+		    "available: it was purged, or exceeded backup_log_mb");
 	else if (w->continues_old)
 		snprintf(w->reason, sizeof(w->reason), OTHER_FILES);
 	else if (w->b->may_replace)

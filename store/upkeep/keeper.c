@@ -156,6 +156,17 @@ keeper_release_logs(struct keeper *k)
 	pthread_mutex_unlock(&k->removal);
 }
 
+enum err
+keeper_renew_log(struct keeper *k)
+{
+	enum err e;
+
+	pthread_mutex_lock(&k->removal);
+	e = k->holds > 0 ? ERR_TAKEN : env_renew_log(k->env);
+	pthread_mutex_unlock(&k->removal);
+	return e;
+}
+
 void
 keeper_stop(struct keeper **kp)
 {

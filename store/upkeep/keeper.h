@@ -9,6 +9,8 @@
 
 #include <stdint.h>
 
+#include "store/base/err.h"
+
 struct env;
 struct keeper;
 
@@ -21,6 +23,12 @@ struct keeper *keeper_start(struct env *, uint64_t backup_bytes);
  */
 void keeper_hold_logs(struct keeper *);
 void keeper_release_logs(struct keeper *);
+
+/*
+ * As env_renew_log(); the next backup is then a full one.  ERR_TAKEN: the log
+ * is held, and nothing was done.
+ */
+enum err keeper_renew_log(struct keeper *);
 
 /* Write a last checkpoint and end the threads. */
 void keeper_stop(struct keeper **);

@@ -31,7 +31,12 @@ struct scavenge;
 /* Called now and then, between transactions.  False: stop. */
 typedef bool scavenge_go_on_f(void *arg, const struct scavenge *so_far);
 
-enum scavenge_phase { SCAVENGE_REMOVING, SCAVENGE_COMPACTING };
+enum scavenge_phase {
+	SCAVENGE_REMOVING,
+	SCAVENGE_COMPACTING,
+	SCAVENGE_SWEEPING, /* these two are the agent's, after the pass */
+	SCAVENGE_PURGING
+};
 
 struct scavenge {
 	scavenge_go_on_f *go_on;

@@ -107,6 +107,7 @@ a_file_with_data_alone_gets_the_defaults(void **state)
 	assert_int_equal(c->max_input_mb, 768);
 	assert_int_equal(c->durability, CONF_DISK);
 	assert_int_equal(c->scavenge_hours, 24);
+	assert_int_equal(c->purge_hours, 0);
 	assert_int_equal(c->backup_log_mb, 0);
 	assert_null(c->backup_folder);
 	assert_int_equal(c->password_cost, 5);
@@ -299,7 +300,7 @@ an_unknown_key_is_refused_with_the_known_ones(void **state)
 	    "threads, max_waiting, max_feeds, max_queued, max_unsent_mb, "
 	    "stall_seconds, cache_mb, "
 	    "max_event_bytes, max_body_bytes, max_append_bytes, "
-	    "max_input_mb, durability, scavenge_hours, "
+	    "max_input_mb, durability, scavenge_hours, purge_hours, "
 	    "backup_log_mb, backup_folder, password_cost, "
 	    "trusted_auth, trusted_proxies, sign_in, anonymous_access, "
 	    "permissions, "
@@ -495,7 +496,7 @@ what_editors_add_is_read_over(void **state)
 	    "hosts, threads, max_waiting, max_feeds, max_queued, "
 	    "max_unsent_mb, stall_seconds, cache_mb, "
 	    "max_event_bytes, max_body_bytes, max_append_bytes, "
-	    "max_input_mb, durability, scavenge_hours, "
+	    "max_input_mb, durability, scavenge_hours, purge_hours, "
 	    "backup_log_mb, backup_folder, password_cost, trusted_auth, "
 	    "trusted_proxies, sign_in, anonymous_access, permissions, "
 	    "stats, strict_leader, strict_schemas, kurrentdb_accounts, "

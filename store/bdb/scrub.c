@@ -1,0 +1,264 @@
+#include "config.h"
+
+#include <stddef.h>
+#include <string.h>
+
+#include "store/bdb/handles.h"
+#include "store/bdb/scrub.h"
+#include "store/bdb/tbl_counters.h"
+#include "store/bdb/tree_page.h"
+
+#define STEP_PAGES 256  /* writers wait for so many at a time */
+#define SYNC_PAGES 2048 /* more at once would hold up the log's flushes */
+
+#define MAX_ROUNDS 8 /* over new pages, before writers wait for the rest */
+
+/* The cache is filled with zeros so many times: eviction is not quite LRU. */
+#define CACHE_FILLS 3
+
+struct scrub {
+	struct env *env;
+	scrub_go_on_f *go_on;
+	void *arg;
+	db_pgno_t next[TABLES_MOST]; /* the pages before it are scrubbed */
+	uint64_t unsynced[TABLES_MOST];
+	uint64_t visited; /* pages in this round */
+
+	/* The current step. */
+	enum table table;
+	db_pgno_t end;
+};
+
+struct span {
+	size_t from, to;
+};
+
+static struct span
+free_space_of(const struct tree_page *page)
+{
+	const size_t head = offsetof(struct tree_page, offsets);
+
+	switch (page->type) {
+	case TYPE_FREE:
+		return (struct span){head, ENV_PAGE_BYTES};
+	case TYPE_INTERNAL:
+	case TYPE_LEAF:
+		return (struct span){
+		    head + page->items * sizeof(*page->offsets),
+		    page->free_end};
+	case TYPE_OVERFLOW:
+		return (struct span){head + page->free_end, ENV_PAGE_BYTES};
+	default:
+		return (struct span){0, 0};
+	}
+}
+
+static bool
+has_residue(const char *page, struct span s)
+{
+	static const char zeros[ENV_PAGE_BYTES];
+
+	return s.from < s.to && s.to <= ENV_PAGE_BYTES &&
+	       memcmp(page + s.from, zeros, s.to - s.from) != 0;
+}
+
+static DB_MPOOLFILE *
+file_of(const struct scrub *s, enum table t)
+{
+	DB *db = env_table(s->env, t);
+
+	return db->get_mpf(db);
+}
+
+/* Without a transaction, the newest version of a page is changed in place. */
+static int
+scrub_page(struct scrub *s, enum table t, db_pgno_t number)
+{
+	DB_MPOOLFILE *file = file_of(s, t);
+	struct span span;
+	void *page;
+	int r, released;
+
+	if ((r = file->get(file, &number, NULL, 0, &page)) != 0)
+		return r;
+	span = free_space_of(page);
+	if (has_residue(page, span) &&
+	    (r = __memp_dirty(
+		 file, &page, NULL, NULL, DB_PRIORITY_UNCHANGED, 0)) == 0) {
+		memset((char *)page + span.from, 0, span.to - span.from);
+		s->unsynced[t]++;
+	}
+	released = file->put(file, page, DB_PRIORITY_VERY_LOW, 0);
+	return r != 0 ? r : released;
+}
+
+/* Scrub a table's next pages, up to end or to the end of its file. */
+static int
+scrub_until(struct scrub *s, enum table t, db_pgno_t end)
+{
+	DB_MPOOLFILE *file = file_of(s, t);
+	db_pgno_t last;
+	int r = file->get_last_pgno(file, &last);
+
+	while (r == 0 && s->next[t] < end && s->next[t] <= last)
+		if ((r = scrub_page(s, t, s->next[t])) == 0)
+			s->next[t]++;
+	return r;
+}
+
+/*
+ * A txn_body_f.  With the counters' lock no write is under way, whose abort
+ * could bring an old image of a page back from the log.
+ */
+static enum err
+scrub_step(struct txn *tx, void *arg)
+{
+	struct scrub *s = arg;
+	struct counters counters;
+	enum err e = tbl_counters_get_for_update(tx, &counters);
+
+	return e == ERR_OK ? env_err(scrub_until(s, s->table, s->end)) : e;
+}
+
+/* Read a step's pages into the cache before writers wait for them. */
+static void
+warm_pages(DB_MPOOLFILE *file, db_pgno_t number, db_pgno_t end)
+{
+	void *page;
+
+	for (; number < end; number++)
+		if (file->get(file, &number, NULL, 0, &page) == 0)
+			file->put(file, page, DB_PRIORITY_UNCHANGED, 0);
+}
+
+static enum err
+sync_table(struct scrub *s, enum table t)
+{
+	DB_MPOOLFILE *file = file_of(s, t);
+
+	s->unsynced[t] = 0;
+	return env_err(file->sync(file));
+}
+
+/* Scrub the pages that a table has now, and that no earlier round has seen. */
+static enum err
+scrub_table(struct scrub *s, enum table t)
+{
+	DB_MPOOLFILE *file = file_of(s, t);
+	db_pgno_t last = 0;
+	enum err e = env_err(file->get_last_pgno(file, &last));
+
+	s->table = t;
+	for (s->end = s->next[t]; e == ERR_OK && s->end <= last;) {
+		if (!s->go_on(s->arg))
+			return ERR_UNAVAILABLE;
+		s->end +=
+		    last - s->end < STEP_PAGES ? last - s->end + 1 : STEP_PAGES;
+		s->visited += s->end - s->next[t];
+		warm_pages(file, s->next[t], s->end);
+		e = txn_run_once(s->env, TXN_WRITE_LOCAL, scrub_step, s);
+		if (e == ERR_OK && s->unsynced[t] >= SYNC_PAGES)
+			e = sync_table(s, t);
+	}
+	return e;
+}
+
+static enum err
+scrub_round(struct scrub *s)
+{
+	enum table t;
+	enum err e = ERR_OK;
+
+	s->visited = 0;
+	for (t = 0; e == ERR_OK && t < tables_count(); t++)
+		e = scrub_table(s, t);
+	return e;
+}
+
+/*
+ * A txn_body_f: the pages that were made during the last round.  The roots are
+ * scrubbed again, since a tree that shrinks copies a whole page to its root.
+ */
+static enum err
+scrub_rest(struct txn *tx, void *arg)
+{
+	struct scrub *s = arg;
+	struct counters counters;
+	enum table t;
+	enum err e = tbl_counters_get_for_update(tx, &counters);
+
+	for (t = 0; e == ERR_OK && t < tables_count(); t++)
+		if ((e = env_err(scrub_until(s, t, UINT32_MAX))) == ERR_OK)
+			e = env_err(scrub_page(s, t, ROOT_PAGE));
+	return e;
+}
+
+/*
+ * Take some of the cache's buffers for a file that exists only there, and have
+ * them cleared whole.  When the file is closed they are free to be evicted.
+ */
+static int
+clear_buffers(DB_ENV *h)
+{
+	DB_MPOOLFILE *file;
+	db_pgno_t number;
+	void *page;
+	int r, closed;
+
+	if ((r = h->memp_fcreate(h, &file, 0)) != 0)
+		return r;
+	if ((r = file->set_flags(file, DB_MPOOL_NOFILE, 1)) == 0 &&
+	    (r = file->set_clear_len(file, ENV_PAGE_BYTES)) == 0)
+		r = file->open(file, NULL, DB_CREATE, 0, ENV_PAGE_BYTES);
+	for (number = 0; r == 0 && number < STEP_PAGES; number++)
+		if ((r = file->get(
+			 file, &number, NULL, DB_MPOOL_CREATE, &page)) == 0)
+			r = file->put(file, page, DB_PRIORITY_UNCHANGED, 0);
+	closed = file->close(file, 0);
+	return r != 0 ? r : closed;
+}
+
+/* For the buffers that hold no current page: free ones, and old versions. */
+static enum err
+clear_cache(struct scrub *s)
+{
+	DB_ENV *h = s->env->handle;
+	uint32_t gbytes = 0, bytes = 0;
+	uint64_t pages, done;
+	int caches, r = h->get_cachesize(h, &gbytes, &bytes, &caches);
+
+	pages = (((uint64_t)gbytes << 30) + bytes) / ENV_PAGE_BYTES;
+	for (done = 0; r == 0 && done < CACHE_FILLS * pages;
+	     done += STEP_PAGES) {
+		if (!s->go_on(s->arg))
+			return ERR_UNAVAILABLE;
+		r = clear_buffers(h);
+	}
+	return env_err(r);
+}
+
+/*
+ * The order matters.  A page that is made meanwhile can inherit from any buffer
+ * that is not clean yet, but it is always at the end of its file.  After the
+ * first round and the cache, such pages are the only source that is left.
+ */
+enum err
+scrub_tables(struct env *env, scrub_go_on_f *go_on, void *arg)
+{
+	struct scrub s = {.env = env, .go_on = go_on, .arg = arg};
+	unsigned int round;
+	enum table t;
+	enum err e;
+
+	if ((e = env_flush(env)) != ERR_OK || (e = scrub_round(&s)) != ERR_OK ||
+	    (e = clear_cache(&s)) != ERR_OK)
+		return e;
+	for (round = 0; e == ERR_OK && round < MAX_ROUNDS; round++)
+		if ((e = scrub_round(&s)) == ERR_OK && s.visited <= STEP_PAGES)
+			break;
+	if (e == ERR_OK)
+		e = txn_run_once(env, TXN_WRITE_LOCAL, scrub_rest, &s);
+	for (t = 0; e == ERR_OK && t < tables_count(); t++)
+		e = sync_table(&s, t);
+	return e;
+}
