@@ -52,7 +52,13 @@ const struct ctl_option ctl_args_options[] = {
 	"or -f: continue with new events as they are written"},
     {"hard", NULL, FLAG(hard), TAKES_HARD,
 	"delete permanently; the name can never be used again"},
-    {"all", NULL, FLAG(all), TAKES_ALL, "all of the group's parked messages"},
+    {"all", NULL, FLAG(all), TAKES_ALL,
+	"parked: all of the group's parked messages;\n"
+	"erase: all events of the stream"},
+    {"tag", "TAG", TEXT(tag), TAKES_ERASURE,
+	"erase all events with this tag, in any stream"},
+    {"reason", "TEXT", TEXT(reason), TAKES_ERASURE,
+	"why you erase them, for the record in $erasures"},
     {"partition", "NAME", TEXT(partition), TAKES_PARTITION,
 	"the partition whose state or result to print"},
     {"emit", NULL, FLAG(emit), TAKES_EMIT,
@@ -93,8 +99,9 @@ const struct ctl_option ctl_args_options[] = {
     {"reader", "STREAM/N", TEXT(reader), TAKES_CHOICE,
 	"copy nothing; translate an event number on the source,\n"
 	"such as '$ce-order/1234' or '$all/56789', to this node's"},
-    {"dry-run", NULL, FLAG(dry_run), TAKES_CHOICE,
-	"write nothing; report what could not be copied"},
+    {"dry-run", NULL, FLAG(dry_run), TAKES_CHOICE | TAKES_ERASURE,
+	"write nothing; report what would be erased, or what\n"
+	"migrate could not copy"},
     {"to", "DIR", TEXT(to), TAKES_TO, "restore into this data folder"},
     {"no-vote", NULL, FLAG(no_vote), TAKES_VOTE,
 	"the node serves as a replica, but does not vote and\n"
@@ -229,8 +236,8 @@ refuse_option(int found, const char *word)
 static const struct {
 	const char *typed, *option;
 } abbreviations[] = {{"con", "config"}, {"d", "dry-run"}, {"e", "expect"},
-    {"h", "help"}, {"p", "passfile"}, {"pa", "passfile"},
-    {"w", "with-streams"}};
+    {"h", "help"}, {"p", "passfile"}, {"pa", "passfile"}, {"r", "reader"},
+    {"re", "reader"}, {"rea", "reader"}, {"w", "with-streams"}};
 
 #define ABBREVIATIONS (sizeof(abbreviations) / sizeof(abbreviations[0]))
 

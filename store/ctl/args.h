@@ -35,6 +35,7 @@
 #define TAKES_EMITTED   (1u << 20)
 #define TAKES_VOTE      (1u << 21)
 #define TAKES_FILTER    (1u << 22) /* of what is to be found */
+#define TAKES_ERASURE   (1u << 23)
 
 #define CTL_ARGS_STREAMS 256 /* how often --stream can be given */
 
@@ -64,7 +65,7 @@ struct ctl_args {
 	/* NULL: not given. */
 	const char *config, *full_name, *to, *partition, *cert, *key;
 	const char *url, *user, *passfile, *cacert, *type, *id, *since, *reader;
-	const char *until, *contains, *where;
+	const char *until, *contains, *where, *tag, *reason;
 	int64_t expect;      /* -2: any version */
 	int64_t from, count; /* -1: not given */
 	bool full, json, bytes, backwards, follow, verify, dry_run;

@@ -23,6 +23,7 @@ int ctl_tail(const struct ctl_args *);
 int ctl_find(const struct ctl_args *); /* EX_NOINPUT: nothing was found */
 int ctl_streams(struct ctl_remote *);
 int ctl_delete(struct ctl_remote *);
+int ctl_erase(struct ctl_remote *);
 
 int ctl_metadata_show(struct ctl_remote *);
 int ctl_metadata_set(struct ctl_remote *);

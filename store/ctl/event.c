@@ -35,6 +35,8 @@ ctl_event_parse(struct ctl_event *e, struct slice line)
 		json_int(json_member(all, "position").text, &e->position);
 		e->message_id = json_member(all, "messageId");
 		e->type = json_member(all, "eventType");
+		e->is_erased =
+		    slice_is(json_member(all, "isRedacted").text, "true");
 		e->data = json_member(all, "data").text;
 		if (e->data.n == 0)
 			e->data = json_member(all, "dataBase64").text;
@@ -57,7 +59,7 @@ ctl_event_print(const struct ctl_event *e, bool as_json)
 	putchar('\t');
 	print_string(e->type);
 	putchar('\t');
-	ctl_text_print(stdout, e->data);
+	ctl_text_print(stdout, e->is_erased ? slice_str("(erased)") : e->data);
 	putchar('\n');
 	return !ferror(stdout);
 }

@@ -16,6 +16,7 @@ struct ctl_event {
 	struct json_value stream, type;
 	struct json_value message_id; /* if a group has delivered it */
 	struct slice data;            /* JSON; bytes that are no text: Base64 */
+	bool is_erased;
 	int64_t event_number, position;
 	int64_t number; /* in what was asked for; in $all its position */
 };

@@ -27,6 +27,8 @@ const struct ctl_command ctl_syntax_commands[] = {
     {"streams", NULL, "[PREFIX]", "list streams", REMOTE, NULL, ctl_streams},
     {"delete", NULL, "STREAM", "delete a stream",
 	REMOTE | TAKES_EXPECT | TAKES_HARD, NULL, ctl_delete},
+    {"erase", NULL, "[STREAM] [NUMBER]", "erase the data of events for good",
+	REMOTE | TAKES_ALL | TAKES_ERASURE, NULL, ctl_erase},
 
     {"metadata", "show", "STREAM", "print a stream's metadata", REMOTE, NULL,
 	ctl_metadata_show},
