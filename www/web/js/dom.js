@@ -70,11 +70,11 @@ export function snippet(text) {
   return h("div", { class: "command" }, h("pre", { tabindex: "0" }, text), copyButton(text));
 }
 
-/** Resolves to true when the person agrees. @param {string} title @param {string} text @param {string} verb */
+/** Resolves to true when the person agrees. @param {string} title @param {string | any[]} text a sentence, or elements @param {string} verb */
 export function confirmed(title, text, verb, otherwise = "Cancel") {
   return new Promise((resolve) => {
     const dialog = h("dialog", { "aria-labelledby": "ask-title" },
-      h("h2", { id: "ask-title" }, title), h("p", null, text),
+      h("h2", { id: "ask-title" }, title), typeof text === "string" ? h("p", null, text) : text,
       h("div", { class: "actions" },
         h("button", { type: "button", class: "danger", onclick: () => dialog.close("yes") }, verb),
         h("button", { type: "button", autofocus: true, onclick: () => dialog.close() }, otherwise)));

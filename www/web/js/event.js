@@ -3,6 +3,7 @@
 import { address } from "./address.js";
 import { ATOM, feed, send, streamPath } from "./api.js";
 import { copyButton, eventLink, fill, h, streamLink, when } from "./dom.js";
+import { eraseButton } from "./erase.js";
 import { isJson } from "./json.js";
 import { correlated, idsOf, relatedCard } from "./related.js";
 import { numberOf, streamOf } from "./rows.js";
@@ -25,6 +26,10 @@ function part(title, text) {
   }
   return h("section", { class: "card" }, h("div", { class: "title small" }, h("h2", null, title),
     isJson(text) ? button : null, copyButton(text)), box);
+}
+
+function erasedCard() {
+  return h("section", { class: "card" }, h("h2", null, "Data"), h("p", { class: "empty" }, "The data and metadata of this event were erased."));
 }
 
 // As it is stored; bytes that are no text are only counted.
@@ -58,9 +63,9 @@ export async function eventView({ main, signal, args }) {
   const ids = idsOf(entry.metaData);
   // Whoever may not read them sees the event without.
   const related = ids.correlation === "" ? [] : await correlated(ids.correlation, signal).catch(() => []);
-  const text = await data(stream, number), isLong = text.length > BLOCK || entry.metaData?.length > BLOCK;
-  const parts = [part("Data", text), part("Metadata", entry.metaData), isLink ? part("Link metadata", entry.linkMetaData) : null];
-  const tags = entry.eventType === undefined ? null
+  const text = entry.isRedacted ? "" : await data(stream, number), isLong = text.length > BLOCK || entry.metaData?.length > BLOCK;
+  const parts = [entry.isRedacted ? erasedCard() : [part("Data", text), part("Metadata", entry.metaData)], isLink ? part("Link metadata", entry.linkMetaData) : null];
+  const tags = entry.eventType === undefined || entry.isRedacted ? null
     : await tagging({ stream: streamOf(entry), number: numberOf(entry), type: entry.eventType, data: text, metadata: entry.metaData }, signal);
   const facts = h("section", { class: "card" }, h("dl", { class: "facts" },
     fact("Event ID", h("code", null, entry.eventId ?? "—")),
@@ -72,6 +77,7 @@ export async function eventView({ main, signal, args }) {
   const others = related.length > 1 ? relatedCard(related, ids.correlation, entry.eventId) : null;
   fill(main, h("div", { class: "title" },
     h("h1", null, entry.eventType ?? entry.summary, " ", h("span", { class: "dim of" }, `event ${number} in `, streamLink(stream))),
+    entry.eventType === undefined || entry.isRedacted ? null : eraseButton({ stream: streamOf(entry), number: numberOf(entry) }),
     n > 0 ? h("a", { class: "button", href: address(["streams", stream, n - 1]) }, "‹ Previous") : null,
     page.entries.some((e) => placeOf(e) > n) ? h("a", { class: "button", href: address(["streams", stream, n + 1]) }, "Next ›") : null),
   // Long data needs the full width, and would push the facts out of sight.

@@ -1,7 +1,8 @@
-// What operators have the node's agent do: scavenge, back up.
+// What operators have the node's agent do: scavenge, purge, back up.
 
 import { json, send } from "./api.js";
 import { confirmed, fill, h, notify, when } from "./dom.js";
+import { purgePanel } from "./purge.js";
 import { bytes } from "./size.js";
 
 async function scavenge() {
@@ -32,11 +33,13 @@ export function maintenance() {
     h("button", { type: "button", onclick: () => begin(query) }, name));
   const facts = h("dl", { class: "facts" }, h("dt", null, "Folder"), folder, h("dt", null, "Last backup"), last);
   const without = h("p", { class: "dim" }, "Set ", h("code", null, "backup_folder"), " in rill.json to start backups from this page.");
+  const purge = purgePanel();
   const element = h("section", { class: "card" }, h("h2", null, "Maintenance"),
     h("div", { class: "columns upkeep" },
       h("div", null, h("h3", null, "Backup"), without, facts, progress, h("div", { class: "actions" }, buttons)),
       h("div", null, h("h3", null, "Scavenging"), h("p", { class: "dim" }, "Removes deleted and expired events from the disk."),
-        h("div", { class: "actions" }, h("button", { type: "button", onclick: scavenge }, "Scavenge…")))));
+        h("div", { class: "actions" }, h("button", { type: "button", onclick: scavenge }, "Scavenge…"))),
+      purge.element));
 
   function show(state) {
     const { running } = state;
@@ -73,5 +76,5 @@ export function maintenance() {
     show(await json("/admin/backup"));
   }
 
-  return { element, look };
+  return { element, look: () => Promise.all([look(), purge.look()]) };
 }

@@ -47,6 +47,7 @@ export function opener(label, contents) {
 
 /** @param {Entry} entry */
 function data(entry) {
+  if (entry.isRedacted) return h("span", { class: "tag idle" }, "erased");
   if (entry.data === undefined) return h("span", { class: "dim" }, "not JSON");
   return opener(h("code", null, glance(entry.data)), () => viewer(entry.data));
 }

@@ -6,6 +6,7 @@ import { ApiError, feed, send, streamPath } from "./api.js";
 import { arrivals } from "./arrivals.js";
 import { confirmed, fill, h, notify, several } from "./dom.js";
 import { saveAll, savePage } from "./download.js";
+import { eraseButton } from "./erase.js";
 import { narrowing, queryOf, readFilter } from "./narrowing.js";
 import { entryOf, row } from "./rows.js";
 import { scan } from "./scan.js";
@@ -78,7 +79,7 @@ function pager(page, isHead) {
 }
 
 /** @param {string} name @param {Record<string, string>} headers */
-async function erase(name, headers) {
+async function deleteStream(name, headers) {
   try {
     await send(streamPath(name), { method: "DELETE", headers });
     notify(`Deleted ${name}.`);
@@ -91,13 +92,13 @@ async function erase(name, headers) {
 /** @param {string} name */
 async function remove(name) {
   if (await confirmed(`Delete ${name}?`, "Its events can no longer be read. You can append to the stream again later, and the event numbers continue where they left off.", "Delete the stream"))
-    await erase(name, {});
+    await deleteStream(name, {});
 }
 
 /** @param {string} name */
 async function removeForGood(name) {
   if (await confirmed(`Permanently delete ${name}?`, "You cannot undo this, and no one can ever append to a stream with this name again.", "Delete permanently"))
-    await erase(name, { "ES-HardDelete": "True" });
+    await deleteStream(name, { "ES-HardDelete": "True" });
 }
 
 /** @param {string} label @param {...(HTMLElement | null)} items */
@@ -117,13 +118,14 @@ function item(text, what, kind) {
 /** @param {string} name @param {string} path of what is shown @param {string} query @param {boolean} exists */
 function head(name, path, query, exists) {
   const isOwn = name !== "$all" && !isIndex(name);
-  const category = /^\$ce-(.*)/.exec(name)?.[1], type = /^\$et-(.*)/.exec(name)?.[1];
+  const category = /^\$ce-(.*)/.exec(name)?.[1], type = /^\$et-(.*)/.exec(name)?.[1], tag = /^\$tag-(.+)/.exec(name)?.[1];
   return h("div", { class: "title" }, h("h1", null, h("span", { class: "dim" }, name === "$all" ? "All events " : isOwn ? "Stream " : "Index "), name),
     isOwn && exists ? h("a", { class: "button primary", href: address(["append", name]) }, "Append") : null,
     category || type ? h("a", { class: "button", href: address([], category ? { prefix: `${category}-` } : { type }) }, "Streams") : null,
     h("a", { class: "button", href: address(["streams", name, "metadata"]) }, "Metadata and access"),
     exists && menu("Download…", item("This page", () => savePage(name, path + (query && `?${query}`))),
       item(query === "" ? "All events" : "All matching events", () => saveAll(name, streamPath(name), query))),
+    exists && eraseButton(tag === undefined ? { stream: name } : { tag }),
     isOwn && exists ? menu("Delete…", item("Delete", () => remove(name)), item("Delete permanently", () => removeForGood(name), "danger")) : null);
 }
 
