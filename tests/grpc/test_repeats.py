@@ -133,6 +133,18 @@ def test_a_repeat_has_a_position_only_while_its_last_event_is_shown(client, meta
     assert client.append(stream, *lettered("a")).appended.WhichOneof("at") == "no_position"
 
 
+def test_what_the_retention_of_its_category_hides_has_no_position(node_factory):
+    own = node_factory()
+    http.await_accounts(own)
+    http.write(own, "$settings", [http.event({
+        "$categoryRetention": {"short": {"$maxCount": 1}}})], http.ADMIN)
+    with Client(f"{own.host}:{own.port}") as client:
+        client.append("short-1", *lettered("ab"))
+        assert stored(client, "short-1") == "b"
+        repeat = client.append("short-1", *lettered("a"))
+        assert repeat.appended.WhichOneof("at") == "no_position"
+
+
 def test_the_highest_revision_means_no_stream(client):
     assert client.append(new_name(), event(), version=2**64 - 1).HasField("appended")
 
