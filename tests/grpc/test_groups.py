@@ -42,7 +42,8 @@ def test_a_group_is_what_its_maker_said(client, stream):
 
 @pytest.mark.parametrize("start,told", [
     ("start", "C:0/P:0"), ("end", "C:-1/P:-1"), (12, "C:12/P:12")])
-def test_a_group_of_all_begins_at_a_position(client, start, told):
+def test_a_group_of_all_begins_at_a_position(node, client, stream, start, told):
+    fill(node, stream, 12)  # a group cannot start beyond the end
     name = new_name("group")
     client.create(None, name, start=start)
     found = client.info(None, name)
