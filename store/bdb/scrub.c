@@ -3,6 +3,7 @@
 #include <stddef.h>
 #include <string.h>
 
+#include "store/bdb/cache_gaps.h"
 #include "store/bdb/handles.h"
 #include "store/bdb/scrub.h"
 #include "store/bdb/tbl_counters.h"
@@ -227,6 +228,9 @@ clear_cache(struct scrub *s)
 	uint64_t pages, done;
 	int caches, r = h->get_cachesize(h, &gbytes, &bytes, &caches);
 
+	/* Or the scratch files' own records would be made of old pages. */
+	if (r == 0)
+		r = cache_gaps_clear(h, file_of(s, TABLE_EVENTS));
 	pages = (((uint64_t)gbytes << 30) + bytes) / ENV_PAGE_BYTES;
 	for (done = 0; r == 0 && done < CACHE_FILLS * pages;
 	     done += STEP_PAGES) {
@@ -234,7 +238,8 @@ clear_cache(struct scrub *s)
 			return ERR_UNAVAILABLE;
 		r = clear_buffers(h);
 	}
-	return env_err(r);
+	return env_err(
+	    r != 0 ? r : cache_gaps_clear(h, file_of(s, TABLE_EVENTS)));
 }
 
 /*
