@@ -24,7 +24,7 @@
 
 /* While others append, each step is followed by a pause so many times longer.
  */
-#define REST_FACTOR     4
+#define REST_FACTOR     2
 #define LONGEST_REST_MS 500
 
 #define TICKS_PER_HOUR ((int64_t)3600 * 10000000)

@@ -27,6 +27,16 @@
 #define QUIET_STEPS    2     /* until a replica compacts */
 #define PURGE_AGAIN_MS 60000 /* after a purge has failed */
 
+/*
+ * A purge needs no compaction, which takes many times as long as all its other
+ * phases together.
+ */
+enum pass_kind {
+	PASS_SCHEDULED, /* compacts the tables that it changes; no purge */
+	PASS_REQUESTED, /* compacts all tables, and purges */
+	PASS_PURGE      /* compacts nothing */
+};
+
 struct scavenger {
 	struct env *env;
 	const char *dir; /* the data folder */
@@ -47,7 +57,7 @@ struct scavenger {
 	bool is_running;
 	unsigned int holds;  /* how many callers want nothing to be removed */
 	unsigned int askers; /* how many are about to begin a pass */
-	bool is_requested;   /* the pass: so it also compacts, and purges */
+	enum pass_kind kind; /* of the pass */
 	struct scavenger_pass pass; /* if it is not over, it is to be made */
 	struct scavenger_pass last;
 };
@@ -255,12 +265,12 @@ upgrade_and_tidy(struct scavenger *sc)
 }
 
 static void
-begin_pass(struct scavenger *sc, bool is_requested)
+begin_pass(struct scavenger *sc, enum pass_kind kind)
 {
 	struct guid id;
 
 	assert(mutex_is_held(&sc->loop.mutex));
-	sc->is_requested = is_requested;
+	sc->kind = kind;
 	sc->pass = (struct scavenger_pass){.number = sc->pass.number + 1};
 	guid_random(&id);
 	guid_print(sc->pass.id, &id);
@@ -278,7 +288,7 @@ await_pass(struct scavenger *sc)
 		const bool purges = may_begin && has_waiting_purge(sc);
 
 		if (purges || (may_begin && is_due(sc))) {
-			begin_pass(sc, purges);
+			begin_pass(sc, purges ? PASS_PURGE : PASS_SCHEDULED);
 			continue;
 		}
 		mutex_wait_until(&sc->loop.mutex, &sc->loop.changed,
@@ -357,10 +367,15 @@ purge_after(struct scavenger *sc, struct scavenge *s, int64_t request)
 static void
 make_pass(struct scavenger *sc)
 {
-	const bool purges = sc->is_requested && sc->purger != NULL;
+	static const enum scavenge_compaction compactions[] = {
+	    [PASS_SCHEDULED] = SCAVENGE_COMPACT_CHANGED,
+	    [PASS_REQUESTED] = SCAVENGE_COMPACT_ALL,
+	    [PASS_PURGE] = SCAVENGE_COMPACT_NONE};
+	const bool purges = sc->kind != PASS_SCHEDULED && sc->purger != NULL;
 	const int64_t request = purges ? purger_waiting(sc->purger) : 0;
-	struct scavenge s = {
-	    .go_on = show_progress, .arg = sc, .compact = sc->is_requested};
+	struct scavenge s = {.go_on = show_progress,
+	    .arg = sc,
+	    .compaction = compactions[sc->kind]};
 	enum err e = scavenge_run(sc->env, &s);
 	bool is_cancelled;
 
@@ -499,12 +514,13 @@ scavenger_ask(struct scavenger *sc, struct scavenger_pass *pass)
 	mutex_lock(&sc->loop.mutex);
 	if (sc->pass.is_over && sc->holds > 0)
 		e = ERR_BUSY;
-	else if (sc->pass.is_over || !sc->is_requested || pass->must_purge)
+	else if (sc->pass.is_over || sc->kind == PASS_SCHEDULED ||
+		 pass->must_purge)
 		e = request_purge(sc);
 	if (e == ERR_OK && !sc->pass.is_over)
 		e = ERR_TAKEN;
 	if (e == ERR_OK) {
-		begin_pass(sc, true);
+		begin_pass(sc, pass->must_purge ? PASS_PURGE : PASS_REQUESTED);
 		pthread_cond_broadcast(&sc->loop.changed);
 	}
 	if (!sc->pass.is_over)

@@ -59,7 +59,8 @@ struct scavenger_pass {
  * Begin a pass, without waiting for it.  pass->is_recorded says whether it is
  * to be in the history; the rest is filled in.  ERR_TAKEN: there is one
  * already, and all this applies to that one.  Another follows it if it does not
- * purge, or with pass->must_purge.  ERR_BUSY: see scavenger_hold().
+ * purge, or with pass->must_purge; a pass that is only for a purge compacts
+ * nothing.  ERR_BUSY: see scavenger_hold().
  * ERR_DISK_FULL: see compact_has_room().  The errors of purger_request().
  */
 enum err scavenger_ask(struct scavenger *, struct scavenger_pass *pass);

@@ -546,7 +546,7 @@ give_pages_back(struct pass *p)
 	for (t = 0; t < tables_count() && e == ERR_OK; t++) {
 		c.table = t;
 		if (tables_kind(t)->fill_percent > 0 &&
-		    (p->s->compact ||
+		    (p->s->compaction == SCAVENGE_COMPACT_ALL ||
 			(t == TABLE_EVENT_IDS ? p->s->ids : p->s->events) > 0))
 			e = compact_table(p->env, &c);
 	}
@@ -576,10 +576,10 @@ scavenge_run(struct env *env, struct scavenge *s)
 	p->page = page_new();
 	*s = (struct scavenge){.go_on = s->go_on,
 	    .arg = s->arg,
-	    .compact = s->compact,
+	    .compaction = s->compaction,
 	    .bytes_before = count_bytes(env)};
 	e = compact_has_room(env) ? remove_hidden(p) : ERR_DISK_FULL;
-	if (e == ERR_OK)
+	if (e == ERR_OK && s->compaction != SCAVENGE_COMPACT_NONE)
 		e = give_pages_back(p);
 	s->bytes_after = count_bytes(env);
 	s->ms = clock_mono_ms() - start;
@@ -597,7 +597,7 @@ scavenge_compact(struct env *env, struct scavenge *s)
 
 	p->s = s;
 	p->env = env;
-	s->compact = true;
+	s->compaction = SCAVENGE_COMPACT_ALL;
 	e = give_pages_back(p);
 	free(p);
 	return e;

@@ -38,10 +38,17 @@ enum scavenge_phase {
 	SCAVENGE_PURGING
 };
 
+/* Which tables a pass compacts. */
+enum scavenge_compaction {
+	SCAVENGE_COMPACT_CHANGED, /* those that it has removed rows from */
+	SCAVENGE_COMPACT_ALL,
+	SCAVENGE_COMPACT_NONE
+};
+
 struct scavenge {
 	scavenge_go_on_f *go_on;
 	void *arg;
-	bool compact; /* compact the tables even if nothing was removed */
+	enum scavenge_compaction compaction;
 
 	/* What it did. */
 	enum scavenge_phase phase;

@@ -139,7 +139,7 @@ def test_no_byte_is_left_on_any_node_or_in_a_new_backup(healed, tmp_path, kills)
     appender.STREAM = f"appended-{kills}"
     with appender:
         customers.write(healed.master, MARKED // 2)
-        assert rillctl(healed.master, "purge")[0] == 0  # which compacts
+        assert rillctl(healed.master, "scavenge")[0] == 0  # which compacts
         fail_over(healed)
         customers.write(healed.master, MARKED // 2)
         customers.forget(healed.master)

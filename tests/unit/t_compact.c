@@ -331,7 +331,7 @@ nobody_misses_an_event_while_others_are_removed(void **state)
 	struct worker_start starts[READERS + WRITERS];
 	struct fixture home = {.now = 0}, *f;
 	struct verify v = {0};
-	struct scavenge s = {.compact = true};
+	struct scavenge s = {.compaction = SCAVENGE_COMPACT_ALL};
 	struct tidy t = {.go_on = go_on};
 	unsigned int i, round;
 	uint64_t events = 0;

@@ -553,7 +553,7 @@ check_faults(int db_error, enum err expected, unsigned int least)
 {
 	struct fixture *f;
 	unsigned int nth = 0;
-	struct scavenge s = {.compact = true};
+	struct scavenge s = {.compaction = SCAVENGE_COMPACT_ALL};
 	void *state;
 	enum err e;
 

@@ -43,7 +43,8 @@ static struct course
 scavenge(struct fixture *f, bool is_busy)
 {
 	struct course c = {.f = f, .is_busy = is_busy};
-	struct scavenge s = {.go_on = go_on, .arg = &c, .compact = true};
+	struct scavenge s = {
+	    .go_on = go_on, .arg = &c, .compaction = SCAVENGE_COMPACT_ALL};
 
 	fixture_describe(f, "s", "{\"$maxCount\":1}");
 	fixture_fill(f, "s", HIDDEN + 1, 100);
