@@ -8,8 +8,6 @@
 #include "store/base/conf.h"
 #include "store/streams/stream.h"
 
-#define A_YEAR 31536000 /* seconds */
-
 /* The request headers on which an answer from a stream depends. */
 #define VARY_LINKS                                            \
 	"Accept, ES-ResolveLinkTos, Kurrent-ResolveLinkTos, " \
@@ -49,10 +47,11 @@ vary_reader(const struct request *r, const struct stream *s)
 static void
 add_max_age(struct request *r, const struct stream *s, int64_t seconds)
 {
+	const int64_t longest = r->server->conf->http_cache_seconds;
 	struct buf *h = &r->reply.headers;
 
 	buf_add_str(h, "Cache-Control: max-age=");
-	buf_add_int(h, seconds);
+	buf_add_int(h, seconds < longest ? seconds : longest);
 	buf_add_str(h, is_public(r, s) ? ", public" : ", private");
 	buf_add_str(h, "\r\nVary: " VARY_LINKS);
 	buf_add_str(h, vary_reader(r, s));
@@ -61,7 +60,7 @@ add_max_age(struct request *r, const struct stream *s, int64_t seconds)
 void
 caching_forever(struct request *r, const struct stream *s)
 {
-	add_max_age(r, s, A_YEAR);
+	add_max_age(r, s, INT64_MAX);
 	buf_add_str(&r->reply.headers, "\r\n");
 }
 

@@ -17,7 +17,7 @@ struct stream;
 /* False if the node requires sign-in: a shared cache would serve anybody. */
 bool caching_may_be_public(const struct request *);
 
-/* Add Cache-Control and Vary for something that never changes. */
+/* Add Cache-Control and Vary for what only an erasure changes. */
 void caching_forever(struct request *, const struct stream *);
 
 /* Add them for something that has to be asked for each time. */

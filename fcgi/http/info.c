@@ -204,6 +204,8 @@ static const struct option {
 	"Whether gossip names each node's url, however the client came."),
     {"state_names", "http", "What /info and /gossip call the roles of nodes.",
 	WORD, offsetof(struct conf, state_names), state_names},
+    OPTION(http_cache_seconds, NUMBER, "http",
+	"The longest time for which HTTP caches may keep events."),
     {"dashboard_metrics", "http",
 	"The prefix of the metrics for Kurrent's dashboards.", WORD,
 	offsetof(struct conf, dashboard_metrics), dashboards},

@@ -25,7 +25,8 @@
 #define FOLDER \
 	"the path of a folder, of 1 to 1023 bytes without control characters"
 #define ADDRESSES "an array of at most 100 IP addresses, as in [\"127.0.0.1\"]"
-#define MEMBERS   36 /* rows of members[] */
+#define MEMBERS   37       /* rows of members[] */
+#define A_YEAR    31536000 /* seconds */
 
 /* A file while it is read. */
 struct file {
@@ -179,6 +180,7 @@ static const struct conf_member members[MEMBERS] = {
     {FIELD(strict_url), .read = conf_read_bool, .must = "true or false"},
     {FIELD(state_names), .read = conf_read_word,
 	.must = "\"master\" or \"leader\"", .words = {"master", "leader"}},
+    NUMBER(http_cache_seconds, 0, A_YEAR),
     {FIELD(dashboard_metrics), .read = conf_read_word,
 	.must = "\"kurrentdb\", \"eventstore\", \"both\" or \"off\"",
 	.words = {"kurrentdb", "eventstore", "both", "off"}},
@@ -412,6 +414,7 @@ conf_read(struct conf **conf, const char *path, char why[CONF_WHY_SIZE])
 		.cache_mb = 64,
 		.durability = CONF_DISK,
 		.scavenge_hours = 24,
+		.http_cache_seconds = A_YEAR,
 		.password_cost = 5,
 		.stats_public = true}};
 	char *bytes = xmalloc(CONF_FILE_MAX + 1);

@@ -99,7 +99,8 @@ struct conf {
 	bool strict_schemas; /* KurrentDB's rules for records; false */
 	bool kurrentdb_accounts; /* see users_begin(); false */
 	bool strict_url; /* gossip names url, however a client came; false */
-	enum conf_state_names state_names;             /* "master" */
+	enum conf_state_names state_names; /* "master" */
+	unsigned http_cache_seconds;       /* 0 to a year, the default */
 	enum conf_dashboard_metrics dashboard_metrics; /* "kurrentdb" */
 	struct conf_tls *tls;         /* NULL: the gateway does not encrypt */
 	struct conf_cluster *cluster; /* NULL: a lone node */

@@ -127,6 +127,14 @@ def test_a_purge_waits_for_a_backup_that_is_running(own):
     assert files_with_mark(own.data) == []
 
 
+def test_http_caches_keep_events_no_longer_than_the_setting_says(tmp_path):
+    with started(Node(tmp_path / "node", http_cache_seconds=60)) as node:
+        write(node, "brief", [plain_event(random.Random(5))])
+        set_metadata(node, "brief", {"$cacheControl": 3600})
+        for where in path("brief"), path("brief", 0), path("brief", 0, "forward", 1):
+            assert get(node, where).headers["cache-control"] == "max-age=60, public"
+
+
 def test_a_request_outlives_the_node(own):
     delete_marked(own, 5)
     requested = own.request("POST", ROUTE, headers=ADMIN).json()["requested"]
@@ -135,3 +143,20 @@ def test_a_request_outlives_the_node(own):
     await_purge(own)
     assert report(own)["requested"] == requested
     assert files_with_mark(own.data) == []
+
+
+def test_a_compaction_leaves_nothing_between_the_buffers_of_the_cache(own):
+    for batches in 30, 1, 10, 1, 1:
+        delete_marked(own, batches)
+        done(own, "scavenge")
+        assert files_with_mark(own.data) == []
+
+
+def test_a_purge_compacts_nothing(own):
+    kept, _ = delete_marked(own, 10)
+    # Or the file would end in free pages, which go at once.
+    write(own, kept, [plain_event(random.Random(n)) for n in range(1000)])
+    done(own, "purge")
+    await_purge(own)
+    last = get(own, "/admin/scavenge", headers=ADMIN).json()["last"]
+    assert last["events"] >= 1000 and last["bytesAfter"] >= last["bytesBefore"]

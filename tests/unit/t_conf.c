@@ -305,7 +305,8 @@ an_unknown_key_is_refused_with_the_known_ones(void **state)
 	    "trusted_auth, trusted_proxies, sign_in, anonymous_access, "
 	    "permissions, "
 	    "stats, strict_leader, strict_schemas, kurrentdb_accounts, "
-	    "strict_url, state_names, dashboard_metrics, tcp_port, "
+	    "strict_url, state_names, http_cache_seconds, "
+	    "dashboard_metrics, tcp_port, "
 	    "secure_tcp_port, tls, "
 	    "cluster";
 	static const char *const names[] = {
@@ -500,7 +501,8 @@ what_editors_add_is_read_over(void **state)
 	    "backup_log_mb, backup_folder, password_cost, trusted_auth, "
 	    "trusted_proxies, sign_in, anonymous_access, permissions, "
 	    "stats, strict_leader, strict_schemas, kurrentdb_accounts, "
-	    "strict_url, state_names, dashboard_metrics, tcp_port, "
+	    "strict_url, state_names, http_cache_seconds, "
+	    "dashboard_metrics, tcp_port, "
 	    "secure_tcp_port, tls, "
 	    "cluster");
 }
