@@ -88,6 +88,9 @@ APART = {
         "dialect": "writes an expression again, and knows nothing of matching",
         "unicode_blocks": "a table",
     },
+    "store/bdb": {
+        "cache_gaps": "knows the library's allocator, and nothing of pages",
+    },
     "store/ctl": {
         "quoting": "how bash splits a line, not what completes it",
         "http_perform": "how libcurl waits, not what is asked",
