@@ -213,7 +213,7 @@ tbl_events_flags(
     struct txn *tx, uint64_t stream_id, int64_t number, unsigned int *flags)
 {
 	unsigned char key[EVENT_KEY_MOST];
-	unsigned char raw[EVENT_PLACE_SIZE + sizeof(struct guid) + 1];
+	unsigned char raw[EVENT_PLACE_SIZE + sizeof(struct guid) + 1] = {0};
 	struct tbl_value head = {
 	    .value = raw, .size = sizeof(raw), .is_head = true};
 	enum err e =
