@@ -36,6 +36,7 @@ struct place {
 	struct wakeup_mark marks[WAIT_MARKS];
 	unsigned int nmarks;
 	bool for_room, for_share, hears, has_urgent_mark;
+	bool for_results;
 	int64_t deadline, rests_until;
 	int64_t stalls_ms; /* when its share may be reclaimed; 0: it has none */
 };
@@ -80,6 +81,8 @@ hand_over(struct lookout *l, struct place *p, enum due why)
 	for (i = 0; i < p->nmarks; i++)
 		wakeup_watch_end(l->wakeup, &p->marks[i]);
 	epoll_ctl(l->epoll, EPOLL_CTL_DEL, r->fcgx.ipcFd, NULL);
+	if (p->for_results)
+		epoll_ctl(l->epoll, EPOLL_CTL_DEL, r->wait.results_fd, NULL);
 	*p = l->places[--l->n];
 	l->found(r, why);
 }
@@ -105,6 +108,7 @@ place_of(struct request *r)
 	struct place p = {.request = r,
 	    .nmarks = w->nmarks,
 	    .hears = w->hears,
+	    .for_results = w->owes_answers,
 	    .has_urgent_mark = w->has_urgent_mark && w->nmarks > 0,
 	    .deadline = w->deadline,
 	    .rests_until = w->rests_until};
@@ -146,8 +150,11 @@ lookout_add(struct lookout *l, struct request *r)
 		wakeup_watch(l->wakeup, &p.marks[i]);
 	mutex_lock(&l->mutex);
 	assert(l->n < l->max);
-	is_early = p.deadline < l->awake_ms || has_got_share(&p);
 	p.ticket = ++l->last_ticket;
+	if (p.for_results &&
+	    watch_fd(l, r->wait.results_fd, EPOLLIN, p.ticket) != 0)
+		p.deadline = clock_mono_ms() + LONGEST_NAP_MS;
+	is_early = p.deadline < l->awake_ms || has_got_share(&p);
 	l->places[l->n++] = p;
 	/* If the kernel has no memory to watch it, its end is noticed later. */
 	watch_fd(

@@ -33,6 +33,7 @@ struct lot {
 	bool closing; /* nobody comes any more */
 	pthread_t *threads;
 	unsigned int nthreads;
+	atomic_uint idle; /* threads that wait for a due request */
 };
 
 struct parking {
@@ -113,6 +114,12 @@ parking_has_place(struct parking *p, enum parking_kind kind)
 	has = lot->taken < lot->rules.places;
 	mutex_unlock(&lot->mutex);
 	return has;
+}
+
+bool
+parking_is_crowded(const struct request *r)
+{
+	return atomic_load(&lot_of(r)->idle) == 0;
 }
 
 /*
@@ -231,8 +238,10 @@ take_due(struct lot *lot)
 	struct request *r;
 
 	mutex_lock(&lot->mutex);
+	atomic_fetch_add(&lot->idle, 1);
 	while (lot->first == NULL && !(lot->closing && lot->taken == 0))
 		mutex_wait(&lot->mutex, &lot->due);
+	atomic_fetch_sub(&lot->idle, 1);
 	if ((r = lot->first) != NULL) {
 		lot->first = lot->rules.threads == 1 ? NULL : r->next;
 		if (lot->first == NULL)

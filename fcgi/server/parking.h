@@ -69,6 +69,13 @@ struct waiting {
 	int64_t rests_until;                  /* but not before that */
 	int64_t deadline;                     /* both in clock_mono_ms() */
 	bool has_urgent_mark; /* the first mark ends the rest too */
+	/*
+	 * The writer has appends of a duplex call, and tells of their results
+	 * on results_fd.  The call runs again whatever has changed meanwhile,
+	 * since it owes their answers.
+	 */
+	bool owes_answers;
+	int results_fd;
 
 	enum due due;
 	/*
@@ -113,6 +120,12 @@ void parking_free(struct parking **);
 
 /* Whether there is a free place.  That may have changed when this returns. */
 bool parking_has_place(struct parking *, enum parking_kind);
+
+/*
+ * For a request that runs again: whether its thread is the last of its kind
+ * that could run another, and so had better not wait.
+ */
+bool parking_is_crowded(const struct request *);
 
 /*
  * Take a place for a request that has none.  False: none is free.

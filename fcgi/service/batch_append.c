@@ -357,7 +357,7 @@ await_results(struct batch_call *b, struct request *r, bool listens)
 {
 	struct pollfd p[] = {{b->fd, POLLIN, 0}, {r->fcgx.ipcFd, POLLIN, 0}};
 
-	if (b->ncomplete > 0)
+	if (b->ncomplete > 0 && !r->wait.owes_answers)
 		poll(p, listens && batch_has_room(b) ? 2 : 1, patience_ms(b));
 	answer_done(b);
 	answer_late(b);
@@ -394,6 +394,17 @@ receive_appends(struct batch_call *b)
 	return goes_on;
 }
 
+/*
+ * Whether to wait for the writer without a thread.  Otherwise only as many
+ * calls would share a commit as there are threads.
+ */
+static bool
+parks_for_results(const struct batch_call *b, const struct request *r)
+{
+	return b->submitted > 0 && b->ready.first == NULL &&
+	       batch_has_room(b) && parking_is_crowded(r);
+}
+
 /* True: the request waits for its next turn. */
 static bool
 take_turn(struct batch_call *b, struct request *r)
@@ -406,11 +417,14 @@ take_turn(struct batch_call *b, struct request *r)
 			return false;
 		/* Messages that did not fit may have been read already. */
 		has_more = !batch_has_room(b);
+		r->wait.owes_answers = parks_for_results(b, r);
 		if (b->ncomplete > 0 || clock_mono_ms() >= b->due_ms)
 			can_send = await_results(b, r, true);
-		has_more = has_more || b->ncomplete > 0;
+		has_more |= b->ncomplete > 0 && !r->wait.owes_answers;
 	} while (can_send && has_more && clock_mono_ms() < end);
 	r->wait.gives_way = can_send && has_more;
+	r->wait.owes_answers &= b->submitted > 0;
+	r->wait.results_fd = b->fd;
 	return duplex_wait(
 		   r, b->due_ms < b->stalls_ms ? b->due_ms : b->stalls_ms) ||
 	       fail_because(r, ERR_UNAVAILABLE, RESTARTING);
@@ -452,6 +466,7 @@ batch_append_serve(struct request *r, const struct batch_codec *codec)
 	if (b == NULL) {
 		begin_call(r, codec);
 	} else if (!take_turn(b, r)) {
+		r->wait.owes_answers = false;
 		while (b->ncomplete > 0) {
 			submit_ready(b);
 			await_results(b, r, false);

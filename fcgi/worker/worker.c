@@ -195,14 +195,21 @@ count_runners(unsigned int threads)
 	return n < MAX_RUNNERS ? n : MAX_RUNNERS;
 }
 
-/* Serve a request that has waited again from its start, with all checks. */
+/*
+ * Serve a request that has waited again from its start, with all checks.  One
+ * that owes answers gives them first; it checks rights for each new append.
+ */
 static void
 run_again(struct request *r)
 {
-	enum err e = store_await(r->server->store, r->wait.patience);
+	enum err e = r->wait.owes_answers
+			 ? ERR_OK
+			 : store_await(r->server->store, r->wait.patience);
 	struct route to = route_begin(r);
 
-	if (e == ERR_OK)
+	if (r->wait.owes_answers)
+		to.call->handle(r);
+	else if (e == ERR_OK)
 		route_request(r, &to);
 	else
 		fail_with(r, e);

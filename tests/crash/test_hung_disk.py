@@ -1,9 +1,11 @@
 """A disk that does not answer: who waits, who is told, what is kept."""
 
+import contextlib
 import threading
 
 import pytest
 
+import tcp
 from events import await_accounts, new_id, stored_ids
 from fault import FOR_EVER, HANG, Fault, started_with
 from node import Node, wait_until
@@ -16,7 +18,7 @@ TURNED_AWAY = b"Server Is Too Busy."
 
 @pytest.fixture(name="node")
 def a_node_with_little_room(tmp_path):
-    made = Node(tmp_path / "node", threads=THREADS, max_queued=QUEUED)
+    made = Node(tmp_path / "node", threads=THREADS, max_queued=QUEUED, tcp=True)
     made.fault = Fault(tmp_path, made.data / "store")
     with started_with(made.fault.environment()):
         made.start()
@@ -86,3 +88,25 @@ def test_appends_wait_or_are_told_and_reads_go_on(node):
             assert_turned_away(client.answer)
     assert clients[0].id in hung and clients[1].id in hung
     assert sorted(stored_ids(node, "hung")) == sorted(hung)
+
+
+@contextlib.contextmanager
+def hung_disk(node):
+    """An append by HTTP waits for the disk, so that all others wait for the writer."""
+    with node.fault.armed("rill.fcgi", "fdatasync", HANG, 1, times=FOR_EVER, file="log."):
+        first = Client(node, "hung")
+        wait_until(lambda: node.fault.hits > 0, SECONDS, "the disk hangs")
+        yield
+    first.join(SECONDS)
+
+
+def test_more_tcp_clients_than_threads_wait_for_one_commit(node):
+    with contextlib.ExitStack() as stack:
+        clients = [stack.enter_context(tcp.Connection(node.tcp_port)) for _ in range(MOST)]
+        with hung_disk(node):
+            sent = []
+            for client in clients:
+                sent.append(client.send(tcp.APPEND, tcp.appending("shared", tcp.event())))
+                wait_until(lambda: queued(node) == [len(sent)], SECONDS, "the writer has it")
+        assert [client.expect(tcp.APPEND + 1, each).last
+                for client, each in zip(clients, sent)] == list(range(MOST))
