@@ -147,10 +147,8 @@ parking_may_wait(const struct request *r)
 }
 
 static void
-add_due(struct request *r, enum due why)
+add_due(struct lot *lot, struct request *r, enum due why)
 {
-	struct lot *lot = lot_of(r);
-
 	r->wait.due = why;
 	request_step(r, REQUEST_DUE);
 	r->next = NULL;
@@ -183,7 +181,7 @@ parking_park(struct request *r)
 	streaming_rest(r);
 	request_step(r, REQUEST_PARKED);
 	if (r->wait.gives_way && !streaming_has_backlog(r))
-		add_due(r, DUE_TURN);
+		add_due(lot_of(r), r, DUE_TURN);
 	else
 		lookout_add(r->server->parking->lookout, r);
 }
@@ -209,23 +207,22 @@ parking_swap(struct request *r, enum parking_kind kind)
 }
 
 void
-parking_swap_back(struct request *r, struct request *empty)
+parking_call(struct request *r, enum parking_kind kind)
 {
-	put_by(lot_of(r), empty);
-	parking_leave_place(r);
+	add_due(&r->server->parking->lots[kind], r, DUE_CALLED);
 }
 
 void
-parking_call(struct request *r)
+parking_abandon(struct request *r)
 {
-	add_due(r, DUE_CALLED);
+	add_due(lot_of(r), r, DUE_LOST);
 }
 
 static void
 on_found(struct request *r, enum due why)
 {
 	r->wait.patience = store_deadline(r->server->store);
-	add_due(r, why);
+	add_due(lot_of(r), r, why);
 }
 
 /*
@@ -262,6 +259,8 @@ serve_request(struct lot *lot, struct request *r)
 		request_end(r);
 	else if (r->wait.due != DUE_GONE && streaming_resume(r))
 		lot->rules.run(r);
+	if (r->wait.due == DUE_LOST)
+		return;
 	if (r->state == REQUEST_WAITING)
 		parking_park(r);
 	else if (r->state == REQUEST_EMPTY)

@@ -38,7 +38,7 @@ static const unsigned int steps[] = {
     [REQUEST_RUNNING] = TO(SENDING) | TO(WRITING) | TO(WAITING),
     [REQUEST_WRITING] = TO(SENDING) | TO(PARKED),
     [REQUEST_WAITING] = TO(PARKED),
-    [REQUEST_PARKED] = TO(DUE) | TO(WRITING), /* the writer refused it */
+    [REQUEST_PARKED] = TO(DUE),
     [REQUEST_DUE] = TO(RUNNING) | TO(WAITING) | TO(SENDING),
     [REQUEST_SENDING] = TO(EMPTY) | TO(WAITING), /* there is no room */
 };

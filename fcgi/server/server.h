@@ -15,6 +15,7 @@ struct conf;
 struct connections;
 struct output_budget;
 struct parking;
+struct pending_writes;
 struct refusals;
 struct store;
 
@@ -23,13 +24,14 @@ struct server {
 	int64_t started; /* ticks since 1970 */
 	struct store *store;
 	struct auth *auth;
-	struct clients *clients;    /* who call; NULL: nobody is noted */
-	int consumer_locks;         /* see consumer_locks.h; may be -1 */
-	atomic_bool has_freed_much; /* since the worker gave back memory */
-	atomic_bool stopping;       /* finish what is in hand */
-	atomic_bool has_accounts;   /* users_begin() is through */
-	_Atomic uint64_t next_id;   /* of a request that has none */
-	struct parking *parking;    /* requests that wait */
+	struct clients *clients;       /* who call; NULL: nobody is noted */
+	int consumer_locks;            /* see consumer_locks.h; may be -1 */
+	atomic_bool has_freed_much;    /* since the worker gave back memory */
+	atomic_bool stopping;          /* finish what is in hand */
+	atomic_bool has_accounts;      /* users_begin() is through */
+	_Atomic uint64_t next_id;      /* of a request that has none */
+	struct parking *parking;       /* requests that wait */
+	struct pending_writes *writes; /* those that the writer has */
 	struct output_budget *output_budget;
 	_Atomic size_t input_bytes; /* these two: see input_budget.h */
 	atomic_uint held_threads;

@@ -10,6 +10,7 @@
 #include "fcgi/service/pending.h"
 #include "store/base/alloc.h"
 #include "store/base/log.h"
+#include "store/base/mutex.h"
 #include "store/node/role.h"
 #include "store/node/store.h"
 #include "store/node/submit.h"
@@ -20,6 +21,11 @@
  * Such a reply fits into the socket's buffer.
  */
 #define ANSWERING_MS 100
+
+struct pending_writes {
+	struct mutex mutex;
+	LIST_HEAD(, pending) parked; /* and not yet due */
+};
 
 struct pending *
 pending_begin(struct request *r)
@@ -89,8 +95,26 @@ pending_forget(struct request *r)
 bool
 pending_may_park(struct server *server)
 {
-	return !role_has_peers(store_role(server->store)) &&
+	return submit_may_leave(server->store) &&
 	       parking_has_place(server->parking, PARKING_APPEND);
+}
+
+static bool
+needs_next_master(enum err e)
+{
+	return e == ERR_NOT_MASTER || e == ERR_NOT_ACKED;
+}
+
+/* Take a write off the list.  NULL: that has been done already. */
+static struct request *
+take_parked(struct pending *p)
+{
+	struct request *r = p->request;
+
+	if (r != NULL)
+		LIST_REMOVE(p, link);
+	p->request = NULL;
+	return r;
 }
 
 /* Called by the writer when it has finished the change. */
@@ -98,26 +122,46 @@ static void
 note_result(void *arg, enum err e)
 {
 	struct request *r = arg;
+	struct pending_writes *all = r->server->writes;
 
+	mutex_lock(&all->mutex);
+	r = take_parked(r->pending);
+	mutex_unlock(&all->mutex);
+	if (r == NULL)
+		return;
 	r->pending->result = e;
-	parking_call(r);
+	parking_call(r, needs_next_master(e) ? PARKING_RETRY : PARKING_APPEND);
 }
 
-/*
- * Hand the change to the writer.  True: another thread may answer the request
- * at any moment.  False: it is refused whatever is in the store.
- */
-static bool
+/* Hand the change to the writer; another thread may answer at any moment. */
+static void
 hand_over(struct request *r)
 {
+	struct pending_writes *all = r->server->writes;
+	struct store *st = r->server->store;
+	struct pending *p = r->pending;
+	enum err e;
+
 	request_step(r, REQUEST_PARKED);
 	log_about(NULL);
-	if (submit_change_later(r->server->store, &r->pending->change,
-		note_result, r) == ERR_OK)
-		return true;
-	request_step(r, REQUEST_WRITING);
-	log_about(r->id);
-	return false;
+	p->start = submit_start_now(st);
+	mutex_lock(&all->mutex);
+	p->request = r;
+	LIST_INSERT_HEAD(&all->parked, p, link);
+	mutex_unlock(&all->mutex);
+	if (store_is_lost(st))
+		pending_writes_give_up(all);
+	else if ((e = submit_change_later(st, &p->change, note_result, r)) !=
+		 ERR_OK)
+		note_result(r, e);
+}
+
+static bool
+is_worth_parking(struct store *st)
+{
+	if (role_has_peers(store_role(st)))
+		return submit_may_leave(st);
+	return submit_would_wait(st);
 }
 
 /* Returns another request to go on with; NULL: this one is not parked. */
@@ -126,15 +170,13 @@ park_request(struct request *r)
 {
 	struct request *other;
 
-	if (!submit_would_wait(r->server->store) ||
-	    r->pending->answers_slowly || !intake_skip(r) ||
+	if (!is_worth_parking(r->server->store) || r->pending->answers_slowly ||
+	    !intake_skip(r) ||
 	    (other = parking_swap(r, PARKING_APPEND)) == NULL)
 		return NULL;
 	request_pass_on(r, other);
-	if (hand_over(r))
-		return other;
-	parking_swap_back(r, other);
-	return NULL;
+	hand_over(r);
+	return other;
 }
 
 struct request *
@@ -157,7 +199,44 @@ pending_carry_out(struct request *r)
 void
 pending_answer(struct request *r)
 {
+	struct pending *p = r->pending;
+
 	r->answering_ms = ANSWERING_MS;
-	r->pending->answer(r, r->pending->result);
+	if (r->wait.due == DUE_LOST) {
+		fail_with(r, ERR_UNAVAILABLE);
+		return;
+	}
+	if (needs_next_master(p->result))
+		p->result = submit_change_again(
+		    r->server->store, &p->change, &p->start, p->result);
+	p->answer(r, p->result);
 	pending_forget(r);
+}
+
+struct pending_writes *
+pending_writes_new(void)
+{
+	struct pending_writes *all = xcalloc(1, sizeof(*all));
+
+	mutex_init(&all->mutex);
+	return all;
+}
+
+void
+pending_writes_free(struct pending_writes **allp)
+{
+	mutex_fini(&(*allp)->mutex);
+	free(*allp);
+	*allp = NULL;
+}
+
+void
+pending_writes_give_up(void *writes)
+{
+	struct pending_writes *all = writes;
+
+	mutex_lock(&all->mutex);
+	while (!LIST_EMPTY(&all->parked))
+		parking_abandon(take_parked(LIST_FIRST(&all->parked)));
+	mutex_unlock(&all->mutex);
 }

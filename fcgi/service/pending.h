@@ -6,14 +6,22 @@
  * out and answers it.  Otherwise the request is parked and the thread moves on.
  * A single thread then answers all finished writes in a row, which saves waking
  * one for each.
+ *
+ * A cluster's master parks every write, since only the writer's thread may wait
+ * for the other nodes.  If the node loses its role meanwhile, other threads
+ * take the write to the next master.  On a replica a write keeps its thread.
  */
 #ifndef FCGI_SERVICE_PENDING_H
 #define FCGI_SERVICE_PENDING_H
 
+#include <sys/queue.h>
+
 #include "fcgi/service/new_events.h"
 #include "store/base/buf.h"
+#include "store/node/submit.h"
 #include "store/subscriptions/change.h"
 
+struct pending_writes;
 struct request;
 struct server;
 
@@ -33,6 +41,11 @@ struct pending {
 	pending_answer_f *answer;
 	bool answers_slowly; /* so it must not hold up other writes' answers */
 	enum err result;
+
+	/* While it is parked. */
+	struct request *request; /* NULL: it is due */
+	LIST_ENTRY(pending) link;
+	struct submit_start start;
 
 	/* Room for the parts of the change. */
 	struct append append;
@@ -57,10 +70,7 @@ void pending_leave_task(
 /* Free the parts of a change that will not be left after all. */
 void pending_forget(struct request *);
 
-/*
- * Whether a write may be parked.  In a cluster it may not, since it waits for
- * other nodes; nor when all places are taken.
- */
+/* Whether a write may be parked: not on a replica, nor without a place. */
 bool pending_may_park(struct server *);
 
 /*
@@ -70,7 +80,17 @@ bool pending_may_park(struct server *);
  */
 struct request *pending_carry_out(struct request *);
 
-/* Answer a parked request whose change the writer has finished. */
+/* Answer a parked request that is due.  One of PARKING_RETRY may take long. */
 void pending_answer(struct request *);
+
+/* The list of a worker's parked writes. */
+struct pending_writes *pending_writes_new(void);
+void pending_writes_free(struct pending_writes **);
+
+/*
+ * The store's give_up(): the writer hangs, so have all on the list answered
+ * with ERR_UNAVAILABLE.
+ */
+void pending_writes_give_up(void *writes);
 
 #endif

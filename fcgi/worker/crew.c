@@ -281,6 +281,12 @@ crew_new(struct crew **out, struct server *server, struct queue *queue)
 }
 
 void
+crew_note_served(struct request *r)
+{
+	served = r;
+}
+
+void
 crew_say_last_word(void)
 {
 	struct request *r = served;

@@ -14,6 +14,7 @@
 
 struct crew;
 struct queue;
+struct request;
 struct server;
 
 /* How long a request may wait for a thread, or for the store. */
@@ -33,6 +34,9 @@ enum err crew_new(struct crew **, struct server *, struct queue *);
  * answered in part, and the thread ends.
  */
 void crew_say_last_word(void);
+
+/* For other threads that may come to say it: the request that they serve. */
+void crew_note_served(struct request *);
 
 /*
  * To be called now and then: take turns from threads that keep them.  Returns

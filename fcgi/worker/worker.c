@@ -221,6 +221,7 @@ static void
 answer_write(struct request *r)
 {
 	request_resume(r);
+	crew_note_served(r);
 	pending_answer(r);
 	route_end(r);
 }
@@ -252,6 +253,9 @@ make_parking(struct server *server, const unsigned int places[PARKING_KINDS],
 		.places = places[PARKING_APPEND],
 		.spares = places[PARKING_APPEND],
 		.gauge = TALLY_GAUGES},
+	    [PARKING_RETRY] = {.run = answer_write,
+		.threads = count_runners(server->conf->threads),
+		.gauge = TALLY_GAUGES},
 	};
 	enum parking_kind k;
 
@@ -272,7 +276,7 @@ make_places(struct server *server, struct queue **queue, int listen_fd)
 {
 	const struct conf *c = server->conf;
 	rlim_t room = count_room(c);
-	unsigned int places[PARKING_KINDS], kept, queued;
+	unsigned int places[PARKING_KINDS] = {0}, kept, queued;
 	enum err e;
 
 	kept = take_room(&room, MOST_KEPT);
@@ -356,16 +360,21 @@ open_clients(struct server *server)
 enum err
 worker_run(const struct conf *conf, int listen_fd)
 {
-	struct worker w = {
-	    .server = {.conf = conf, .started = clock_now_ticks()}};
+	struct worker w = {.server = {.conf = conf,
+			       .started = clock_now_ticks(),
+			       .writes = pending_writes_new()}};
 	struct store_options o = {.program = "rill.fcgi",
 	    .conf = conf,
 	    .patience_ms = CREW_PATIENCE_MS,
-	    .last_word = crew_say_last_word};
+	    .last_word = crew_say_last_word,
+	    .give_up = pending_writes_give_up,
+	    .arg = w.server.writes};
 	enum err e;
 
-	if ((e = store_open(&w.server.store, &o)) != ERR_OK)
+	if ((e = store_open(&w.server.store, &o)) != ERR_OK) {
+		pending_writes_free(&w.server.writes);
 		return e;
+	}
 	/*
 	 * Ids of requests begin at another number in each process, and after
 	 * each start.
@@ -384,6 +393,7 @@ worker_run(const struct conf *conf, int listen_fd)
 	e = run_threads(&w, listen_fd);
 	output_budget_free(&w.server.output_budget);
 	store_close(&w.server.store);
+	pending_writes_free(&w.server.writes);
 	clients_close(&w.server.clients);
 	if (w.server.consumer_locks >= 0)
 		close(w.server.consumer_locks);

@@ -228,6 +228,8 @@ end_process(struct store *st)
 		atomic_store(&st->is_lost, true);
 		writer_wake(st->writer);
 		wakeup_wake(st->wakeup);
+		if (st->options.give_up != NULL)
+			st->options.give_up(st->options.arg);
 		clock_sleep_ms(LAST_WORD_MS);
 	}
 	_exit(EX_TEMPFAIL);

@@ -34,6 +34,9 @@ struct store_options {
 	 * comes first, so that no more requests are accepted.
 	 */
 	void (*last_word)(void); /* or NULL */
+	/* Called once at that time, for appends that no thread waits for. */
+	void (*give_up)(void *arg); /* or NULL */
+	void *arg;
 };
 
 /*

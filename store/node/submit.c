@@ -93,12 +93,6 @@ try_once(struct store *st, const struct change *c)
 	return ERR_NO_MASTER;
 }
 
-/* When a request came: below that position all was there already. */
-struct beginning {
-	int64_t ticks;
-	uint64_t acked;
-};
-
 /* An event of the request, and its time. */
 struct found {
 	uint64_t position;
@@ -121,7 +115,8 @@ find_event(struct txn *tx, void *arg)
 }
 
 static bool
-was_before(struct store *st, uint64_t position, const struct beginning *began)
+was_before(
+    struct store *st, uint64_t position, const struct submit_start *began)
 {
 	int64_t deadline = store_deadline(st);
 	struct found f = {.position = position};
@@ -139,7 +134,8 @@ was_before(struct store *st, uint64_t position, const struct beginning *began)
  * master cannot tell whether its events were there before it, or are its own.
  */
 static void
-find_repeats(struct store *st, struct append *a, const struct beginning *began)
+find_repeats(
+    struct store *st, struct append *a, const struct submit_start *began)
 {
 	for (; a != NULL; a = a->next)
 		if (a->kind == APPEND_EVENTS && a->outcome == ERR_OK)
@@ -156,14 +152,12 @@ note_doubt(struct append *a)
 
 /* Try until there is a master, and until it answers. */
 static enum err
-write_in_cluster(struct store *st, const struct change *c)
+write_in_cluster(struct store *st, const struct change *c,
+    const struct submit_start *began, bool in_doubt)
 {
-	const struct beginning began = {
-	    clock_now_ticks(), role_acked(store_role(st))};
 	/* Messages that were handed out come again when their time is up. */
 	const bool may_repeat = c->tasks == NULL || c->tasks->kind != TASK_TAKE;
-	int64_t deadline = store_deadline(st);
-	bool in_doubt = false, was_judged;
+	bool was_judged;
 	enum err e;
 
 	for (;;) {
@@ -172,26 +166,49 @@ write_in_cluster(struct store *st, const struct change *c)
 		was_judged = c->appends != NULL && c->appends->was_allowed;
 		e = try_once(st, c);
 		if (e == ERR_OK && (in_doubt || was_judged))
-			find_repeats(st, c->appends, &began);
+			find_repeats(st, c->appends, began);
 		if (!is_nobodys(e) && (e != ERR_NOT_ACKED || !may_repeat))
 			return e;
 		in_doubt = in_doubt || e == ERR_NOT_ACKED;
 		if (in_doubt)
 			note_doubt(c->appends);
-		if (clock_mono_ms() >= deadline)
+		if (clock_mono_ms() >= began->deadline)
 			return in_doubt ? ERR_NOT_ACKED : ERR_NO_MASTER;
 		clock_sleep_ms(LOOK_AGAIN_MS);
 	}
 }
 
+struct submit_start
+submit_start_now(struct store *st)
+{
+	return (struct submit_start){
+	    clock_now_ticks(), role_acked(store_role(st)), store_deadline(st)};
+}
+
 enum err
 submit_change(struct store *st, const struct change *c)
 {
+	struct submit_start began;
+
 	if (!prepare(c))
 		return ERR_INVALID;
-	return role_has_peers(store_role(st))
-		   ? write_in_cluster(st, c)
-		   : writer_write(store_writer(st), c);
+	if (!role_has_peers(store_role(st)))
+		return writer_write(store_writer(st), c);
+	began = submit_start_now(st);
+	return write_in_cluster(st, c, &began, false);
+}
+
+enum err
+submit_change_again(struct store *st, const struct change *c,
+    const struct submit_start *began, enum err told)
+{
+	bool in_doubt = told == ERR_NOT_ACKED;
+
+	if (clock_mono_ms() >= began->deadline)
+		return in_doubt ? ERR_NOT_ACKED : ERR_NO_MASTER;
+	if (in_doubt)
+		note_doubt(c->appends);
+	return write_in_cluster(st, c, began, in_doubt);
 }
 
 /* Appends that the writer has, and that one thread waits for. */

@@ -10,6 +10,7 @@
 #define STORE_NODE_SUBMIT_H
 
 #include <stdbool.h>
+#include <stdint.h>
 
 #include "store/base/buf.h"
 #include "store/base/err.h"
@@ -52,6 +53,22 @@ bool submit_would_wait(struct store *);
 bool submit_may_leave(struct store *);
 enum err submit_change_later(
     struct store *, const struct change *, writer_done_f *done, void *arg);
+
+/* When a change was first submitted. */
+struct submit_start {
+	int64_t ticks;
+	uint64_t acked;   /* below that position all was there already */
+	int64_t deadline; /* as store_deadline() */
+};
+
+struct submit_start submit_start_now(struct store *);
+
+/*
+ * Go on with a change that was told ERR_NOT_MASTER or ERR_NOT_ACKED, as
+ * submit_change() would have.  It must not take messages of a group.
+ */
+enum err submit_change_again(struct store *, const struct change *,
+    const struct submit_start *, enum err told);
 
 /* Read how consumer groups are, as the master knows it: see status.h. */
 enum err submit_query(struct store *, struct status_query *);

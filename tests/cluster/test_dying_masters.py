@@ -1,12 +1,14 @@
 """What clients are told while masters' agents die."""
 
 import concurrent.futures
+import contextlib
 import json
 import signal
 import threading
 import uuid
 
 from disk_faults import FOR_EVER, HANG, start_with_faults
+from events import ADMIN, stored_ids
 from node import START_SECONDS, wait_until
 
 CLIENTS, DEATHS = 6, 4
@@ -123,3 +125,47 @@ def test_who_waits_is_told_when_a_thread_of_the_worker_hangs_in_the_store(
             wait_until(lambda: faults[old].hits, START_SECONDS, "the writer hangs")
             old.signal("custodian", signal.SIGKILL)
             assert (poll.result().status, append.result().status) == (503, 503)
+
+
+THREADS, CROWD = 4, 20
+
+
+@contextlib.contextmanager
+def crowd_behind_hung_writer(lab, fault):
+    """More appends than threads wait at the master; yields a list of their futures."""
+    master = lab.master.once
+
+    def append_until_it_hangs():
+        while not fault.hits:
+            master.append("some", {})
+
+    def are_waiting(n):
+        return f"\nrill_queued_appends {n}\n".encode() in master.request("GET", "/metrics").body
+
+    with concurrent.futures.ThreadPoolExecutor(CROWD + 1) as pool:
+        with fault.armed("rill.fcgi", "statvfs", HANG, 1):
+            pool.submit(append_until_it_hangs)
+            wait_until(lambda: fault.hits, START_SECONDS, "the writer hangs")
+            appends = [pool.submit(master.append, "crowd", n) for n in range(CROWD)]
+            wait_until(lambda: are_waiting(CROWD), START_SECONDS, "the writer has them all")
+            yield appends
+
+
+def test_appends_without_a_thread_are_told_when_the_writer_hangs(make_lab, tmp_path):
+    lab = make_lab()
+    faults = start_with_faults(lab, tmp_path, threads=THREADS)
+    old = lab.master
+    with crowd_behind_hung_writer(lab, faults[old]) as appends:
+        old.signal("custodian", signal.SIGKILL)
+        assert [append.result().status for append in appends] == [503] * CROWD
+
+
+def test_appends_without_a_thread_go_on_to_the_next_master(make_lab, tmp_path):
+    lab = make_lab()
+    faults = start_with_faults(lab, tmp_path, threads=THREADS)
+    old = lab.master
+    with crowd_behind_hung_writer(lab, faults[old]) as appends:
+        assert old.once.request("POST", "/admin/node/resign", headers=ADMIN).status == 200
+        wait_until(lambda: old.role != "master", START_SECONDS, "it has resigned")
+    assert [append.result().status for append in appends] == [201] * CROWD
+    assert len(stored_ids(lab.master, "crowd")) == CROWD
