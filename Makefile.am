@@ -99,7 +99,7 @@ $(protocol_libprotocol_a_OBJECTS) $(store_librill_a_OBJECTS) $(store_rillctl_OBJ
 	$(cluster_agent_libagent_a_OBJECTS) $(gateway_libgateway_a_OBJECTS): | $(protocol_made)
 BUILT_SOURCES += $(protocol_made)
 CLEANFILES += $(protocol_made)
-EXTRA_DIST += $(protocol_schemas) protocol/relay.h
+EXTRA_DIST += $(protocol_schemas) protocol/mux.h protocol/relay.h
 
 # fcgi: the worker, and the only code that sees FastCGI.
 

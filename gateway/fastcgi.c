@@ -1,6 +1,7 @@
 #include "config.h"
 
 #include "gateway/fastcgi.h"
+#include "store/base/be.h"
 
 #define VERSION         1
 #define BEGIN_REQUEST   1
@@ -9,6 +10,8 @@
 #define RESPONDER       1
 #define KEEP_CONNECTION 1
 #define REQUEST_ID      1
+#define CANT_MPX_CONN   1
+#define HEADER_BYTES    8
 #define LARGEST_CONTENT 65528 /* a multiple of 8, as FastCGI advises */
 
 static void
@@ -48,6 +51,27 @@ void
 fastcgi_add_end(struct buf *b, enum fastcgi_stream stream)
 {
 	add_header(b, (int)stream, 0);
+}
+
+void
+fastcgi_set_id(struct buf *b, size_t from, unsigned int id)
+{
+	unsigned char *h;
+
+	for (; from < b->n; from += HEADER_BYTES + ((size_t)h[4] << 8 | h[5])) {
+		h = (unsigned char *)b->p + from;
+		h[2] = (unsigned char)(id >> 8);
+		h[3] = (unsigned char)id;
+	}
+}
+
+void
+fastcgi_add_management(struct buf *b, int type)
+{
+	const unsigned char header[HEADER_BYTES] = {
+	    VERSION, (unsigned char)type};
+
+	buf_add(b, header, sizeof(header));
 }
 
 static void
@@ -140,7 +164,27 @@ read_end(struct fastcgi_reader *r, struct slice some)
 	if (r->content > 0)
 		return FASTCGI_MORE;
 	r->nend = 0;
+	if (r->is_multiplexed && r->end[4] == CANT_MPX_CONN)
+		return FASTCGI_SENT_BACK;
 	return r->end[4] == 0 ? FASTCGI_END : FASTCGI_REFUSED;
+}
+
+unsigned int
+fastcgi_id(const struct fastcgi_reader *r)
+{
+	return (unsigned int)r->header[2] << 8 | r->header[3];
+}
+
+int
+fastcgi_type(const struct fastcgi_reader *r)
+{
+	return r->header[1];
+}
+
+uint32_t
+fastcgi_app_status(const struct fastcgi_reader *r)
+{
+	return be_get32(r->end);
 }
 
 enum fastcgi_event
@@ -152,11 +196,14 @@ fastcgi_read(
 	while (rest->n > 0) {
 		if (r->nheader < sizeof(r->header) && !read_header(r, rest))
 			return FASTCGI_MORE;
-		if (r->header[0] != VERSION || r->header[3] != REQUEST_ID)
+		if (r->header[0] != VERSION ||
+		    (!r->is_multiplexed && r->header[3] != REQUEST_ID))
 			return FASTCGI_BROKEN;
 		*content = take_some(rest, &r->content);
 		event = FASTCGI_MORE;
-		if (r->header[1] == END_REQUEST && content->n > 0)
+		if (fastcgi_id(r) == 0)
+			event = r->content == 0 ? FASTCGI_MANAGEMENT : event;
+		else if (r->header[1] == END_REQUEST && content->n > 0)
 			event = read_end(r, *content);
 		else if (r->header[1] == STDOUT && content->n > 0)
 			event = FASTCGI_OUTPUT;

@@ -1,7 +1,8 @@
 /*
  * fastcgi - the records in which a worker is asked, and in which it answers.
  *
- * A connection has one request at a time, whose id is always 1.
+ * A request has the id 1, unless it is given another for a multiplexed
+ * connection.
  */
 #ifndef GATEWAY_FASTCGI_H
 #define GATEWAY_FASTCGI_H
@@ -20,6 +21,12 @@ void fastcgi_add_content(struct buf *, enum fastcgi_stream, struct slice);
 
 /* End the stream. */
 void fastcgi_add_end(struct buf *, enum fastcgi_stream);
+
+/* Give another id to the whole records that are in it from an offset on. */
+void fastcgi_set_id(struct buf *, size_t from, unsigned int id);
+
+/* Add a record that has no content, and belongs to no request. */
+void fastcgi_add_management(struct buf *, int type);
 
 /* Parameters, from which the content of FASTCGI_PARAMS is made. */
 void fastcgi_add_pair(struct buf *, struct slice name, struct slice value);
@@ -41,14 +48,17 @@ struct fastcgi_reader {
 	size_t nheader;       /* bytes of the header that have come */
 	size_t nend;
 	size_t content, padding; /* bytes of the record that are to come */
+	bool is_multiplexed;     /* records may have any id */
 };
 
 enum fastcgi_event {
-	FASTCGI_MORE,    /* all was read; more must come */
-	FASTCGI_OUTPUT,  /* *content is a part of the answer */
-	FASTCGI_END,     /* the request is done */
-	FASTCGI_REFUSED, /* the worker gives it up */
-	FASTCGI_BROKEN   /* this is no FastCGI: close the connection */
+	FASTCGI_MORE,       /* all was read; more must come */
+	FASTCGI_OUTPUT,     /* *content is a part of the answer */
+	FASTCGI_END,        /* the request is done */
+	FASTCGI_REFUSED,    /* the worker gives it up */
+	FASTCGI_SENT_BACK,  /* it needs a connection of its own */
+	FASTCGI_MANAGEMENT, /* a record of no request has ended */
+	FASTCGI_BROKEN      /* this is no FastCGI: close the connection */
 };
 
 /*
@@ -56,5 +66,12 @@ enum fastcgi_event {
  */
 enum fastcgi_event fastcgi_read(
     struct fastcgi_reader *, struct slice *rest, struct slice *content);
+
+/* Of the record that the last event was about. */
+unsigned int fastcgi_id(const struct fastcgi_reader *);
+int fastcgi_type(const struct fastcgi_reader *);
+
+/* After FASTCGI_END. */
+uint32_t fastcgi_app_status(const struct fastcgi_reader *);
 
 #endif

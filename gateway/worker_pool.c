@@ -8,11 +8,14 @@
 
 #include "gateway/connection.h"
 #include "gateway/fastcgi.h"
+#include "gateway/mux.h"
 #include "gateway/worker_pool.h"
+#include "protocol/mux.h"
 #include "store/base/alloc.h"
 
 #define AGAIN_MS    20   /* between attempts to reach a worker */
 #define PATIENCE_MS 5000 /* for which a request waits for one */
+#define OFFER_MS    1000 /* between attempts to open a multiplexed connection */
 
 /*
  * Connections without a request take places in a worker, which has 4096, and
@@ -31,6 +34,8 @@ struct worker {
 	/* Without a request; that which was used last comes first. */
 	TAILQ_HEAD(channels_idle, channel) idle;
 	size_t nidle;
+	struct mux *mux;  /* NULL: there is none */
+	int64_t offer_ms; /* offers of one are ignored until then */
 };
 
 /* A connection to a worker. */
@@ -144,6 +149,19 @@ break_off(struct channel *c, enum worker_failure why)
 }
 
 static void
+accept_offer(struct worker *worker, struct output_queue *outputs)
+{
+	int64_t now = (int64_t)uv_now(outputs->before_waiting.loop);
+	int fd;
+
+	if (worker->mux != NULL || now < worker->offer_ms)
+		return;
+	worker->offer_ms = now + OFFER_MS;
+	if ((fd = worker_pool_connect(worker->path)) >= 0)
+		mux_open(&worker->mux, outputs, fd);
+}
+
+static void
 end_request(struct channel *c)
 {
 	bool is_done = !c->speaks_http && c->asker->has_said_all &&
@@ -153,6 +171,8 @@ end_request(struct channel *c)
 	asker_go_on(
 	    c->asker); /* it may have paused, and another may ask at once */
 	a = part_from_asker(c);
+	if (fastcgi_app_status(&c->reader) == MUX_OFFER)
+		accept_offer(c->worker, c->output.all);
 	if (is_done)
 		keep_idle(c);
 	else
@@ -279,6 +299,12 @@ open_channel(struct worker_pool *w, struct worker *worker)
 	return c;
 }
 
+static size_t
+count_requests(const struct worker *worker)
+{
+	return worker->busy + mux_count_askers(worker->mux);
+}
+
 /* NULL: no worker can be reached now. */
 static struct worker *
 choose_worker(struct worker_pool *w, bool wants_new)
@@ -291,7 +317,8 @@ choose_worker(struct worker_pool *w, bool wants_new)
 		next = &w->all[(w->first + i) % w->n];
 		if (((next->nidle > 0 && !wants_new) ||
 			now >= next->again_ms) &&
-		    (best == NULL || next->busy < best->busy))
+		    (best == NULL ||
+			count_requests(next) < count_requests(best)))
 			best = next;
 	}
 	w->first = (w->first + 1) % w->n;
@@ -359,12 +386,30 @@ try_again(uv_timer_t *again)
 	}
 }
 
+/* False: the worker whose turn it is has no room on a mux, and keeps its turn.
+ */
+static bool
+share_connection(struct worker_pool *w, struct asker *a)
+{
+	size_t first = w->first;
+	struct worker *worker = choose_worker(w, false);
+
+	if (worker == NULL || !mux_has_room(worker->mux)) {
+		w->first = first;
+		return false;
+	}
+	mux_ask(worker->mux, a);
+	return true;
+}
+
 void
 worker_pool_ask(struct worker_pool *w, struct asker *a)
 {
-	struct channel *c = take_channel(w, a->wants_new);
+	struct channel *c;
 
-	if (c != NULL) {
+	if (a->may_share && !a->wants_new && share_connection(w, a))
+		return;
+	if ((c = take_channel(w, a->wants_new)) != NULL) {
 		begin_request(c, a);
 		return;
 	}
@@ -382,6 +427,8 @@ worker_pool_leave(struct worker_pool *w, struct asker *a)
 
 	if (a->is_waiting)
 		take_off_waiting(w, a);
+	if (a->mux != NULL)
+		mux_leave(a);
 	if (c != NULL) {
 		if (a->talks)
 			output_buffer_write_last(&c->output);
@@ -414,8 +461,10 @@ worker_pool_close(struct worker_pool *w)
 {
 	size_t i;
 
-	for (i = 0; i < w->n; i++)
+	for (i = 0; i < w->n; i++) {
 		close_idle(&w->all[i], 0);
+		mux_close(w->all[i].mux);
+	}
 }
 
 void
@@ -427,6 +476,8 @@ worker_pool_fini(struct worker_pool *w)
 struct buf *
 asker_out(struct asker *a)
 {
+	if (a->mux != NULL)
+		return mux_out(a->mux);
 	output_buffer_flush(&a->channel->output);
 	return &a->channel->output.out;
 }

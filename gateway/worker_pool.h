@@ -1,9 +1,10 @@
 /*
  * worker_pool - who answers, and the connections to them.
  *
- * A connection carries one request at a time and is used again.  A request goes
- * to the worker that has the fewest.  While none can be reached, as when they
- * are being replaced, requests wait for a moment.
+ * A connection carries one request at a time and is used again.  Short calls
+ * share one instead, if the worker offers that: see mux.h.  A request goes to
+ * the worker that has the fewest.  While none can be reached, as when they are
+ * being replaced, requests wait for a moment.
  */
 #ifndef GATEWAY_WORKER_POOL_H
 #define GATEWAY_WORKER_POOL_H
@@ -12,8 +13,8 @@
 #include <sys/queue.h>
 #include <uv.h>
 
+#include "gateway/asker.h"
 #include "gateway/output_buffer.h"
-#include "store/base/slice.h"
 
 /*
  * Bytes that a worker reads at once, by libfcgi.  Who asks keeps a request that
@@ -21,45 +22,7 @@
  */
 #define WORKER_READS_AT_ONCE 8192
 
-struct channel;
 struct worker;
-
-enum worker_failure {
-	WORKER_ABSENT, /* none could be reached for some seconds */
-	WORKER_LOST,   /* it ended the connection, or said what is no answer */
-	WORKER_UNREAD, /* likewise, but before it read the request: ask again */
-	WORKER_STALLED /* it broke off an answer that was not read for too long
-			*/
-};
-
-/* Called back for who asks; only ready also from within worker_pool_ask(). */
-struct asker_events {
-	/* A worker listens: write the request to asker_out(). */
-	void (*ready)(void *owner);
-	/* A part of the answer has come. */
-	void (*output)(void *owner, struct slice);
-	/* The worker has taken all that was written. */
-	void (*written)(void *owner);
-	/* It has answered, or will not.  The asker asks nobody now. */
-	void (*ended)(void *owner);
-	void (*failed)(void *owner, enum worker_failure);
-};
-
-struct asker {
-	const struct asker_events *events;
-	void *owner;
-	/*
-	 * A connection that was used before will not do: the worker may just be
-	 * closing it, and the request cannot be told again.
-	 */
-	bool wants_new;
-	bool has_said_all; /* its request is written to the end */
-	bool talks; /* what it said counts, though it leaves without an end */
-	struct channel *channel; /* NULL: it waits for one, or asks nobody */
-	bool is_waiting;
-	int64_t until_ms; /* it waits so long */
-	TAILQ_ENTRY(asker) link;
-};
 
 struct worker_pool {
 	struct output_queue *outputs;
@@ -107,7 +70,10 @@ void worker_pool_leave(struct worker_pool *, struct asker *);
 /* Add to it what the worker is to be told, before the loop waits again. */
 struct buf *asker_out(struct asker *);
 
-/* Read no more of the answer until it is wanted again. */
+/*
+ * Read no more of the answer until it is wanted again.  Only an asker that has
+ * a channel can.
+ */
 void asker_pause(struct asker *);
 void asker_go_on(struct asker *);
 

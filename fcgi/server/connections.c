@@ -15,6 +15,7 @@
 #include <unistd.h>
 
 #include "fcgi/server/connections.h"
+#include "fcgi/server/mux.h"
 #include "fcgi/server/records.h"
 #include "store/base/alloc.h"
 #include "store/base/clock.h"
@@ -22,11 +23,15 @@
 
 #define ACCEPT_FAILED_MS 10
 
+/* Connections that are accepted in a row while others may be waiting. */
+#define ACCEPTS_IN_A_ROW 8
+
 #define LOOKED_AT 4096 /* bytes of a request; most are shorter */
 
 static const struct connection none = {.fd = -1};
 
 struct kept {
+	struct watcher watcher; /* without a function */
 	int fd;
 	bool is_new; /* nothing has been said there yet */
 	struct kept *previous, *next;
@@ -36,10 +41,12 @@ struct connections {
 	int listen_fd, epoll;
 	unsigned int max;
 	atomic_uint n, nnew;
+	atomic_int accepts_left; /* before epoll is asked again */
 	atomic_bool closing;
 	sigset_t blocked; /* while a connection is waited for */
 	pthread_mutex_t mutex;
 	struct kept *first;
+	struct muxes *muxes;
 };
 
 /*
@@ -84,6 +91,7 @@ prepare_to_listen(struct connections *c)
 	setsockopt(c->listen_fd, IPPROTO_TCP, TCP_NODELAY, &on, sizeof(on));
 	if (fcntl(c->listen_fd, F_SETFL, O_NONBLOCK) == 0 &&
 	    (c->epoll = epoll_create1(EPOLL_CLOEXEC)) >= 0 &&
+	    (c->muxes = muxes_new(c->epoll)) != NULL &&
 	    watch_fd(c, EPOLL_CTL_ADD, c->listen_fd, NULL) == 0)
 		return true;
 	log_error("worker", "listening: %s", strerror(errno));
@@ -122,6 +130,7 @@ connections_free(struct connections **cp)
 		close(k->fd);
 		free(k);
 	}
+	muxes_free(&c->muxes);
 	if (c->epoll >= 0)
 		close(c->epoll);
 	pthread_mutex_destroy(&c->mutex);
@@ -198,14 +207,23 @@ accept_one(struct connections *c)
 	return fd;
 }
 
-/* Take what epoll told of: a kept connection, or a new one if k is NULL. */
+/*
+ * Take what epoll told of: a kept connection, or a new one if w is NULL.  -1:
+ * none, but there may be calls now.
+ */
 static int
-take_told(struct connections *c, struct kept *k)
+take_told(struct connections *c, struct watcher *w)
 {
+	struct kept *k = (struct kept *)w;
 	int fd;
 
+	if (w != NULL && w->is_ready != NULL) {
+		w->is_ready(w);
+		return -1;
+	}
 	if (k == NULL) {
 		fd = accept_one(c);
+		atomic_store(&c->accepts_left, ACCEPTS_IN_A_ROW);
 		watch_fd(c, EPOLL_CTL_MOD, c->listen_fd, NULL);
 		return fd;
 	}
@@ -222,8 +240,13 @@ leave_silent(struct connections *c, int fd)
 	ssize_t n = recv(fd, said, sizeof(said), MSG_PEEK | MSG_DONTWAIT);
 	struct connection spoken = {.fd = fd};
 
+	if (n > 0 && muxes_are_wanted(slice(said, (size_t)n))) {
+		muxes_add(c->muxes, fd);
+		return none;
+	}
 	if (n > 0) {
-		spoken.is_whole = records_are_whole(slice(said, (size_t)n));
+		spoken.is_whole =
+		    records_request_size(slice(said, (size_t)n)) > 0;
 		explicit_bzero(said, (size_t)n); /* there may be a password */
 		return spoken;
 	}
@@ -234,39 +257,77 @@ leave_silent(struct connections *c, int fd)
 	return none;
 }
 
+static struct connection
+take_call(struct connections *c)
+{
+	return (struct connection){-1, true, muxes_take(c->muxes)};
+}
+
+static struct connection
+take_request(struct connections *c, int fd)
+{
+	return fd < 0 ? take_call(c) : leave_silent(c, fd);
+}
+
+/*
+ * Accepting without asking epoll saves two system calls, but leaves the other
+ * connections waiting.  -1: there is none, or it is their turn.
+ */
+static int
+accept_at_once(struct connections *c)
+{
+	int fd;
+
+	if (atomic_load(&c->n) == 0 && !muxes_has_any(c->muxes))
+		return accept_one(c);
+	if (atomic_load(&c->accepts_left) <= 0)
+		return -1;
+	atomic_fetch_sub(&c->accepts_left, 1);
+	if ((fd = accept_one(c)) < 0)
+		atomic_store(&c->accepts_left, 0);
+	return fd;
+}
+
 struct connection
 connections_take(struct connections *c, int ms)
 {
+	struct connection next = take_call(c);
 	struct epoll_event e;
-	int fd = -1;
+	int fd;
 
-	/* Accepting first would leave those that are kept waiting. */
-	if (atomic_load(&c->n) == 0)
-		fd = accept_one(c);
+	if (next.call != NULL)
+		return next;
+	fd = accept_at_once(c);
 	if (fd < 0 && epoll_pwait(c->epoll, &e, 1, ms, &c->blocked) == 1)
 		fd = take_told(c, e.data.ptr);
-	return fd < 0 ? none : leave_silent(c, fd);
+	return take_request(c, fd);
 }
 
 struct connection
 connections_last(struct connections *c, int64_t until_ms)
 {
-	struct connection last = none;
+	struct connection last = take_call(c);
 	struct epoll_event e;
 	int64_t left;
 	int ms;
 
 	atomic_store(&c->closing, true);
 	epoll_ctl(c->epoll, EPOLL_CTL_DEL, c->listen_fd, NULL);
-	while (last.fd < 0) {
+	while (!connection_has_request(last)) {
 		left = until_ms - clock_mono_ms();
 		ms = atomic_load(&c->nnew) > 0 && left > 0 ? (int)left : 0;
 		if (epoll_wait(c->epoll, &e, 1, ms) == 1)
-			last = leave_silent(c, take_told(c, e.data.ptr));
+			last = take_request(c, take_told(c, e.data.ptr));
 		else if (ms == 0)
 			break;
 	}
 	return last;
+}
+
+struct muxes *
+connections_muxes(struct connections *c)
+{
+	return c->muxes;
 }
 
 bool

@@ -3,7 +3,8 @@
  *
  * New ones come from the listening socket.  One that a web server keeps open
  * (FCGI_KEEP_CONN) stays here between its requests, so that it holds no thread,
- * and so does one that has not said anything yet.
+ * and so does one that has not said anything yet.  The gateway's multiplexed
+ * connections are watched here too, and give calls instead: see mux.h.
  */
 #ifndef FCGI_SERVER_CONNECTIONS_H
 #define FCGI_SERVER_CONNECTIONS_H
@@ -15,12 +16,21 @@
 #include "store/base/err.h"
 
 struct connections;
+struct mux_call;
+struct muxes;
 
 /* One on which a web server has begun to speak. */
 struct connection {
 	int fd;        /* -1: none */
 	bool is_whole; /* all of its request has come: no read will wait */
+	struct mux_call *call; /* instead of fd */
 };
+
+static inline bool
+connection_has_request(struct connection c)
+{
+	return c.fd >= 0 || c.call != NULL;
+}
 
 /*
  * A signal that ends a thread's wait for a connection.  It is blocked except
@@ -58,6 +68,9 @@ void connections_keep(struct connections *, int fd);
  * web servers will ask nobody else.
  */
 struct connection connections_last(struct connections *, int64_t until_ms);
+
+/* They live as long as the connections. */
+struct muxes *connections_muxes(struct connections *);
 
 /* Whether there is one to take.  That may have changed when this returns. */
 bool connections_wait(const struct connections *);

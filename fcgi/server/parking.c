@@ -6,7 +6,9 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "fcgi/server/connections.h"
 #include "fcgi/server/lookout.h"
+#include "fcgi/server/mux.h"
 #include "fcgi/server/parking.h"
 #include "fcgi/server/request.h"
 #include "fcgi/server/server.h"
@@ -269,17 +271,32 @@ serve_request(struct lot *lot, struct request *r)
 		request_free(&r); /* nobody reads the answer */
 }
 
+/* Their answers on a multiplexed connection are written together. */
+static void
+serve_in_a_row(struct lot *lot, struct request *r)
+{
+	bool has_calls = false;
+	struct request *next;
+
+	for (; r != NULL; r = next) {
+		next = r->next;
+		has_calls = has_calls || r->mux_call != NULL;
+		r->wait.is_followed = next != NULL;
+		serve_request(lot, r);
+	}
+	if (has_calls)
+		muxes_flush(
+		    connections_muxes(lot->parking->server->connections));
+}
+
 static void *
 serve_due(void *arg)
 {
 	struct lot *lot = arg;
-	struct request *r, *next;
+	struct request *r;
 
 	while ((r = take_due(lot)) != NULL)
-		for (; r != NULL; r = next) {
-			next = r->next;
-			serve_request(lot, r);
-		}
+		serve_in_a_row(lot, r);
 	return NULL;
 }
 

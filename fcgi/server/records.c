@@ -22,11 +22,11 @@ struct end {
 	FCGI_EndRequestRecord request;
 };
 
-bool
-records_are_whole(struct slice s)
+size_t
+records_request_size(struct slice s)
 {
 	FCGI_Header first, h;
-	size_t content;
+	size_t content, all = s.n;
 
 	if (s.n >= sizeof(first))
 		memcpy(&first, s.p, sizeof(first));
@@ -36,12 +36,12 @@ records_are_whole(struct slice s)
 		if (h.requestIdB1 != first.requestIdB1 ||
 		    h.requestIdB0 != first.requestIdB0 ||
 		    s.n < sizeof(h) + content + h.paddingLength)
-			return false;
-		if (h.type == FCGI_STDIN && content == 0)
-			return true;
+			return 0;
 		s = slice_from(s, sizeof(h) + content + h.paddingLength);
+		if (h.type == FCGI_STDIN && content == 0)
+			return all - s.n;
 	}
-	return false;
+	return 0;
 }
 
 static FCGI_Header
@@ -60,7 +60,8 @@ end_of(const FCGX_Request *r)
 {
 	return (struct end){.stream = header_of(r, FCGI_STDOUT, 0),
 	    .request.header =
-		header_of(r, FCGI_END_REQUEST, sizeof(FCGI_EndRequestBody))};
+		header_of(r, FCGI_END_REQUEST, sizeof(FCGI_EndRequestBody)),
+	    .request.body.appStatusB0 = (unsigned char)r->appStatus};
 }
 
 /* An iovec for bytes that are only read. */
@@ -217,6 +218,26 @@ records_add_overloaded(struct buf *b, const FCGX_Request *r)
 
 	end.request.body.protocolStatus = FCGI_OVERLOADED;
 	buf_add(b, &end, sizeof(end));
+}
+
+void
+records_add_answer(struct buf *b, int id, struct answer a)
+{
+	const FCGX_Request r = {.requestId = id};
+
+	records_add(b, &r, a.head);
+	records_add(b, &r, a.body);
+	records_add(b, &r, a.tail);
+	records_add_end(b, &r);
+}
+
+void
+records_add_sent_back(struct buf *b, int id)
+{
+	struct end end = end_of(&(FCGX_Request){.requestId = id});
+
+	end.request.body.protocolStatus = FCGI_CANT_MPX_CONN;
+	buf_add(b, &end.request, sizeof(end.request));
 }
 
 struct slice

@@ -15,10 +15,10 @@
 #include "fcgi/server/reply.h"
 
 /*
- * Whether bytes that a web server has sent are a request to its end, or more.
- * False also if they are not what FastCGI has.
+ * How many of the bytes that a web server has sent are its first request.  0:
+ * that is not there to its end, or they are not what FastCGI has.
  */
-bool records_are_whole(struct slice);
+size_t records_request_size(struct slice);
 
 /*
  * Send an answer, and that the request is done, on the request's connection.
@@ -43,6 +43,10 @@ void records_add_end(struct buf *, const FCGX_Request *);
 
 /* End the request so that the web server knows its answer is incomplete. */
 void records_add_overloaded(struct buf *, const FCGX_Request *);
+
+/* For a multiplexed connection: all of an answer, or FCGI_CANT_MPX_CONN. */
+void records_add_answer(struct buf *, int id, struct answer);
+void records_add_sent_back(struct buf *, int id);
 
 /*
  * Of records that were added so, and written up to an offset: what is left of

@@ -12,9 +12,12 @@
 #include "fcgi/server/connections.h"
 #include "fcgi/server/header.h"
 #include "fcgi/server/intake.h"
+#include "fcgi/server/mux.h"
+#include "fcgi/server/mux_call.h"
 #include "fcgi/server/records.h"
 #include "fcgi/server/request.h"
 #include "fcgi/server/server.h"
+#include "protocol/mux.h"
 #include "store/base/alloc.h"
 #include "store/base/clock.h"
 #include "store/base/conf.h"
@@ -142,7 +145,7 @@ request_free(struct request **rp)
 
 	if (r == NULL)
 		return;
-	assert(r->state != REQUEST_PARKED);
+	assert(r->state != REQUEST_PARKED && r->mux_call == NULL);
 	duplex_fini(r);
 	FCGX_Free(&r->fcgx, 1);
 	parking_leave_place(r);
@@ -181,11 +184,24 @@ request_limit_silence(struct request *r, int ms)
 	setsockopt(r->fcgx.ipcFd, SOL_SOCKET, SO_RCVTIMEO, &most, sizeof(most));
 }
 
+static void
+receive_call(struct request *r, struct mux_call *c)
+{
+	r->mux_call = c;
+	r->fcgx.envp = c->envp;
+	r->fcgx.in = &c->body;
+	request_step(r, REQUEST_READING);
+}
+
 bool
 request_receive(struct request *r, struct connection c, int ms)
 {
 	r->fcgx.ipcFd = c.fd;
 	r->is_whole = c.is_whole;
+	if (c.call != NULL) {
+		receive_call(r, c.call);
+		return true;
+	}
 	/*
 	 * Otherwise libfcgi closes the connection, and slowly if no request
 	 * comes.
@@ -268,6 +284,13 @@ request_resume(struct request *r)
 	log_about(r->id);
 }
 
+static bool
+is_from_gateway(const struct request *r)
+{
+	return slice_is(
+	    request_header(r, HEADER_SERVER_SOFTWARE), "rill-gateway");
+}
+
 static void
 empty_page(struct request *r)
 {
@@ -311,8 +334,7 @@ send_answer(struct request *r, struct answer answer)
 	 * than the gateway have the request whole before, and lose an answer
 	 * that comes while they send it.
 	 */
-	if (r->protocol->is_rpc && !r->is_whole &&
-	    slice_is(request_header(r, HEADER_SERVER_SOFTWARE), "rill-gateway"))
+	if (r->protocol->is_rpc && !r->is_whole && is_from_gateway(r))
 		intake_end(r);
 	if (r->fcgx.keepConnection)
 		intake_skip(r);
@@ -321,6 +343,24 @@ send_answer(struct request *r, struct answer answer)
 	    records_send(&r->fcgx, answer, r->answering_ms);
 	is_sound = intake_skip_rest(r) && is_sound;
 	give_connection_back(r, is_sound);
+}
+
+static void
+end_mux_call(struct request *r)
+{
+	if (r->mux_call->is_sent_back) {
+		r->meter.end =
+		    TALLY_CALL_ENDS; /* it counts when it comes again */
+		r->meter.timed = TALLY_TIMED;
+		mux_send_back(r->mux_call);
+	} else {
+		mux_answer(
+		    r->mux_call, r->protocol->print(r), r->wait.is_followed);
+	}
+	r->mux_call = NULL;
+	r->fcgx.envp = NULL;
+	r->fcgx.in = NULL;
+	empty_page(r);
 }
 
 /* End a streamed reply.  False: the request waits until there is room. */
@@ -342,8 +382,12 @@ request_end(struct request *r)
 	duplex_fini(r);
 	if (request_header(r, HEADER_AUTHORIZATION).n > 0)
 		request_wipe_header(r, HEADER_AUTHORIZATION); /* unread */
+	if (r->protocol->is_rpc && is_from_gateway(r))
+		r->fcgx.appStatus = MUX_OFFER;
 
-	if (!r->streaming.has_begun)
+	if (r->mux_call != NULL)
+		end_mux_call(r);
+	else if (!r->streaming.has_begun)
 		send_answer(r, r->protocol->print(r));
 	else if (!end_pieces(r))
 		return;

@@ -22,6 +22,7 @@
 #include "fcgi/server/response_cache.h"
 #include "fcgi/server/streaming.h"
 #include "fcgi/server/uri.h"
+#include "fcgi/server/waiting.h"
 #include "store/accounts/account.h"
 #include "store/events/name.h"
 #include "store/events/page.h"
@@ -54,7 +55,8 @@ struct request {
 	struct server *server;
 	const struct protocol *protocol;
 	FCGX_Request fcgx;
-	bool is_whole;                 /* all of it has come */
+	struct mux_call *mux_call; /* NULL: it has a connection of its own */
+	bool is_whole;             /* all of it has come */
 	struct slice headers[HEADERS]; /* p NULL: was not sent */
 	struct headers_notes notes;    /* on them */
 	struct account_mark account;   /* of who asks; number -1: none */

@@ -4,6 +4,7 @@
 #include <stdio.h>
 
 #include "fcgi/server/intake.h"
+#include "fcgi/server/mux_call.h"
 #include "fcgi/server/records.h"
 #include "fcgi/server/request.h"
 #include "fcgi/server/server.h"
@@ -15,6 +16,15 @@ bool
 streaming_has_backlog(const struct request *r)
 {
 	return r->streaming.backlog.n > 0;
+}
+
+bool
+streaming_need_connection(struct request *r)
+{
+	if (r->mux_call == NULL)
+		return true;
+	r->mux_call->is_sent_back = true;
+	return fail_with(r, ERR_OVER_LIMIT);
 }
 
 /* Have the request's share of the budget be what its backlog takes. */
@@ -89,7 +99,7 @@ send_headers(struct request *r)
 	struct streaming *p = &r->streaming;
 	struct answer a;
 
-	if (reply_is_cut(&r->reply))
+	if (!streaming_need_connection(r) || reply_is_cut(&r->reply))
 		return false;
 	r->reply.is_streamed = true;
 	a = r->protocol->print(r);
@@ -187,6 +197,8 @@ take_place(struct request *r, enum parking_kind kind)
 	    [PARKING_DUPLEX] = "The worker has reached its limit of consumers "
 			       "and batch appends."};
 
+	if (!streaming_need_connection(r))
+		return false;
 	if (!parking_may_wait(r))
 		return fail_because(
 		    r, ERR_UNAVAILABLE, "The node is restarting.");

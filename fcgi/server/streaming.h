@@ -31,8 +31,16 @@ struct streaming {
 };
 
 /*
+ * For a handler that has done nothing yet, and is about to stream or to wait.
+ * False: that needs a connection of its own, so the request has failed and is
+ * sent back to the gateway.
+ */
+bool streaming_need_connection(struct request *);
+
+/*
  * Take a place for a reply that has no time limit, unless the request has one.
- * Fails with ERR_OVER_LIMIT, or with ERR_UNAVAILABLE if the worker is stopping.
+ * Fails with ERR_OVER_LIMIT, or with ERR_UNAVAILABLE if the worker is stopping;
+ * or as streaming_need_connection().
  */
 bool streaming_take_place(struct request *, enum parking_kind);
 

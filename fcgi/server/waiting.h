@@ -61,6 +61,7 @@ struct waiting {
 	int results_fd;
 
 	enum due due;
+	bool is_followed; /* by another that its thread runs at once */
 	/*
 	 * When it gives up waiting for the store, as store_deadline().  All
 	 * that become due while it recovers are patient together, not one after

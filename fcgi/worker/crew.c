@@ -10,6 +10,7 @@
 
 #include "fcgi/server/connections.h"
 #include "fcgi/server/intake.h"
+#include "fcgi/server/mux.h"
 #include "fcgi/server/parking.h"
 #include "fcgi/server/queue.h"
 #include "fcgi/server/request.h"
@@ -147,7 +148,8 @@ serve_on(void *arg)
 			break;
 		next = connections_take(c->server->connections, -1);
 		queue_leave(c->queue);
-		if (next.fd >= 0 && request_receive(r, next, SILENCE_MS))
+		if (connection_has_request(next) &&
+		    request_receive(r, next, SILENCE_MS))
 			r = receive(t, r);
 	}
 	queue_leave(c->queue);
@@ -208,7 +210,7 @@ stand_at_door(void *arg)
 			continue;
 		}
 		next = connections_take(c->server->connections, 0);
-		if (next.fd < 0)
+		if (!connection_has_request(next))
 			clock_sleep_ms(LOOK_MS);
 		else if (request_receive(r, next, SILENCE_AT_DOOR_MS))
 			r = let_in(door, r);
@@ -305,6 +307,8 @@ crew_look(struct crew *c)
 		    queue_has_waiting(c->queue);
 
 	turns_look(c->turns, busy);
+	/* Threads that took the last calls may be held up by them. */
+	muxes_flush(connections_muxes(c->server->connections));
 	return busy;
 }
 
@@ -341,7 +345,7 @@ serve_last(struct crew *c)
 		}
 		last = connections_last(c->server->connections, until_ms);
 		queue_leave(c->queue);
-		if (last.fd < 0)
+		if (!connection_has_request(last))
 			break;
 		if (request_receive(r, last, SILENCE_AT_DOOR_MS))
 			r = receive(&t, r);
@@ -358,6 +362,7 @@ crew_free(struct crew **cp)
 
 	if (c == NULL)
 		return;
+	muxes_close(connections_muxes(c->server->connections));
 	turns_close(c->turns);
 	/* All at once, or idle ones take new requests while one is awaited. */
 	for (i = 0; i < c->nthreads; i++)

@@ -6,6 +6,7 @@
 #include "fcgi/http/errors.h"
 #include "fcgi/http/response.h"
 #include "fcgi/server/host.h"
+#include "fcgi/server/mux_call.h"
 #include "fcgi/server/refusals.h"
 #include "fcgi/server/request.h"
 #include "fcgi/server/server.h"
@@ -112,6 +113,8 @@ route_request(struct request *r, const struct route *to)
 {
 	bool is_rpc = r->protocol->is_rpc;
 
+	if (!is_rpc && !streaming_need_connection(r))
+		return;
 	if (!check_request(r, to) || (!is_rpc && caching_find_response(r)) ||
 	    !routes_admit(r, to->resource, to->method))
 		return;
@@ -170,6 +173,10 @@ log_failure(struct request *r)
 void
 route_end(struct request *r)
 {
+	if (r->mux_call != NULL && r->mux_call->is_sent_back) {
+		request_end(r);
+		return;
+	}
 	input_budget_explain(r);
 	r->protocol->finish(r);
 	if (!r->streaming.has_begun && reply_is_cut(&r->reply)) {

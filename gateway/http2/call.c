@@ -8,6 +8,7 @@
 #include "gateway/http2/session.h"
 #include "gateway/http2/status_details.h"
 #include "gateway/http2/web_ui.h"
+#include "protocol/mux.h"
 #include "store/base/alloc.h"
 #include "store/base/be.h"
 #include "store/base/clock.h"
@@ -29,6 +30,10 @@
 #define LINGER_MS 1000 /* for a proxy to pass on an early answer */
 
 #define RECORD_HEADS 64 /* bytes that FastCGI adds to a short request */
+
+#define SHORT_ANSWER 32768 /* bytes; a worker would not have sent it back */
+
+_Static_assert(WORKER_READS_AT_ONCE <= MUX_REQUEST_BYTES, "short ones fit");
 
 /* The time that the client gives to a call. */
 struct deadline {
@@ -344,6 +349,23 @@ is_short(const struct call *c)
 	return c->is_whole && n <= WORKER_READS_AT_ONCE;
 }
 
+/*
+ * Only the worker can tell how long the answer to a read is, and one that it
+ * sends back was read in vain.  So a client's last read is taken as a hint.
+ * Nothing on a mux can be paused, so it is avoided when memory is scarce.
+ */
+static bool
+may_share(const struct call *c)
+{
+	const struct gateway *g = c->session->gateway;
+
+	if (!c->request.is_grpc || c->is_for_web || !is_short(c))
+		return false;
+	return c->request.is_append ||
+	       (c->request.is_read && !c->session->reads_at_length &&
+		   g->metrics.answer_bytes <= g->max_unread / 4);
+}
+
 /* Whether the client waits for room to send more of a call that is collected.
  */
 static bool
@@ -390,6 +412,7 @@ pass_on_request(struct call *c)
 	c->is_for_web = web_ui_has(c);
 	add_last_parameters(c);
 	c->asker.wants_new = !is_short(c);
+	c->asker.may_share = may_share(c);
 	c->asker.talks = c->holds_back = c->request.is_two_way;
 	if (buf_failed(&c->request.parameters) || buf_failed(&c->body))
 		end_call(c, NO_ROOM);
@@ -550,7 +573,7 @@ on_output(void *owner, struct slice rest)
 		end_call(c, BAD_ANSWER);
 		return;
 	}
-	if (!response_may_read_on(c))
+	if (c->asker.channel != NULL && !response_may_read_on(c))
 		asker_pause(&c->asker);
 	if (c->holds_back && c->response.is_chunked) {
 		c->holds_back = false;
@@ -568,6 +591,8 @@ on_ended(void *owner)
 		end_call(c, LOST_WORKER);
 		return;
 	}
+	if (c->request.is_read)
+		c->session->reads_at_length &= c->out.come > SHORT_ANSWER;
 	drop_deadline(c);
 	c->is_answered = true;
 	tell_client(c);
@@ -584,6 +609,10 @@ on_failed(void *owner, enum worker_failure why)
 			end_call(c, LOST_WORKER);
 		else
 			worker_pool_ask(workers_of(c), &c->asker);
+		break;
+	case WORKER_SENT_BACK:
+		c->session->reads_at_length |= c->request.is_read;
+		worker_pool_ask(workers_of(c), &c->asker);
 		break;
 	case WORKER_ABSENT:
 		end_call(c, NO_WORKER);

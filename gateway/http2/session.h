@@ -26,6 +26,7 @@ struct session {
 	unsigned int early_resets; /* of unanswered calls, in this second */
 	bool is_asked;             /* and has said nothing since */
 	bool has_ended;            /* nothing more is said to the client */
+	bool reads_at_length;      /* its last read did not suit a mux */
 	bool has_failed; /* nghttp2 is unusable: close at the next chance */
 	bool has_ended_calls; /* because the gateway stops */
 	uv_shutdown_t end;

@@ -194,7 +194,8 @@ tally_end_call(struct tally *t, enum tally_call end)
 {
 	atomic_fetch_sub_explicit(
 	    &t->extension->open_calls, 1, memory_order_relaxed);
-	add_to(t, WORD(calls) + end, 1);
+	if (end < TALLY_CALL_ENDS)
+		add_to(t, WORD(calls) + end, 1);
 }
 
 void

@@ -85,6 +85,8 @@ def send_by_grpc(node, login):
         account_call(client, "Create", new_name("user"), password=NEW)
         with pytest.raises(grpc.RpcError):
             change_password(client, login, GUESS, GUESS)
+        for _ in range(10):  # these share a connection to the worker
+            client.read(login, headers=[("authorization", basic(login, NEW)["Authorization"])])
 
 
 def all_secrets(login):

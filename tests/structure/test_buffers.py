@@ -18,6 +18,7 @@ TOLD_OTHERWISE = {
     ("cluster-agent/peers.c", "send_queued", "empty"): "it is only for a swap",
     ("cluster-agent/scavenge_history.c", "complete_record", "newest"): "own_event_read()",
     ("cluster-agent/scavenge_history.c", "scavenge_history_close", "link"): "own_event_read()",
+    ("fcgi/server/mux.c", "write_out", "empty"): "it is only for a swap",
     ("fcgi/grpc/projections.c", "create_projection", "properties"): "print_properties()",
     ("fcgi/grpc/projections.c", "update_projection", "properties"): "print_properties()",
     ("fcgi/service/projection_owner.c", "print_for_older_nodes", "text"): "make_string()",

@@ -36,7 +36,8 @@ def test_no_protocol_uses_another_but_for_the_relay_of_tcp():
 
 @pytest.mark.parametrize("folder", NEUTRAL)
 def test_the_layers_below_know_no_messages(folder):
-    assert included(folder, ("protocol/", "protobuf-c/", "store/events/message.h")) == set()
+    found = included(folder, ("protocol/", "protobuf-c/", "store/events/message.h"))
+    assert found <= {"protocol/mux.h"}  # which extends FastCGI, and has no messages
     assert matches(r"(?i)\w*(?:grpc|pb__|media_)\w*", [folder]) == []
 
 

@@ -155,3 +155,22 @@ class Worker:
         """One whole request, on a connection of its own."""
         with self.connect() as connection:
             return connection.request(*request, **more)
+
+
+# Of multiplexed connections: see protocol/mux.h.
+MUX_OFFER, MUX_HELLO, MUX_GOODBYE, MUX_MOST_CALLS = 0x6d, 64, 65, 512
+UNKNOWN_TYPE, CANT_MPX_CONN = 11, 1
+
+
+def read_record(connection):
+    """Kind, request id and content of the next one on a socket; None at the end."""
+    def read(n):
+        got = b""
+        while len(got) < n and (more := connection.recv(n - len(got))):
+            got += more
+        return got
+
+    if len(header := read(8)) < 8:
+        return None
+    _, kind, request, size, padding = struct.unpack(">BBHHBx", header)
+    return kind, request, read(size + padding)[:size]

@@ -182,10 +182,10 @@ a_request_is_whole_when_its_body_has_ended(void **state)
 	say(&b, 5, 7, "body");
 	say(&b, 5, 7, "");
 	for (n = 0; n < b.n; n++)
-		assert_false(records_are_whole(slice(b.p, n)));
-	assert_true(records_are_whole(buf_slice(&b)));
+		assert_int_equal(records_request_size(slice(b.p, n)), 0);
+	assert_int_not_equal(records_request_size(buf_slice(&b)), 0);
 	say(&b, 1, 8, "the next");
-	assert_true(records_are_whole(buf_slice(&b)));
+	assert_int_not_equal(records_request_size(buf_slice(&b)), 0);
 	buf_fini(&b);
 }
 
@@ -198,7 +198,7 @@ the_end_of_another_request_is_none(void **state)
 	say(&b, 1, 7, "8 bytes.");
 	say(&b, 5, 8, "");
 	say(&b, 5, 7, "");
-	assert_false(records_are_whole(buf_slice(&b)));
+	assert_int_equal(records_request_size(buf_slice(&b)), 0);
 	buf_fini(&b);
 }
 
