@@ -1,13 +1,16 @@
 #include "config.h"
 
 #include <arpa/inet.h>
+#include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "tests/bench/asked.h"
 
-#define EVENT_BYTES 300
+#define EVENT_BYTES  300
+#define BINARY_BYTES 256
+#define TYPE_BYTES   30
 
 static void
 put(struct asked *m, const void *p, size_t n)
@@ -240,4 +243,115 @@ asked_done(struct asked *m, char (*ids)[ASKED_ID_LEN], size_t n)
 	}
 	wrap(m, 2, end);
 	put_head(m, end);
+}
+
+void
+asked_new_stream(struct asked_stream *s)
+{
+	char id[ASKED_ID_LEN + 1];
+
+	make_id(id);
+	snprintf(s->name, sizeof(s->name), "stream-%s-", id);
+	s->events = 0;
+}
+
+void
+asked_name_stream(struct asked_stream *s, long n)
+{
+	snprintf(s->name, sizeof(s->name), "load-%ld", n);
+	s->events = 0;
+}
+
+static void
+put_binary(struct asked *m, unsigned int field)
+{
+	static const uint8_t zeros[BINARY_BYTES];
+	size_t end = m->at;
+
+	put(m, zeros, sizeof(zeros));
+	wrap(m, field, end);
+}
+
+static const char *
+make_type(char type[TYPE_BYTES], uint64_t number)
+{
+	snprintf(type, TYPE_BYTES, "test-%" PRIu64, number);
+	return type;
+}
+
+static void
+put_binary_event(struct asked *m, uint64_t number)
+{
+	char id[ASKED_ID_LEN + 1], type[TYPE_BYTES];
+	size_t end = m->at, id_end;
+
+	make_id(id);
+	put_binary(m, 4);
+	put_metadata(m, "content-type", "application/octet-stream");
+	put_metadata(m, "type", make_type(type, number));
+	id_end = m->at;
+	put_text(m, 2, id);
+	wrap(m, 1, id_end);
+	wrap(m, 2, end);
+	put_head(m, end);
+}
+
+void
+asked_expecting(struct asked *m, const struct asked_stream *s, uint64_t count)
+{
+	size_t end, name_end;
+
+	m->at = sizeof(m->room);
+	while (count > 0)
+		put_binary_event(m, s->events + --count);
+	end = m->at;
+	if (s->events == 0)
+		put_nothing(m, 3);
+	else
+		put_number(m, 2, s->events - 1);
+	name_end = m->at;
+	put_text(m, 3, s->name);
+	wrap(m, 1, name_end);
+	wrap(m, 1, end);
+	put_head(m, end);
+}
+
+/* A query of one item with one tag. */
+static void
+put_uma_query(struct asked *m, const char *tag)
+{
+	size_t end = m->at;
+
+	put_text(m, 2, tag);
+	wrap(m, 1, end);
+	wrap(m, 1, end);
+}
+
+void
+asked_uma_expecting(
+    struct asked *m, const struct asked_stream *s, uint64_t count)
+{
+	char type[TYPE_BYTES];
+	size_t end = m->at = sizeof(m->room);
+
+	put_number(m, 2, s->position);
+	put_uma_query(m, s->name);
+	wrap(m, 2, end);
+	while (count > 0) {
+		end = m->at;
+		put_binary(m, 3);
+		put_text(m, 2, s->name);
+		put_text(m, 1, make_type(type, s->events + --count));
+		wrap(m, 1, end);
+	}
+	put_head(m, sizeof(m->room));
+}
+
+void
+asked_uma_read(struct asked *m, const struct asked_stream *s, uint64_t count)
+{
+	m->at = sizeof(m->room);
+	put_number(m, 4, count);
+	put_uma_query(m, s->name);
+	put_head(m, sizeof(m->room));
 }

@@ -8,7 +8,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#define ASKED_BYTES  1024
+#define ASKED_BYTES  4096
 #define ASKED_ID_LEN 36
 
 /*
@@ -43,5 +43,29 @@ void asked_consumer(struct asked *, long n, uint64_t at_once);
 /* That the last n of these messages are done. */
 #define ASKED_MOST_DONE 20
 void asked_done(struct asked *, char (*ids)[ASKED_ID_LEN], size_t n);
+
+/* A stream that one writer has to itself; at UmaDB, a tag. */
+struct asked_stream {
+	char name[48];
+	uint64_t events;   /* that it has */
+	uint64_t position; /* of the writer's last event at UmaDB */
+};
+
+/* Make it an empty stream: one with a random name, or load-N. */
+void asked_new_stream(struct asked_stream *);
+void asked_name_stream(struct asked_stream *, long n);
+
+/*
+ * So many events of 256 bytes, at most ten, provided that nobody else has
+ * appended to the stream.  An event's type tells its number.
+ */
+void asked_expecting(
+    struct asked *, const struct asked_stream *, uint64_t count);
+void asked_uma_expecting(
+    struct asked *, const struct asked_stream *, uint64_t count);
+
+/* The stream's first so many events. */
+void asked_uma_read(
+    struct asked *, const struct asked_stream *, uint64_t count);
 
 #endif

@@ -1,0 +1,75 @@
+/*
+ * calls - what the load generator's connections (calls.c) share with its modes
+ * (modes.c), which say what a call sends and what it makes of the answer.
+ */
+#ifndef TESTS_BENCH_CALLS_H
+#define TESTS_BENCH_CALLS_H
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include "tests/bench/asked.h"
+#include "tests/bench/times.h"
+
+#define MESSAGE_HEAD 5
+#define ANSWER_BYTES 4096
+
+struct connection;
+
+struct call {
+	const struct mode *mode;
+	struct connection *connection;
+	struct asked asked;
+	struct asked_stream stream;
+	int64_t began_us;
+	int32_t id;
+	unsigned long unanswered;  /* appends of a batch, messages of a group */
+	char (*ids)[ASKED_ID_LEN]; /* of messages that are done */
+	uint8_t got[ANSWER_BYTES]; /* a message, or its beginning */
+	size_t got_n;              /* how much of all of it came */
+	bool is_ok;
+	char why[200];
+};
+
+struct mode {
+	const char *name, *path;
+	void (*ask)(struct call *);
+	void (*take)(struct call *); /* a message that came */
+	void (*end)(struct call *);
+	bool is_of_all; /* which only the first account may read */
+	bool goes_on;   /* it asks again and again, while the call goes on */
+};
+
+extern struct run {
+	int epoll, port;
+	bool has_tls;
+	long streams, filled;
+	uint64_t count;
+	int64_t began_us, length_us, end_us, heard_us;
+	unsigned long under_way, at_once, calls, events;
+	struct times answered;
+
+	/* Of mode follow; 0: that is to come. */
+	struct connection *writer;
+	char id[ASKED_ID_LEN + 1]; /* of the newest event */
+	int64_t answered_us, seen_us;
+	struct times after_sending, after_answer;
+} run;
+
+/* NULL: there is none of that name. */
+const struct mode *mode_find(const char *name);
+
+/* It counts in run.under_way; the run ends when that is 0. */
+struct call *call_new(const struct mode *, struct connection *);
+
+/* Send its request; again, once it has ended. */
+void call_begin(struct call *);
+
+/* A call that goes on has more to send. */
+void call_resume(struct call *);
+
+/* Print this, and exit with status 1. */
+void calls_fail(const char *what, const char *why);
+
+#endif

@@ -1,0 +1,304 @@
+/*
+ * modes - what the calls of the load generator do.  calls.c lists them.
+ */
+#include "config.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "tests/bench/calls.h"
+
+#define READ   "/event_store.client.streams.Streams/Read"
+#define APPEND "/event_store.client.streams.Streams/Append"
+#define BATCH  "/event_store.client.streams.Streams/BatchAppend"
+
+#define CONSUME                                         \
+	"/event_store.client.persistent_subscriptions." \
+	"PersistentSubscriptions/Read"
+
+#define UMA_READ   "/umadb.v1.DCB/Read"
+#define UMA_APPEND "/umadb.v1.DCB/Append"
+
+/* The first byte of a message that came says which it is. */
+enum { APPENDED = 0x0a, EVENT = 0x0a, CAUGHT_UP = 0x42 };
+
+/* The same behind the id of a batch's append, which is a short text. */
+#define BATCHED 0x1a
+
+static long
+choose_stream(void)
+{
+	return random() % run.streams + 1;
+}
+
+static void
+ask_append(struct call *c)
+{
+	asked_append(&c->asked, choose_stream(), run.id);
+}
+
+static void
+ask_batched(struct call *c)
+{
+	asked_batched(&c->asked, choose_stream());
+	c->unanswered++;
+}
+
+static void
+ask_read(struct call *c)
+{
+	asked_read(&c->asked, choose_stream(), run.count);
+}
+
+static void
+ask_all(struct call *c)
+{
+	asked_read(&c->asked, 0, run.count);
+}
+
+static void
+ask_subscription(struct call *c)
+{
+	asked_subscription(&c->asked);
+}
+
+static void
+count_event(struct call *c)
+{
+	run.events += c->got[MESSAGE_HEAD] == EVENT;
+}
+
+static void
+count_append(struct call *c)
+{
+	if (c->got[MESSAGE_HEAD] != APPENDED)
+		calls_fail(c->mode->path, "the stream has another version");
+	run.events++;
+}
+
+static void
+count_batched(struct call *c)
+{
+	const uint8_t *id = c->got + MESSAGE_HEAD;
+
+	if (id[2 + id[1]] != BATCHED)
+		calls_fail(c->mode->path, "an append was refused");
+	run.events++;
+	c->unanswered--;
+	call_resume(c);
+}
+
+/* All that is done is said at once; nothing is at first. */
+static void
+ask_messages(struct call *c)
+{
+	size_t n = run.at_once - c->unanswered;
+
+	if (c->ids == NULL) {
+		c->ids = calloc(run.at_once, sizeof(*c->ids));
+		asked_consumer(&c->asked, run.streams, run.at_once);
+		c->unanswered = run.at_once;
+		return;
+	}
+	if (n > ASKED_MOST_DONE)
+		n = ASKED_MOST_DONE;
+	c->unanswered += n;
+	asked_done(&c->asked, c->ids + run.at_once - c->unanswered, n);
+}
+
+/* The first text of that length is the event's id; before it one has begun. */
+static void
+take_message(struct call *c)
+{
+	const uint8_t id[] = {0x0a, ASKED_ID_LEN + 2, 0x12, ASKED_ID_LEN},
+		      *found = memmem(c->got, sizeof(c->got), id, sizeof(id));
+
+	if (found == NULL || c->got[MESSAGE_HEAD] != EVENT)
+		return;
+	memcpy(c->ids[run.at_once - c->unanswered], found + sizeof(id),
+	    ASKED_ID_LEN);
+	c->unanswered--;
+	run.events++;
+	if (times_now_us() >= run.end_us)
+		run.under_way = 0;
+	call_resume(c);
+}
+
+static void
+begin_again(struct call *c)
+{
+	if (times_now_us() < run.end_us)
+		call_begin(c);
+	else
+		run.under_way--;
+}
+
+/* The event was answered, and the subscriber has it, in whatever order. */
+static void
+append_next(struct call *c)
+{
+	if (run.answered_us == 0 || run.seen_us == 0)
+		return;
+	times_note(&run.after_sending, run.seen_us - c->began_us);
+	times_note(&run.after_answer,
+	    run.seen_us < run.answered_us ? 0 : run.seen_us - run.answered_us);
+	run.answered_us = run.seen_us = 0;
+	if (times_now_us() < run.end_us)
+		call_begin(c);
+	else
+		run.under_way = 0;
+}
+
+static void
+end_followed(struct call *c)
+{
+	run.answered_us = times_now_us();
+	append_next(c);
+}
+
+static const struct mode followed = {
+    "followed", APPEND, ask_append, count_append, end_followed, false, false};
+
+static void
+follow(struct call *c)
+{
+	static struct call *writer;
+	size_t n = c->got_n < sizeof(c->got) ? c->got_n : sizeof(c->got);
+
+	if (c->got[MESSAGE_HEAD] == CAUGHT_UP && writer == NULL) {
+		writer = call_new(&followed, run.writer);
+		call_begin(writer);
+	} else if (writer != NULL &&
+		   memmem(c->got, n, run.id, ASKED_ID_LEN) != NULL) {
+		run.seen_us = times_now_us();
+		append_next(writer);
+	}
+}
+
+static void
+end_subscription(struct call *c)
+{
+	calls_fail(c->mode->path, "the subscription ended");
+}
+
+/* The comparison with UmaDB. */
+
+static void
+choose_own_stream(struct call *c)
+{
+	if (c->stream.name[0] == '\0' || c->stream.events == run.count)
+		asked_new_stream(&c->stream);
+}
+
+static void
+ask_expecting(struct call *c)
+{
+	choose_own_stream(c);
+	asked_expecting(&c->asked, &c->stream, 1);
+	c->stream.events++;
+}
+
+static void
+ask_uma_expecting(struct call *c)
+{
+	choose_own_stream(c);
+	asked_uma_expecting(&c->asked, &c->stream, 1);
+	c->stream.events++;
+}
+
+static void
+ask_filling(struct call *c)
+{
+	asked_name_stream(&c->stream, ++run.filled);
+	asked_expecting(&c->asked, &c->stream, run.count);
+}
+
+static void
+ask_uma_filling(struct call *c)
+{
+	asked_name_stream(&c->stream, ++run.filled);
+	asked_uma_expecting(&c->asked, &c->stream, run.count);
+}
+
+static void
+ask_uma_read(struct call *c)
+{
+	asked_name_stream(&c->stream, choose_stream());
+	asked_uma_read(&c->asked, &c->stream, run.count);
+}
+
+static uint64_t
+take_varint(const uint8_t **p)
+{
+	uint64_t value = 0;
+	unsigned int shift = 0;
+
+	for (; **p > 0x7f; shift += 7)
+		value |= (uint64_t)(*(*p)++ & 0x7f) << shift;
+	return value | (uint64_t) * (*p)++ << shift;
+}
+
+/* The answer's only field is the position. */
+static void
+count_uma_append(struct call *c)
+{
+	const uint8_t *p = c->got + MESSAGE_HEAD + 1;
+
+	c->stream.position = take_varint(&p);
+	run.events++;
+}
+
+/* One message has many events, and then the store's last position. */
+static void
+count_uma_events(struct call *c)
+{
+	size_t at = MESSAGE_HEAD;
+	const uint8_t *p;
+	uint64_t size;
+
+	if (c->got_n > sizeof(c->got))
+		calls_fail(c->mode->path, "too many events in one message");
+	for (; at < c->got_n && c->got[at] == EVENT; run.events++) {
+		p = c->got + at + 1;
+		size = take_varint(&p);
+		at = (size_t)(p - c->got) + size;
+	}
+}
+
+static void
+fill_next(struct call *c)
+{
+	if (run.filled < run.streams)
+		call_begin(c);
+	else
+		run.under_way--;
+}
+
+static const struct mode modes[] = {
+    {"append", APPEND, ask_append, count_append, begin_again, false, false},
+    {"batch", BATCH, ask_batched, count_batched, begin_again, false, true},
+    {"read", READ, ask_read, count_event, begin_again, false, false},
+    {"all", READ, ask_all, count_event, begin_again, true, false},
+    {"consume", CONSUME, ask_messages, take_message, end_subscription, false,
+	true},
+    {"follow", READ, ask_subscription, follow, end_subscription, true, false},
+    {"expect", APPEND, ask_expecting, count_append, begin_again, false, false},
+    {"fill", APPEND, ask_filling, count_append, fill_next, false, false},
+    {"uma-expect", UMA_APPEND, ask_uma_expecting, count_uma_append, begin_again,
+	false, false},
+    {"uma-fill", UMA_APPEND, ask_uma_filling, count_uma_append, fill_next,
+	false, false},
+    {"uma-read", UMA_READ, ask_uma_read, count_uma_events, begin_again, false,
+	false},
+};
+
+const struct mode *
+mode_find(const char *name)
+{
+	size_t i, n = sizeof(modes) / sizeof(modes[0]);
+
+	for (i = 0; i < n; i++)
+		if (strcmp(modes[i].name, name) == 0)
+			return &modes[i];
+	return NULL;
+}
