@@ -1,136 +1,82 @@
-"""Charts as SVG, readable on light and dark pages alike.
+"""The ratios beside their targets, as SVG that is readable on light and dark pages.
 
-They bring their own ground, since a page may show the one where the browser
-asks for the other.
+It brings its own background, since a page may be light where the browser asks for dark.
 """
 
 import html
 import math
-from statistics import median
 
-WIDTH, LEFT, RIGHT, TOP, BOTTOM = 780, 230, 70, 56, 30
-BAR, GAP, GROUP_GAP = 14, 2, 14
-LINES_HEIGHT = 320
-LETTER = 6.5  # about as wide as one is
-COLOURS = [("#1f6feb", "#58a6ff"), ("#8c959f", "#8b949e"),
-           ("#bf5b04", "#f0883e"), ("#1a7f37", "#3fb950"),
-           ("#8250df", "#bc8cff"), ("#bf3989", "#f778ba")]
+TITLE = "Measured ratios and their targets"
+WIDTH, LEFT, RIGHT, TOP = 820, 310, 690, 58
+ROW, BAR = 19, 11
+STEP, MOST = 0.5, 4  # of the scale; longer bars are cut off
+
+STYLE = ("<style>text{fill:#1f2328}.ground{fill:#fff}.grid{stroke:#d1d9e0}"
+         ".mark{stroke:#1f2328}.met{fill:#79b8ff}.missed{fill:#f0883e}"
+         "@media(prefers-color-scheme:dark){text{fill:#f0f6fc}.ground{fill:#0d1117}"
+         ".grid{stroke:#3d444d}.mark{stroke:#f0f6fc}.met{fill:#1f6feb}"
+         ".missed{fill:#bf5b04}}</style>")
 
 
-def style():
-    fills = "".join(f".c{i}{{fill:{light}}}" f".l{i}{{stroke:{light}}}"
-                    for i, (light, _) in enumerate(COLOURS))
-    dark = "".join(f".c{i}{{fill:{shade}}}" f".l{i}{{stroke:{shade}}}"
-                   for i, (_, shade) in enumerate(COLOURS))
-    return ("<style>text{fill:#1f2328}.ground{fill:#fff}"
-            ".grid{stroke:#d1d9e0}.range{stroke:#1f2328}" + fills +
-            "@media(prefers-color-scheme:dark){text{fill:#f0f6fc}"
-            ".ground{fill:#0d1117}.grid{stroke:#3d444d}"
-            ".range{stroke:#f0f6fc}" + dark + "}</style>")
+def attributes(more):
+    return "".join(f' {name.replace("_", "-")}="{value}"' for name, value in more.items())
 
 
 def text(x, y, what, **more):
-    attributes = "".join(f' {k.replace("_", "-")}="{v}"'
-                         for k, v in more.items())
-    return (f'<text x="{x:.1f}" y="{y:.1f}"{attributes}>{html.escape(what)}'
-            "</text>")
+    return f'<text x="{x:.1f}" y="{y:.1f}"{attributes(more)}>{html.escape(what)}</text>'
 
 
-def line(kind, points, **more):
-    attributes = "".join(f' {k.replace("_", "-")}="{v}"'
-                         for k, v in more.items())
-    path = "L".join(f"{x:.1f} {y:.1f}" for x, y in points)
-    return f'<path class="{kind}" fill="none" d="M{path}"{attributes}/>'
+def line(kind, start, end, **more):
+    path = "L".join(f"{x:.1f} {y:.1f}" for x, y in (start, end))
+    return f'<path class="{kind}" d="M{path}"{attributes(more)}/>'
 
 
-def legend(names):
-    parts, x = [], 10
-    for i, name in enumerate(names):
-        parts.append(f'<rect x="{x}" y="30" width="10" height="10" '
-                     f'class="c{i}"/>')
-        parts.append(text(x + 15, 39, name))
-        x += 30 + LETTER * len(name)
-    return parts
+def bar(kind, x, middle, width):
+    return (f'<rect class="{kind}" x="{x}" y="{middle - BAR / 2}" width="{width:.1f}" '
+            f'height="{BAR}"/>')
 
 
-def steps(most, count=5):
-    """Round values from 0 up to most or a little more."""
-    size = 10 ** math.floor(math.log10(most / count))
-    step = next(size * n for n in (1, 2, 2.5, 5, 10)
-                if size * n * count >= most)
-    return [step * n for n in range(math.ceil(most / step) + 1)]
+def goal_mark(x, middle):
+    return line("mark", (x, middle - 8), (x, middle + 8), stroke_width=2.5)
 
 
-def drawing(height, title, parts):
+def legend(y):
+    return [bar("met", 10, y, 20), text(35, y + 4, "met"),
+            bar("missed", 75, y, 20), text(100, y + 4, "missed"),
+            goal_mark(165, y), text(173, y + 4, "target"),
+            line("mark", (230, y), (250, y)), text(255, y + 4, "range of the rounds")]
+
+
+def row(target, y, x_of):
+    return [text(LEFT - 10, y + 4, target.label.replace("`", ""), text_anchor="end"),
+            bar("met" if target.is_met else "missed", LEFT, y, x_of(target.value) - LEFT),
+            line("mark", (x_of(min(target.values)), y), (x_of(max(target.values)), y)),
+            goal_mark(x_of(target.goal), y),
+            text(RIGHT + 50, y + 4, target.measured(), text_anchor="end", font_weight="bold"),
+            text(RIGHT + 62, y + 4, target.wanted())]
+
+
+def draw(groups):
+    """groups: a heading, and targets that are ratios."""
+    largest = max((max(t.goal, *t.values) for _, targets in groups for t in targets), default=1)
+    steps = math.ceil(min(largest, MOST) / STEP)
+
+    def x_of(value):
+        return LEFT + (RIGHT - LEFT) * min(1, value / (steps * STEP))
+
+    y, parts = TOP, legend(38)
+    for heading, targets in groups:
+        parts.append(text(10, y + 14, heading, font_weight="bold"))
+        y += ROW + 2
+        parts += [line("grid", (x_of(n * STEP), y), (x_of(n * STEP), y + ROW * len(targets)))
+                  for n in range(steps + 1)]
+        for target in targets:
+            parts += row(target, y + ROW / 2, x_of)
+            y += ROW
+    parts += [text(x_of(n * STEP), y + 16, f"{n * STEP:g}", text_anchor="middle")
+              for n in range(steps + 1)]
     return "\n".join([
-        f'<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 {WIDTH} '
-        f'{height}" font-family="sans-serif" font-size="12" role="img">',
-        f"<title>{html.escape(title)}</title>", style(),
-        f'<rect width="{WIDTH}" height="{height}" rx="6" class="ground"/>',
-        text(10, 20, title, font_weight="bold", font_size=14), *parts,
-        "</svg>", ""])
-
-
-def bar(y, i, samples, scale):
-    right, value = scale(median(samples)), median(samples)
-    low, high = scale(min(samples)), scale(max(samples))
-    middle = y + BAR / 2
-    return [f'<rect x="{LEFT}" y="{y}" width="{right - LEFT:.1f}" '
-            f'height="{BAR}" class="c{i}"/>',
-            line("range", [(low, middle), (high, middle)]),
-            text(max(right, high) + 5, y + 11, f"{value:,.0f}",
-                 font_size=11)]
-
-
-def bars(title, names, groups, most):
-    """groups: (label, {name: samples}); a line shows the samples' range.
-    Charts that are to be compared have the same most."""
-    marks = steps(most)
-
-    def scale(value):
-        return LEFT + (WIDTH - LEFT - RIGHT) * value / marks[-1]
-
-    y, parts = TOP, []
-    for label, found in groups:
-        used = [n for n in names if n in found]
-        middle = y + (BAR + GAP) * len(used) / 2
-        parts.append(text(LEFT - 10, middle + 3, label, text_anchor="end"))
-        for name in used:
-            parts += bar(y, names.index(name), found[name], scale)
-            y += BAR + GAP
-        y += GROUP_GAP
-    grid = [line("grid", [(scale(v), TOP - 6), (scale(v), y - 6)])
-            for v in marks]
-    grid += [text(scale(v), y + 8, f"{v:,.0f}", text_anchor="middle",
-                  font_size=11) for v in marks]
-    return drawing(y + 20, title, [*legend(names), *grid, *parts])
-
-
-def lines(title, names, ticks, series, target):
-    """series: {name: one value for each tick}; target: a dashed line."""
-    left, bottom = 50, LINES_HEIGHT - BOTTOM
-    marks = steps(max(target, *(v for s in series.values() for v in s)) * 1.05)
-
-    def x_of(n):
-        return left + 40 + (WIDTH - left - 110) * n / max(1, len(ticks) - 1)
-
-    def y_of(value):
-        return bottom - (bottom - TOP) * value / marks[-1]
-
-    parts = legend(names)
-    for v in marks:
-        parts += [line("grid", [(left, y_of(v)), (WIDTH - 20, y_of(v))]),
-                  text(left - 8, y_of(v) + 4, f"{v:.2f}", text_anchor="end",
-                       font_size=11)]
-    parts += [text(x_of(n), bottom + 18, tick, text_anchor="middle")
-              for n, tick in enumerate(ticks)]
-    parts += [line("range", [(left, y_of(target)), (WIDTH - 20, y_of(target))],
-                   stroke_dasharray="6 4"),
-              text(left + 4, y_of(target) - 6, f"target {target}",
-                   font_size=11)]
-    for i, name in enumerate(names):
-        points = [(x_of(n), y_of(v)) for n, v in enumerate(series[name])]
-        parts.append(line(f"l{i}", points, stroke_width=2.5))
-        parts += [f'<circle cx="{x:.1f}" cy="{y:.1f}" r="4" class="c{i}"/>'
-                  for x, y in points]
-    return drawing(LINES_HEIGHT, title, parts)
+        f'<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 {WIDTH} {y + 28}" '
+        'font-family="sans-serif" font-size="12" role="img">', f"<title>{TITLE}</title>", STYLE,
+        f'<rect width="{WIDTH}" height="{y + 28}" rx="6" class="ground"/>',
+        text(10, 20, TITLE, font_weight="bold", font_size=14), *parts, "</svg>", ""])

@@ -50,6 +50,14 @@ def serve(*command, **more):
         stderr=subprocess.DEVNULL, **more)
 
 
+class PlainNode(Node):
+    """Of any build: without the projector, and with a TCP port only if it asks for one."""
+
+    def command(self):
+        *command, data = super().command()
+        return [*command, "--tcp", str(self.tcp_port or "off"), "--no-projector", data]
+
+
 class Rill:
     """A node with the default settings."""
 
@@ -70,15 +78,15 @@ class Rill:
 
 
 class Empty:
-    """empty.c behind the gateway and the lighttpd that `make run` sets up for Rill."""
+    """empty.c behind the lighttpd that `make run` sets up for Rill, and its gateway."""
 
-    def __init__(self, folder, answer, threads=32):
+    def __init__(self, folder, answer, threads=32, has_gateway=True):
         self.folder = pathlib.Path(folder)
         self.port = free_port()
         self.base = f"http://127.0.0.1:{self.port}"
         self.server = self.gateway = None
         self.answer = answer
-        self.threads = threads
+        self.threads, self.has_gateway = threads, has_gateway
         self.sockets = tempfile.mkdtemp(prefix="rill-bench.")  # a short path
 
     def start(self):
@@ -105,12 +113,13 @@ class Empty:
                  '"max-procs" => 1,')]:
             text = text.replace(f"@{word}@", str(value))
         config, web = self.folder / "lighttpd.conf", f"{self.sockets}/http"
-        config.write_text(text.replace('"127.0.0.1"', BIND % web))
+        config.write_text(text.replace('"127.0.0.1"', BIND % web) if self.has_gateway else text)
         self.server = serve(need("lighttpd"), "-D", "-f", "lighttpd.conf",
                             cwd=self.folder)
-        self.gateway = serve(*gateway_before(config, f"127.0.0.1:{self.port}"))
-        wait_until(lambda: accepts(web) and accepts(("127.0.0.1", self.port)),
-                   START_SECONDS, "lighttpd and the gateway answer")
+        if self.has_gateway:
+            self.gateway = serve(*gateway_before(config, f"127.0.0.1:{self.port}"))
+            wait_until(lambda: accepts(web), START_SECONDS, "lighttpd answers")
+        wait_until(lambda: accepts(("127.0.0.1", self.port)), START_SECONDS, "the port is open")
 
     def appending(self, clients):
         return wrk_load(self.base, clients, *append_arguments(STREAMS))

@@ -1,17 +1,11 @@
-#!/usr/bin/env python3
 """Failover as clients feel it: the longest time in which no node accepts an
-append, around a fault of the master.  Clients append to all nodes all the time.
-
-usage: RILL_BUILDDIR=build python3 failover.py [TIMES]
-"""
+append, around a fault of the master.  Clients append to all nodes all the time."""
 
 import itertools
 import signal
-import statistics
-import sys
 import time
 
-from bench_lab import PRIVATE_AND_PUBLIC, Pulse, enter, running
+from bench_lab import PRIVATE_AND_PUBLIC, Pulse
 from kept import is_alive
 from lab import signal_pid
 from node import wait_until
@@ -60,7 +54,7 @@ def longest_gap(pulses, begin, end):
 
 
 def measure(lab, make_fault):
-    time.sleep(CALM_SECONDS)
+    """In seconds.  The lab has to be calm."""
     pulses = [Pulse(node) for node in lab.nodes]
     for pulse in pulses:
         pulse.start()
@@ -76,18 +70,3 @@ def measure(lab, make_fault):
         pulse.stop()
     undo(lab)
     return longest_gap(pulses, fault, end)
-
-
-def main():
-    times = int(sys.argv[1]) if len(sys.argv) > 1 else 20
-    enter()
-    with running() as lab:
-        for make_fault in (kill_agent, kill_machine, cut_network):
-            found = sorted(measure(lab, make_fault) for _ in range(times))
-            print(f"{make_fault.__name__:12} median "
-                  f"{statistics.median(found) * 1000:.0f} ms, worst "
-                  f"{found[-1] * 1000:.0f} ms of {times}", flush=True)
-
-
-if __name__ == "__main__":
-    main()

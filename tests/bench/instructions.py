@@ -19,10 +19,10 @@ HERE = pathlib.Path(__file__).resolve().parent
 sys.path[:0] = [str(HERE.parent / "support")]
 os.environ.setdefault("RILL_BUILDDIR", os.getcwd())
 
+from contenders import PlainNode  # noqa: E402
 from events import event, started, write  # noqa: E402
 from load import PAD, Missing, need, run  # noqa: E402
 from node import children, program_of  # noqa: E402
-from parts.tags import PlainNode  # noqa: E402
 
 STREAMS = 50
 METADATA = {"metadata": {"user": "ann", "source": "shop", "schema": 3}}

@@ -1,7 +1,31 @@
-"""What the kernel knows of a process: its time, its memory."""
+"""What the kernel knows of a process: its children, its time, its memory."""
 
+import contextlib
+import os
 import pathlib
 import re
+import signal
+
+from node import children
+
+
+def family(pid):
+    return [pid, *(each for child in children(pid) for each in family(child))]
+
+
+def signal_all(pids, how):
+    for pid in pids:
+        with contextlib.suppress(ProcessLookupError):
+            os.kill(pid, how)
+
+
+@contextlib.contextmanager
+def stopped(pids):
+    signal_all(pids, signal.SIGSTOP)
+    try:
+        yield
+    finally:
+        signal_all(pids, signal.SIGCONT)
 
 
 def processor_seconds(pid):

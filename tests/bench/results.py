@@ -1,6 +1,7 @@
-"""What was measured, as a table for docs/benchmarks.md and as JSON."""
+"""What was measured, as tables in Markdown and as JSON."""
 
 import collections
+import dataclasses
 import datetime
 import json
 import os
@@ -9,13 +10,16 @@ import platform
 import re
 import statistics
 
+import targets
+import umadb_server
 from load import run
 from node import BUILD
+from targets import Target
 
 BEGIN = "<!-- from here on written by make bench -->"
 END = "<!-- up to here written by make bench -->"
 
-# In the order of that page: of each part its title.
+# Of the parts that are not in the table of targets.
 TITLES = {
     "reads": "Reads per second, 32 clients",
     "appends": "Durable appends of 300-byte events, in events per second",
@@ -29,16 +33,14 @@ TITLES = {
     "projections": "JavaScript projections",
     "moving": "Migration",
     "moving-grpc": "Migration over gRPC and over HTTP",
-    "sizes": "Memory",
+    "sizes": "Memory and disk space",
     "stream": "One stream of a million events, 64 clients, 1 GiB cache",
     "growth": "A growing store: streams of 100 events, 64 clients using all "
     "streams or 1,000 of them, 1 GiB cache",
     "tags-growth": "Queries and conditions in a growing store, 16 clients, 1 GiB cache",
-    "tags-condition": "A condition on tags compared with an expected version",
     "tags-unused": "What tags cost those who use none",
     "tags-umadb": "CPU time of a request compared with UmaDB, 10⁴ events",
-    "cluster": "Three nodes on one machine, each append confirmed by two",
-    "failover": "Failover: time until an append succeeds",
+    "busy": "A cluster on a busy machine",
     "fronts": "Behind different web servers, 32 readers or 64 writers",
     "cache": "Immutable pages served from Apache's cache"}
 
@@ -46,9 +48,11 @@ VERSIONS = [
     ("Rill", [BUILD / "store/rillctl", "--version"]),
     ("lighttpd", ["lighttpd", "-v"]), ("nginx", ["nginx", "-v"]),
     ("Apache", ["apache2", "-v"]), ("PostgreSQL", ["psql", "--version"]),
-    ("Redis", ["redis-server", "--version"]), ("etcd", ["etcd", "--version"])]
+    ("Redis", ["redis-server", "--version"]), ("etcd", ["etcd", "--version"]),
+    ("UmaDB", [umadb_server.PROGRAM, "--version"])]
 
 WARM_SECONDS = 1  # the least that wrk takes
+BRIEF_WARM_SECONDS = 0.2  # for the load generators that take less
 
 Verdict = collections.namedtuple("Verdict", "target figure met")
 
@@ -74,13 +78,15 @@ class Row:
     def median(self, name):
         return statistics.median(self.samples[name])
 
-    def ratio(self, name, of=None):
-        """The median of those of each round: a machine that others use as well
-        is not as fast in one as in the next."""
+    def ratios(self, name, of=None):
+        """One for each round: a machine that others use as well is not as fast in one
+        as in the next."""
         first = next(iter(self.samples))
-        return statistics.median(
-            a / b for a, b in zip(self.samples[of or first], self.samples[name],
-                                  strict=True))
+        return [a / b for a, b in zip(self.samples[of or first], self.samples[name],
+                                      strict=True)]
+
+    def ratio(self, name, of=None):
+        return statistics.median(self.ratios(name, of))
 
     def cell(self, name):
         if name not in self.samples:
@@ -107,15 +113,25 @@ def in_turn(row, contenders, options, warm_up=True):
     return row
 
 
+def in_order_of(number, contenders):
+    """Whoever was first in one round is last in the next."""
+    return list(contenders)[::-1 if number % 2 else 1]
+
+
+def alternately(contenders, rounds):
+    return [each for number in range(rounds) for each in in_order_of(number, contenders)]
+
+
 class Part:
     """The rows of one part, and what the targets say of them."""
 
     def __init__(self, name, options):
         self.name, self.rows, self.verdicts = name, [], []
+        self.targets = []
         self.missing = {}  # who, and why
         self.told = {"date": str(datetime.date.today()), "machine": machine(),
                      "rounds": options.rounds, "seconds": options.seconds,
-                     "growth": options.growth}
+                     "growth": options.growth, "versions": {}}
 
     def add(self, row):
         self.rows.append(row)
@@ -129,6 +145,17 @@ class Part:
         for value in values:
             row.add("Rill", value)
         return self.add(row)
+
+    def aim(self, row, other, goal, is_limit=False):
+        """The row's first figure, divided by the other's, has a target."""
+        self.targets.append(Target(row.label, row.ratios(other), goal, is_limit, figures=[
+            row.cell(next(iter(row.samples))), row.cell(other)]))
+
+    def note_versions(self):
+        """Of Rill, and of the others that took part."""
+        names = " ".join(["Rill", *(name for row in self.rows for name in row.samples)])
+        self.told["versions"] = {name: version for name, command in VERSIONS
+                                 if name in names and (version := version_of(command))}
 
     def judge(self, target, figure, met):
         self.verdicts.append(Verdict(target, figure, bool(met)))
@@ -148,6 +175,7 @@ class Part:
     def to_json(self):
         return {**self.told, "missing": self.missing,
                 "verdicts": [v._asdict() for v in self.verdicts],
+                "targets": [dataclasses.asdict(t) for t in self.targets],
                 "rows": [vars(row) for row in self.rows]}
 
     @classmethod
@@ -155,8 +183,9 @@ class Part:
         part = cls.__new__(cls)
         part.name, part.rows, part.missing = name, [], kept["missing"]
         part.verdicts = [Verdict(**v) for v in kept["verdicts"]]
+        part.targets = [Target(**t) for t in kept.get("targets", [])]
         part.told = {k: kept[k] for k in kept
-                     if k not in ("missing", "verdicts", "rows")}
+                     if k not in ("missing", "verdicts", "targets", "rows")}
         for each in kept["rows"]:
             row = Row(each["label"], each["unit"], each["note"])
             row.samples = each["samples"]
@@ -165,16 +194,12 @@ class Part:
         return part
 
 
-def versions():
-    said = {}
-    for name, command in VERSIONS:
-        try:
-            said[name] = re.search(r"\d[\d.]+\d", run(
-                *command, env={**os.environ, "PATH": os.environ["PATH"] +
-                               ":/usr/sbin:/sbin"}))[0]
-        except (OSError, RuntimeError):
-            continue
-    return said
+def version_of(command):
+    try:
+        return re.search(r"\d[\d.]+\d", run(
+            *command, env={**os.environ, "PATH": os.environ["PATH"] + ":/usr/sbin:/sbin"}))[0]
+    except (OSError, RuntimeError):
+        return None
 
 
 def machine():
@@ -184,38 +209,71 @@ def machine():
             f"Linux {platform.release()}")
 
 
-def when(told):
-    return (f"{told['machine']}, {told['date']}, `--rounds {told['rounds']} "
-            f"--seconds {told['seconds']} --growth {told['growth']}`")
+def origin(part):
+    """Which Rill was measured, where, when and how."""
+    told = part.told
+    return (f"Rill {told['versions'].get('Rill')} on {told['machine']}, {told['date']}, "
+            f"`--rounds {told['rounds']} --seconds {told['seconds']}`")
 
 
-def table(parts, found):
-    """Lines of Markdown; parts by name, and the versions found."""
-    first = next(iter(parts.values())).told
-    yield (f"{when(first)}. Each figure is the median of the rounds, ± half their "
-           "range. Each ratio is the median of the rounds' ratios. " +
-           ", ".join(f"{n} {v}" for n, v in found.items()) + ".")
-    yield from print_verdicts(parts)
+def others(parts):
+    found = [f"{name} {version}" for part in parts
+             for name, version in part.told["versions"].items() if name != "Rill"]
+    return f" With {', '.join(found)}." if found else ""
+
+
+def absence(part):
+    return "; ".join(part.missing.values())
+
+
+def targets_table(parts):
+    """Lines of Markdown; parts by name.  It has every heading, measured or not."""
+    found = [parts[name] for name in targets.PARTS if name in parts]
+    origins = {}
+    for part in found:
+        origins.setdefault(origin(part), []).append(f"`{part.name}`")
+    said = [f"{text} ({', '.join(names)})." if len(origins) > 1 else f"{text}."
+            for text, names in origins.items()]
+    if found:
+        yield from (" ".join(said) + others(found), "")
+    yield from targets.table(
+        (heading, parts[name].targets, absence(parts[name])) if name in parts
+        else (heading, [], f"the part `{name}` has not run")
+        for name, heading in targets.PARTS.items())
+
+
+def ratio_groups(parts):
+    """For the chart."""
+    found = [(heading, [t for t in parts[name].targets if not t.unit])
+             for name, heading in targets.PARTS.items() if name in parts]
+    return [group for group in found if group[1]]
+
+
+def all_tables(parts):
+    yield from (
+        "# All benchmark results", "",
+        "Written by `make bench`. Each figure is the median of the rounds, ± half their range. "
+        "Each ratio is the median of the rounds' ratios. Compare figures only within one row. "
+        "The method is in `docs/benchmarks.md`.")
     for name, title in TITLES.items():
-        if name in parts and parts[name].rows:
-            told = parts[name].told
-            yield from ("", f"**{title}**" + (
-                f" ({when(told)})" if told != first else ""), "")
-            yield from print_rows(parts[name].rows)
-    absent = {who: why for part in parts.values()
-              for who, why in part.missing.items()}
-    for who, why in absent.items():
-        yield from ("", f"{who} was skipped: {why}.")
+        if name in parts:
+            yield from ("", f"## {title}", "", f"{origin(parts[name])}.{others([parts[name]])}")
+            yield from print_part(parts[name])
+    if any(name in parts for name in targets.PARTS):
+        yield from ("", "## Targets", "")
+        yield from targets_table(parts)
 
 
-def print_verdicts(parts):
-    verdicts = [v for name in TITLES if name in parts
-                for v in parts[name].verdicts]
-    if verdicts:
+def print_part(part):
+    if part.rows:
+        yield ""
+        yield from print_rows(part.rows)
+    if part.verdicts:
         yield from ("", "| Target | Measured | Result |", "|---|---:|---|")
-    for v in verdicts:
-        yield (f"| {v.target} | {v.figure} | "
-               f"{'met' if v.met else '**missed**'} |")
+    for v in part.verdicts:
+        yield f"| {v.target} | {v.figure} | {'met' if v.met else '**missed**'} |"
+    for who, why in part.missing.items():
+        yield from ("", f"{who} was skipped: {why}.")
 
 
 def print_rows(rows):
@@ -242,24 +300,17 @@ def print_group(rows):
         yield "| " + " | ".join(cells) + " |"
 
 
-def write_json(file, parts, found):
+def write_json(file, parts):
     file.write_text(json.dumps(
-        {"machine": machine(), "versions": found,
-         "parts": {n: p.to_json() for n, p in parts.items()}},
-        indent=1) + "\n")
+        {"parts": {n: p.to_json() for n, p in parts.items()}}, indent=1) + "\n")
 
 
 def read_json(file):
     """The parts of an earlier run; none if there was none."""
     if not file.exists():
         return {}
-    kept = json.loads(file.read_text())
-    return {name: Part.from_json(name, {"machine": kept["machine"], **part})
-            for name, part in kept["parts"].items()}
-
-
-def read_versions(file):
-    return json.loads(file.read_text())["versions"]
+    return {name: Part.from_json(name, part)
+            for name, part in json.loads(file.read_text())["parts"].items()}
 
 
 def put_into(page, lines):

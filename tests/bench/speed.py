@@ -2,13 +2,13 @@
 """How fast Rill is, beside others on the same machine.
 
 Starts everything itself, in a folder of its own; what is compared runs in
-turn, in one go, --rounds times.  Prints a table with a verdict on every
-target, and writes speed.md, speed.json and charts to --out; --publish writes
-them where docs/benchmarks.md shows them, and the table into that page.  All
-of it takes half an hour, 15 GB of disk, and a machine that does nothing else:
+turn, --rounds times.  Prints each target as met or missed, and writes speed.md,
+speed.json and the chart targets.svg to --out.  --publish writes them where
+docs/benchmarks.md links to them, and the table of targets into that page.  All
+parts take 45 minutes, 15 GB of disk, and a machine that does nothing else:
 
     make bench BENCH="--publish --rounds 5 --growth 7"
-    make bench BENCH="--publish --keep --rounds 5 reads"     a part of it again
+    make bench BENCH="--publish --keep --rounds 5 --growth 7 targets"     only that table
 
 Needs wrk.  What is absent is left out, and the table says why.
 """
@@ -29,16 +29,22 @@ os.environ.setdefault("RILL_BUILDDIR", os.getcwd())
 sys.path[:0] = [str(HERE), *(str(HERE.parent / part)
                              for part in ("support", "fronts", "cluster"))]
 
-import charts  # noqa: E402
+import chart  # noqa: E402
+import release_build  # noqa: E402
 import results  # noqa: E402
+import targets  # noqa: E402
 from events import await_accounts  # noqa: E402
 from load import Missing, fill  # noqa: E402
 from node import SOURCE, Node  # noqa: E402
-from parts import appends, calls, cluster, dialogues, fronts, groups, growth, \
-    indexes, live, moving, packages, polls, projections, reads, sizes, \
-    tags  # noqa: E402
+from parts import appends, calls, cluster, dialogues, fronts, gateway, groups, growth, \
+    indexes, live, moving, packages, polls, projections, reads, release, sizes, tags, \
+    umadb  # noqa: E402
 
 MEASURES = {
+    "release": release.measure, "umadb": umadb.measure, "gateway": gateway.measure_share,
+    "tls": gateway.measure_tls, "port": gateway.measure_port,
+    "tags-condition": tags.measure_condition, "large": growth.measure_large,
+    "cluster": cluster.measure, "failover": cluster.measure_failover,
     "reads": reads.measure, "appends": appends.measure,
     "calls": calls.measure, "dialogues": dialogues.measure,
     "tcp": packages.measure,
@@ -47,9 +53,9 @@ MEASURES = {
     "moving": moving.measure, "moving-grpc": moving.measure_grpc,
     "sizes": sizes.measure,
     "stream": growth.measure_stream, "growth": growth.measure,
-    "tags-growth": tags.measure_growth, "tags-condition": tags.measure_condition,
+    "tags-growth": tags.measure_growth,
     "tags-unused": tags.measure_untagged, "tags-umadb": tags.measure_umadb,
-    "cluster": cluster.measure, "failover": cluster.measure_failover,
+    "busy": cluster.measure_busy,
     "fronts": fronts.measure, "cache": fronts.measure_cache}
 
 
@@ -120,6 +126,7 @@ def measure(bench, name):
     except Exception:  # what was measured before is not lost
         traceback.print_exc()
         return None
+    part.note_versions()
     print(f"  {time.monotonic() - began:.0f} s", flush=True)
     return part
 
@@ -143,28 +150,29 @@ def write_results(options, measured):
     kept = results.read_json(out / "speed.json") if options.keep else {}
     parts = {**kept, **measured}
     parts = {name: parts[name] for name in MEASURES if name in parts}
-    # They stand beside the first part's machine and date.
-    found = (results.versions() if next(iter(parts)) in measured
-             else results.read_versions(out / "speed.json"))
-    lines = "\n".join(results.table(parts, found)) + "\n"
-    (out / "speed.md").write_text(lines)
-    results.write_json(out / "speed.json", parts, found)
-    drawn = charts.write(parts, out)
-    print("\n" + lines)
+    results.write_json(out / "speed.json", parts)
+    (out / "speed.md").write_text("\n".join(results.all_tables(parts)) + "\n")
+    (out / "targets.svg").write_text(chart.draw(results.ratio_groups(parts)))
+    print("\n" + "\n".join(results.all_tables(measured)))
     if options.publish:
-        results.put_into(SOURCE / "docs/benchmarks.md", lines + "".join(
-            f"\n![{title}](../tests/bench/results/{name})\n"
-            for name, title in drawn.items()))
+        results.put_into(SOURCE / "docs/benchmarks.md", "\n".join([
+            f"![{chart.TITLE}](../tests/bench/results/targets.svg)", "",
+            *results.targets_table(parts), ""]))
 
 
 def read_options():
     parser = argparse.ArgumentParser(description=__doc__.splitlines()[0])
     parser.add_argument("parts", nargs="*", metavar="PART",
-                        help="of " + ", ".join(MEASURES) + "; else all")
+                        help="of " + ", ".join(MEASURES) + "; else all.  targets stands for "
+                        "those up to " + list(targets.PARTS)[-1])
     parser.add_argument("--seconds", type=int, default=2, help="that count, of one run")
     parser.add_argument("--rounds", type=int, default=3)
     parser.add_argument("--growth", type=int, default=6, metavar="N",
                         help="grow to 10^N events; 7 takes 15 GB")
+    parser.add_argument("--release", type=pathlib.Path, metavar="BUILD",
+                        help=f"a build folder of {release_build.COMMIT}; else it is built from git")
+    parser.add_argument("--large-store", type=pathlib.Path, metavar="FOLDER",
+                        help="keep the store of the part large there, and use it again")
     parser.add_argument("--tag-store", type=pathlib.Path, metavar="FOLDER",
                         help="keep the large store of tags-growth there, and use it again")
     parser.add_argument("--before-tags", type=pathlib.Path, metavar="BUILD",
@@ -175,8 +183,11 @@ def read_options():
     parser.add_argument("--keep", action="store_true",
                         help="what --out has of parts that are not measured")
     parser.add_argument("--publish", action="store_true",
-                        help="--out is that of docs/benchmarks.md, and so is the table")
+                        help="--out is tests/bench/results, and docs/benchmarks.md is updated")
     options = parser.parse_args()
+    options.parts = list(dict.fromkeys(
+        part for name in options.parts
+        for part in (targets.PARTS if name == "targets" else [name])))
     for part in options.parts:
         if part not in MEASURES:
             parser.error(f"there is no part {part}")

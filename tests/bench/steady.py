@@ -39,3 +39,15 @@ def watch(progress, clients, seconds, sleep=time.sleep):
         if rate := steady_rate(marks, clients, window):
             return rate, True
     return rate_between(marks[len(marks) // 2], marks[-1]), False
+
+
+def count(progress, clients, seconds, sleep=time.sleep):
+    """The rate of the first so many seconds after a short warm-up, steady or not."""
+    first = progress()
+    for _ in range(MOST_STEPS):
+        sleep(STEP_SECONDS)
+        warm = progress()
+        if warm[1] - first[1] >= WARM_REQUESTS * clients:
+            break
+    sleep(seconds)
+    return rate_between(warm, progress())

@@ -42,3 +42,8 @@ def test_a_rate_that_never_holds_still_is_reported():
 @pytest.mark.parametrize("start", [[], [1000]])
 def test_a_standstill_is_not_steady(start):
     assert watch(itertools.chain(start, itertools.repeat(0))) == (0, False)
+
+
+def test_a_fixed_count_begins_when_every_client_is_warm():
+    marks = iter([(0, 0), (0.5, 100), (1, 500), (3, 4500)])
+    assert steady["count"](marks.__next__, 10, 2, sleep=lambda _: None) == 2000

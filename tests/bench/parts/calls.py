@@ -48,9 +48,14 @@ def command(port, mode, connections, at_once, seconds, streams=0, count=0):
                                    seconds, streams, count)]
 
 
+def make(*what):
+    """What calls.c prints."""
+    return json.loads(run(*command(*what)))
+
+
 def rate(*what):
     """Events a second."""
-    told = json.loads(run(*command(*what)))
+    told = make(*what)
     return told["events"] / told["seconds"]
 
 
@@ -81,8 +86,7 @@ def add_delays(bench, part):
     rows = {name: Row(f"delay to a subscriber after the append's {what}", " ms")
             for name, what in (("answer", "response"), ("sending", "request"))}
     for _ in range(bench.options.rounds):
-        told = json.loads(run(*command(
-            bench.node.port, "follow", 1, 1, bench.options.seconds, bench.streams)))
+        told = make(bench.node.port, "follow", 1, 1, bench.options.seconds, bench.streams)
         for name, row in rows.items():
             median, _, most, *_ = told[f"after_{name}_us"]
             row.add("median", median / 1000)

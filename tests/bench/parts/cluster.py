@@ -6,10 +6,10 @@ of the two runs at a time: else each would pay for the other's compacting.
 
 import concurrent.futures
 import contextlib
+import functools
 import json
 import multiprocessing
 import os
-import statistics
 import time
 
 import pytest
@@ -22,9 +22,11 @@ from fault_lab import master_file
 from load import ENDLESS_SECONDS, Missing, append_arguments, background, \
     pass_first_log, run, wrk_command, wrk_load
 from parts.calls import command
-from results import Part, Row, in_turn
+from results import BRIEF_WARM_SECONDS, Part, Row, in_order_of
+from targets import Target
 
 CLIENTS = {1: 0.45, 16: 0.55, 64: 0.65}  # and their targets: of the single node
+CLUSTER, ALONE = "three nodes", "single node"
 STREAMS = 1000
 IN_FLIGHT = 256  # appends of one BatchAppend
 LEAST_AT_A_REPLICA = 0.7  # of the master's rate
@@ -32,23 +34,37 @@ FAULTS = [(kill_agent, "the master's agent dies"),
           (kill_machine, "all of the master's processes die"),
           (cut_network, "the master's machine disappears")]
 MOST_MS = 300  # until the next append
-FAULTS_A_ROUND = 2
 BUSY_LOOPS, BUSY_SECONDS = 8, 20  # the former for each processor
 
 
 def measure(bench, part):
-    elsewhere(part, add_all_rates, bench.options)
+    bench.stop()
+    elsewhere(part, bench.options, add_all_rates)
 
 
 def measure_failover(bench, part):
-    elsewhere(part, add_all_faults, bench.options)
+    """Each kind of fault has its own cluster, since most of the time goes into waiting
+    until that is calm again.  Only one at a time has clients and a fault."""
+    bench.stop()
+    with multiprocessing.Manager() as manager:
+        turn = manager.Lock()
+        elsewhere(part, bench.options, *(
+            functools.partial(add_fault, fault, turn) for fault in FAULTS))
 
 
-def elsewhere(part, add, options):
+def measure_busy(bench, part):
+    elsewhere(part, bench.options, add_sudden_load)
+
+
+def elsewhere(part, options, *adders):
+    """They run at the same time."""
     with concurrent.futures.ProcessPoolExecutor(
-            1, multiprocessing.get_context("fork")) as other:
-        found = other.submit(measure_there, part.name, add, options).result()
-    part.rows, part.verdicts = found.rows, found.verdicts
+            len(adders), multiprocessing.get_context("fork")) as others:
+        for future in [others.submit(measure_there, part.name, add, options) for add in adders]:
+            found = future.result()
+            part.rows += found.rows
+            part.verdicts += found.verdicts
+            part.targets += found.targets
 
 
 def measure_there(name, add, options):
@@ -62,17 +78,31 @@ def measure_there(name, add, options):
 
 
 def add_all_rates(part, options):
-    for clients, least in CLIENTS.items():
-        row = Row(f"appends, {clients} client{'s' * (clients > 1)}", "/s")
-        for _ in range(options.rounds):
-            take_turns(row, clients, options.seconds)
-        part.add(row)
-        ratio = row.ratio("single node", "three nodes")
-        part.judge(f"{row.label} on three nodes: at least {least} of the single node",
-                   f"{ratio:.2f}", ratio >= least)
-    with running(DefaultLab) as lab:
-        pass_first_log(lab.master)
-        add_batches(part, lab, options)
+    rows = {n: Row(f"appends, {n} client{'s' * (n > 1)}, against one node", "/s") for n in CLIENTS}
+    batches = Row("BatchAppend at a replica, against the master", "/s")
+    for number in range(options.rounds):
+        for name in in_order_of(number, [CLUSTER, ALONE]):
+            with running(DefaultLab, alone=name == ALONE) as lab:
+                pass_first_log(lab.master)
+                add_appends(rows, name, lab.master, options.seconds)
+                if name == CLUSTER:
+                    add_batches(batches, lab, number, options.seconds / 2)
+    for clients, row in rows.items():
+        part.aim(part.add(row), ALONE, CLIENTS[clients])
+    part.aim(part.add(batches), "master", LEAST_AT_A_REPLICA)
+
+
+def add_appends(rows, name, node, seconds):
+    for clients, row in rows.items():
+        os.sync()
+        with wrk_load(node.base, clients, *append_arguments(STREAMS)) as progress:
+            row.add(name, steady.count(progress, clients, seconds))
+
+
+def add_batches(row, lab, number, seconds):
+    for name, node in in_order_of(number, [("replica", lab.followers[0]), ("master", lab.master)]):
+        batch_rate(node, BRIEF_WARM_SECONDS)
+        row.add(name, batch_rate(node, seconds))
 
 
 def batch_rate(node, seconds):
@@ -81,59 +111,32 @@ def batch_rate(node, seconds):
     return told["events"] / told["seconds"]
 
 
-def add_batches(part, lab, options):
-    row = in_turn(Row(f"BatchAppend, {IN_FLIGHT} in flight", "/s"), [
-        ("three nodes", lambda seconds: batch_rate(lab.master, seconds)),
-        ("through a replica", lambda seconds: batch_rate(lab.followers[0], seconds))], options)
+def add_fault(fault, turn, part, options):
+    make_fault, what = fault
+    row = Row(what, " ms")
+    with running(DefaultLab) as lab:
+        for _ in range(options.rounds):
+            time.sleep(CALM_SECONDS)
+            with turn:
+                row.add("Rill", 1000 * measure_fault(lab, make_fault))
     part.add(row)
-    ratio = row.ratio("three nodes", "through a replica")
-    part.judge(f"BatchAppend at a replica: at least {LEAST_AT_A_REPLICA} of the master",
-               f"{ratio:.2f}", ratio >= LEAST_AT_A_REPLICA)
+    part.targets.append(Target(what, row.samples["Rill"], MOST_MS, is_limit=True, unit=row.unit,
+                               figures=(row.cell("Rill"), "")))
 
 
-def take_turns(row, clients, seconds):
-    def turn(name, node):
-        os.sync()
-        with wrk_load(node.base, clients, *append_arguments(STREAMS)) as progress:
-            row.add(name, *steady.watch(progress, clients, seconds))
-
-    with running(DefaultLab, alone=True) as lab:
-        pass_first_log(lab.master)
-        turn("single node", lab.master)
-    with running(DefaultLab) as lab:
-        pass_first_log(lab.master)
-        turn("three nodes", lab.master)
-        turn("through a replica", lab.followers[0])
-
-
-def add_all_faults(part, options):
-    with running(DefaultLab) as lab:
-        for fault in FAULTS:
-            add_fault(part, lab, FAULTS_A_ROUND * options.rounds, fault)
-        add_sudden_load(part, lab)
-
-
-def add_sudden_load(part, lab):
+def add_sudden_load(part, _):
     """Whether the shortest lease holds on a machine that becomes very busy."""
-    time.sleep(CALM_SECONDS)
-    master, loops = lab.master, BUSY_LOOPS * os.cpu_count()
-    before = master_file(master)
-    with contextlib.ExitStack() as stack:
+    loops = BUSY_LOOPS * os.cpu_count()
+    with running(DefaultLab) as lab, contextlib.ExitStack() as stack:
+        time.sleep(CALM_SECONDS)
+        master = lab.master
+        before = master_file(master)
         for _ in range(loops):
             stack.enter_context(background("sh", "-c", "while :; do :; done"))
         stack.enter_context(background(*wrk_command(
-            lab.master.base, "post.lua", 64, ENDLESS_SECONDS,
-            *append_arguments(STREAMS, 10)[1:])))
+            master.base, "post.lua", 64, ENDLESS_SECONDS, *append_arguments(STREAMS, 10)[1:])))
         time.sleep(BUSY_SECONDS)
-    has_stayed = master_file(master) == before
+        stack.close()
+        has_stayed = master_file(master) == before
     part.judge(f"{loops} busy loops and 64 clients for {BUSY_SECONDS} s: no failover",
                "the master stayed" if has_stayed else "the master lost its role", has_stayed)
-
-
-def add_fault(part, lab, times, fault):
-    make_fault, what = fault
-    found = [1000 * measure_fault(lab, make_fault) for _ in range(times)]
-    part.judge(f"{what}: an append succeeds within {MOST_MS} ms",
-               f"{statistics.median(found):.0f} ms, at worst {max(found):.0f} "
-               f"of {times}",
-               max(found) <= MOST_MS)

@@ -13,14 +13,17 @@ import time
 from events import await_accounts
 from load import ANEW, append_arguments, append_rate, fill, pass_first_log, \
     read_rate, wrk_load
-from node import Node, children, wait_until
-from processes import processor_seconds
+from node import Node, wait_until
+from processes import family, processor_seconds, signal_all
 from results import Row
+from targets import Target
 
 CLIENTS = 64
 SMALLEST = 4  # 10^4 events
 STREAM_EVENTS = 100
 FEW_STREAMS = 1000  # of a large store, whose others are quiet
+SMALL = 10 ** SMALLEST // STREAM_EVENTS, STREAM_EVENTS  # streams, events of each
+STEP_STREAMS = 1000  # that a kept store grows by
 PAGE = 20
 MOST = 1.3
 MOST_PAGE_OF_ALL = 1.5  # of any stream, where most are not in the cache
@@ -39,34 +42,29 @@ def power_of_ten(n):
 WITH_FEW = "with " + power_of_ten(SMALLEST)
 
 
-def family(pid):
-    return [pid, *(each for child in children(pid) for each in family(child))]
-
-
-def signal_all(pids, how):
-    for pid in pids:
-        with contextlib.suppress(ProcessLookupError):
-            os.kill(pid, how)
-
-
 class Store:
     """A node with so many streams of so many events."""
 
-    def __init__(self, bench, name):
-        self.node = Node(bench.new_folder() / name, cache_mb=CACHE_MB)
+    def __init__(self, bench, name, kept=None):
+        """kept: its folder, if that is to stay."""
+        self.folder, self.is_kept = kept or bench.new_folder(), bool(kept)
+        self.node = Node(self.folder / name, cache_mb=CACHE_MB)
         self.bench, self.streams, self.events = bench, 0, 0
         self.used = {"appends": [], "pages": []}
 
     def __enter__(self):
+        is_new = not self.node.data.exists()
         self.node.start()
         await_accounts(self.node)
-        pass_first_log(self.node)
+        if is_new:
+            pass_first_log(self.node)
         return self
 
     def __exit__(self, *_):
         self.signal(signal.SIGCONT)
         self.node.stop()
-        self.bench.remove(self.node.data.parent)
+        if not self.is_kept:
+            self.bench.remove(self.folder)
 
     def signal(self, how):
         signal_all(family(self.node.process.pid), how)
@@ -85,6 +83,16 @@ class Store:
              min(events, 1000))
         took, count = time.monotonic() - began, (streams - first) * events
         print(f"  {count:,} events appended in {took:.1f} s", flush=True)
+
+    def grow_to(self, streams):
+        """Goes on where an earlier run has stopped."""
+        note = self.folder / "streams"
+        have = int(note.read_text()) if note.exists() else 0
+        check_room(self.folder, (streams - have) * STREAM_EVENTS)
+        for first in range(have, streams, STEP_STREAMS):
+            fill(self.node, range(first + 1, first + STEP_STREAMS + 1), STREAM_EVENTS)
+            note.write_text(str(first + STEP_STREAMS))
+        self.streams, self.events = streams, STREAM_EVENTS
 
     def appends(self, streams):
         return self.noting("appends", lambda seconds: append_rate(
@@ -111,18 +119,38 @@ class Store:
 
 
 def measure(bench, part):
-    check_room(bench)
-    few = (10 ** SMALLEST // STREAM_EVENTS, STREAM_EVENTS)
+    check_room(bench.folder, 10 ** bench.options.growth)
     with Store(bench, "large") as large:
         for power in range(SMALLEST + 1, bench.options.growth + 1):
             label = f"{power_of_ten(power)} events"
             large.add_streams(10 ** power // STREAM_EVENTS, STREAM_EVENTS)
             for streams in sorted({FEW_STREAMS, large.streams}):
                 compare(bench, part, f"{label}, {streams:,} streams", large,
-                        streams, few)
+                        streams, SMALL)
         judge(part, part.rows[-2], MOST)
         judge(part, part.rows[-1], MOST_PAGE_OF_ALL)
         add_restart(part, label, large)
+
+
+def measure_large(bench, part):
+    """Only appends, to all streams of the largest store."""
+    power, kept = bench.options.growth, bench.options.large_store
+    if kept:
+        kept = kept.resolve() / f"1e{power}"
+        kept.mkdir(parents=True, exist_ok=True)
+    bench.stop()
+    with Store(bench, "large", kept) as large:
+        large.grow_to(10 ** power // STREAM_EVENTS)
+        row = Row(f"the cost of an append among {power_of_ten(power)} events", "/s")
+        with beside_small(bench, large, SMALL) as small:
+            turns = [("large store", large.appends(large.streams)),
+                     ("small store", small.appends(small.streams))]
+            settle(turns)
+            bench.compare(row, turns, warm_up=False)
+    part.add(row)
+    part.targets.append(Target(
+        row.label, row.ratios("large store", of="small store"), MOST, is_limit=True,
+        figures=[row.cell(name) for name in row.samples]))
 
 
 def measure_stream(bench, part):
@@ -133,23 +161,29 @@ def measure_stream(bench, part):
     judge(part, part.rows[0], MOST)
 
 
-def check_room(bench):
-    need = 10 ** bench.options.growth * BYTES_AN_EVENT
-    free = shutil.disk_usage(bench.folder).free
+def check_room(folder, events):
+    need, free = events * BYTES_AN_EVENT, shutil.disk_usage(folder).free
     if free < need:
-        raise RuntimeError(f"10^{bench.options.growth} events take "
-                           f"{need >> 30} GiB in {bench.folder}, which has "
+        raise RuntimeError(f"{events:,} events take {need >> 30} GiB in {folder}, which has "
                            f"{free >> 30}: see --folder and --growth")
 
 
-def compare(bench, part, label, large, streams, few):
-    """How so many streams of a large store do, beside a small one."""
-    row = Row(label)
+@contextlib.contextmanager
+def beside_small(bench, large, few):
+    """Gives a small store.  Both are stopped, except in their turns."""
     large.signal(signal.SIGSTOP)
     large.read_tables()
     with Store(bench, "small") as small:
         small.add_streams(*few)
         small.signal(signal.SIGSTOP)
+        yield small
+    large.signal(signal.SIGCONT)
+
+
+def compare(bench, part, label, large, streams, few):
+    """How so many streams of a large store do, beside a small one."""
+    row = Row(label)
+    with beside_small(bench, large, few) as small:
         for what in ("pages", "appends"):
             turns = [(f"{what}/s", getattr(large, what)(streams)),
                      (f"{what}/s {WITH_FEW}", getattr(small, what)(small.streams))]
@@ -159,7 +193,6 @@ def compare(bench, part, label, large, streams, few):
         used = [statistics.median(large.used[what]) /
                 statistics.median(small.used[what])
                 for what in ("appends", "pages")]
-    large.signal(signal.SIGCONT)
     row.note = "worker CPU time: {:.2f} times as much per append, " \
         "{:.2f} per page".format(*used)
     part.add(row)

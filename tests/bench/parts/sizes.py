@@ -18,9 +18,9 @@ CALM_SECONDS = 15
 
 
 @contextlib.contextmanager
-def running(bench, **settings):
+def running(bench, kind=Node, **settings):
     """A node of its own, whose data is gone afterwards."""
-    node = Node(bench.new_folder() / "node", **settings)
+    node = kind(bench.new_folder() / "node", **settings)
     node.start()
     try:
         await_accounts(node)

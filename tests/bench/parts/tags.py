@@ -10,16 +10,16 @@ import concurrent.futures
 import contextlib
 import os
 import re
-import signal
 import time
 import uuid
 
+from contenders import PlainNode
 from events import EVENTS, started
 from load import EVENT_BYTES, append_arguments, figure, pass_first_log, refusals, \
     run, wrk_command
-from node import BUILD, Node
-from parts.growth import CACHE_MB, SMALLEST, family, signal_all
-from processes import processor_seconds
+from node import BUILD
+from parts.growth import CACHE_MB, SMALLEST
+from processes import family, processor_seconds, stopped
 from results import Row
 from schools import SCHOOL_EVENTS, terms
 from tagged import item, query
@@ -38,14 +38,6 @@ CONDITIONAL = "an append with two tags and a condition"
 
 ENROLMENT = ('{"eventId":"%s","eventType":"enrolled","data":{"seat":%d},'
              '"metadata":{"$tags":["course:%d","student:%d"]}}')
-
-
-class PlainNode(Node):
-    """Without the projector and the TCP port, whichever build it is of."""
-
-    def command(self):
-        *command, data = super().command()
-        return [*command, "--tcp", "off", "--no-projector", data]
 
 
 class Store:
@@ -121,15 +113,6 @@ def running(folder, events=10 ** SMALLEST, build=BUILD):
         yield store
 
 
-@contextlib.contextmanager
-def stopped(pids):
-    signal_all(pids, signal.SIGSTOP)
-    try:
-        yield
-    finally:
-        signal_all(pids, signal.SIGCONT)
-
-
 class Comparison:
     """Two contenders in turn; the server that waits is stopped, with its background work.
     Each is a name, a server and a function of seconds that counts its requests."""
@@ -192,12 +175,13 @@ def measure_growth(bench, part):
 
 
 def measure_condition(bench, part):
+    bench.stop()
     with running(bench.new_folder()) as store:
         row = Comparison(
             bench, f"appends, {WRITERS} clients",
             turn("two tags and a condition", store, "condition", clients=WRITERS),
             turn("an expected version", store, "version", clients=WRITERS)).add_to(part)
-    part.judge_ratio(CONDITIONAL, row, "an expected version", LEAST_CONDITIONAL)
+    part.aim(row, "an expected version", LEAST_CONDITIONAL)
 
 
 def measure_untagged(bench, part):
@@ -220,6 +204,7 @@ def measure_umadb(bench, part):
     with bench.taking_part(part, "UmaDB", UmaDB(bench.new_folder())) as umadb:
         if umadb is None:
             return
+        umadb.enrol()
         with running(bench.new_folder()) as store:
             for case, label in {**READS, "condition": CONDITIONAL}.items():
                 part.add(Comparison(
