@@ -313,7 +313,7 @@ static int
 remove_segment(const char *folder, uint64_t first)
 {
 	char *path = segment_path(folder, first);
-	int error = unlink(path) == 0 ? 0 : errno;
+	int error = files_remove_gradually(path);
 
 	free(path);
 	return error;

@@ -3,6 +3,8 @@
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <libgen.h>
+#include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -293,6 +295,43 @@ files_remove(const char *dir, const char *name)
 	int r = unlink(path) == 0 || errno == ENOENT ? 0 : errno;
 
 	free(path);
+	return r;
+}
+
+/* Whether nobody else can read a file that has been unlinked. */
+static bool
+is_orphan(int fd, off_t *size)
+{
+	struct stat st;
+
+	if (fstat(fd, &st) != 0 || st.st_nlink > 0)
+		return false;
+	*size = st.st_size;
+	/* A write lease is given only to the sole opener.  SIGIO would kill. */
+	return fcntl(fd, F_SETSIG, SIGURG) == 0 &&
+	       fcntl(fd, F_SETLEASE, F_WRLCK) == 0 &&
+	       fcntl(fd, F_SETLEASE, F_UNLCK) == 0;
+}
+
+int
+files_remove_gradually(const char *path)
+{
+	int fd = open(path, O_WRONLY | O_CLOEXEC | O_NOFOLLOW);
+	int r = unlink(path) == 0 ? 0 : errno;
+	char *copy;
+	off_t size;
+
+	if (fd < 0)
+		return r;
+	copy = xstrdup(path);
+	/* A power failure must not bring the name back with half a file. */
+	if (r == 0 && is_orphan(fd, &size) &&
+	    files_flush_names(dirname(copy)) == 0)
+		while (
+		    (size -= (off_t)STEP_BYTES) > 0 && ftruncate(fd, size) == 0)
+			continue;
+	free(copy);
+	close(fd);
 	return r;
 }
 

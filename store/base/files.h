@@ -76,6 +76,13 @@ int files_write(const char *dir, const char *name, const char *text);
 /* Remove a file from a folder, if it is there. */
 int files_remove(const char *dir, const char *name);
 
+/*
+ * Remove a large file, and free its blocks piece by piece.  Where the file
+ * system discards them, other flushes would wait for all of them at once.  A
+ * file that is open elsewhere, or has another name, stays whole.
+ */
+int files_remove_gradually(const char *path);
+
 /* Make the names in a folder as durable as the files. */
 int files_flush_names(const char *dir);
 

@@ -24,6 +24,7 @@
 #define LOG_PREFIX     "log."
 #define LOG_PREFIX_LEN 4
 #define MEGABYTE       (1 << 20)
+#define PACE_PAGES     32
 #define SCAN_BYTES     ((size_t)64 << 10)
 
 /* No record of the log ends in so many zeros: none holds over a few pages. */
@@ -72,22 +73,27 @@ is_log(int fd, const char *doing, int error)
 	return true;
 }
 
+/* Report a flush that has failed, and drop the file's pages.  Returns error. */
+static int
+give_up_flush(int fd, int error)
+{
+	char path[PATH_MAX];
+
+	path_of(fd, path);
+	report_failure("flushing", path, error);
+	posix_fadvise(fd, 0, 0, POSIX_FADV_DONTNEED);
+	return error;
+}
+
 /* Returns 0, or errno; then the log names the file. */
 static int
 flush_fd(int fd)
 {
-	char path[PATH_MAX];
 	int r;
 
 	while ((r = fdatasync(fd)) != 0 && errno == EINTR)
 		continue;
-	if (r == 0)
-		return 0;
-	r = errno;
-	path_of(fd, path);
-	report_failure("flushing", path, r);
-	posix_fadvise(fd, 0, 0, POSIX_FADV_DONTNEED);
-	return r;
+	return r == 0 ? 0 : give_up_flush(fd, errno);
 }
 
 /* Flush the folder that a file is in, so that its name is on the disk. */
@@ -171,6 +177,45 @@ env_io_writes(void)
 	return writes;
 }
 
+static _Thread_local unsigned int pages_to_pace;
+
+void
+env_io_pace(unsigned int pages)
+{
+	pages_to_pace = pages;
+}
+
+/*
+ * Wait until the disk has taken what was written to a file.  The kernel reports
+ * a failed write only once, so this is as final as a failed fdatasync().
+ * Returns 0, or errno.
+ */
+static int
+write_behind(int fd)
+{
+	const unsigned int flags = SYNC_FILE_RANGE_WAIT_BEFORE |
+				   SYNC_FILE_RANGE_WRITE |
+				   SYNC_FILE_RANGE_WAIT_AFTER;
+
+	if (sync_file_range(fd, 0, 0, flags) == 0 || errno == ENOSYS ||
+	    errno == EINVAL || errno == EPERM || errno == EOPNOTSUPP)
+		return 0;
+	return give_up_flush(fd, errno);
+}
+
+/* Returns 0, or the errno of a failure after which nobody may go on. */
+static int
+follow_write(int fd, off_t offset, size_t n)
+{
+	/* Only the log is written in such pieces: give its flush a head start.
+	 */
+	if (n >= MEGABYTE)
+		sync_file_range(fd, offset, (off_t)n, SYNC_FILE_RANGE_WRITE);
+	if (n != ENV_PAGE_BYTES || pages_to_pace == 0)
+		return 0;
+	return --pages_to_pace % PACE_PAGES == 0 ? write_behind(fd) : 0;
+}
+
 /*
  * When the log cannot be written, 5.3.28 makes an abort of the commit in its
  * buffer.  It looks for it in the file if it stands first in the buffer
@@ -185,11 +230,10 @@ write_at(int fd, const void *p, size_t n, off_t offset)
 	int error = done < 0 ? errno : ENOSPC;
 
 	writes++;
-	/* Only the log is written in such pieces.  Give its flush a head start.
-	 */
-	if (done >= MEGABYTE)
-		sync_file_range(fd, offset, done, SYNC_FILE_RANGE_WRITE);
-	if (done == (ssize_t)n || env == NULL || !is_log(fd, "writing", error))
+	if (env == NULL)
+		return done;
+	if (done == (ssize_t)n ? (error = follow_write(fd, offset, n)) == 0
+			       : !is_log(fd, "writing", error))
 		return done;
 	env_panic(env);
 	errno = error;

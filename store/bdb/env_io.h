@@ -37,6 +37,13 @@ int env_io_insist(bool on);
 /* How often the library has written a page, or to the log, in this thread. */
 uint64_t env_io_writes(void);
 
+/*
+ * Have this thread wait for the disk after every few of the next pages that it
+ * writes; 0 ends that.  A flush of the log queues behind all that the disk has
+ * been given, and a checkpoint would give it tens of megabytes at once.
+ */
+void env_io_pace(unsigned int pages);
+
 /* Whether the path is that of one of the library's log files. */
 bool env_io_names_log(const char *path);
 

@@ -24,7 +24,7 @@
 #define SPARE_FROM (ENV_LOG_FILE_BYTES / 4)
 #define SPARE_ROOM 4
 
-#define PIECE_BYTES ((size_t)1 << 20)
+#define PIECE_BYTES ((size_t)256 << 10)
 
 /*
  * The record of DB_ENV->log_printf(), which recovery skips: type, transaction
@@ -112,14 +112,15 @@ remove_unneeded(char **names, unsigned int n, const struct env_log_need *need)
 {
 	uint64_t bytes;
 	unsigned int i;
+	int r;
 
 	for (i = 0; i < n; i++) {
 		bytes = (uint64_t)(n - i) * ENV_LOG_FILE_BYTES;
 		if (bytes <= need->backup_bytes)
 			break;
-		if (remove(names[i]) != 0) {
-			log_warn("store", "removing %s: %s", names[i],
-			    strerror(errno));
+		if ((r = files_remove_gradually(names[i])) != 0) {
+			log_warn(
+			    "store", "removing %s: %s", names[i], strerror(r));
 			break;
 		}
 	}

@@ -29,6 +29,10 @@
 #define MOST_KBYTES  32768
 #define MOST_PAGES   8192
 
+/* A checkpoint with more pages has fallen behind, and writes the rest at once.
+ */
+#define PACED_PAGES (4 * MOST_PAGES)
+
 /*
  * While a move loads the store, the disk is the limit and no client waits.  So
  * checkpoints are rare, and log files are not filled with zeros beforehand.
@@ -104,10 +108,12 @@ keep_on(void *arg)
 		if (looks % REMOVE_LOOKS == 0)
 			k->is_loading = tbl_move_is_loading(k->env);
 		writes = env_io_writes();
+		env_io_pace(k->is_loading ? 0 : PACED_PAGES);
 		e = look(k, k->is_loading ? LOADING_KBYTES : kbytes,
 		    looks % REMOVE_LOOKS == 0);
 		kbytes = keeper_next_kbytes(kbytes, env_io_writes() - writes);
 	}
+	env_io_pace(0);
 	look(k, 0, true);
 	return NULL;
 }

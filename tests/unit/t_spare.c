@@ -260,6 +260,58 @@ a_failed_write_is_no_reason_to_stop(void **state)
 	assert_true(env_is_sound(f->env));
 }
 
+/* Make a file of 4 MiB.  The caller frees its path. */
+static char *
+make_large(const struct fixture *f)
+{
+	assert_int_equal(env_make_spare_log(f->dir, "old", 4 * LARGE_BYTES), 0);
+	return xasprintf("%s/old", f->dir);
+}
+
+/* Remove the file, and return the size that it has when it is closed. */
+static off_t
+size_after_removal(const struct fixture *f, int flags)
+{
+	char *path = make_large(f);
+	int fd = open(path, flags);
+	struct stat st;
+
+	assert_int_equal(files_remove_gradually(path), 0);
+	assert_false(look(f, "old", &st));
+	assert_int_equal(fstat(fd, &st), 0);
+	close(fd);
+	free(path);
+	return st.st_size;
+}
+
+/* A descriptor with O_PATH cannot read, so it does not count as a reader. */
+static void
+an_old_file_is_freed_in_pieces(void **state)
+{
+	assert_int_equal(size_after_removal(*state, O_PATH), LARGE_BYTES);
+}
+
+static void
+an_old_file_stays_whole_for_its_reader(void **state)
+{
+	assert_int_equal(size_after_removal(*state, O_RDONLY), 4 * LARGE_BYTES);
+}
+
+static void
+an_old_file_stays_whole_under_another_name(void **state)
+{
+	struct fixture *f = *state;
+	char *path = make_large(f), *other = xasprintf("%s/other", f->dir);
+	struct stat st;
+
+	assert_int_equal(link(path, other), 0);
+	assert_int_equal(files_remove_gradually(path), 0);
+	assert_true(look(f, "other", &st));
+	assert_int_equal(st.st_size, 4 * LARGE_BYTES);
+	free(path);
+	free(other);
+}
+
 int
 main(void)
 {
@@ -273,6 +325,9 @@ main(void)
 		recovery_clears_what_lies_behind_the_end_and_no_more),
 	    cmocka_unit_test(a_name_that_is_not_flushed_ends_it),
 	    cmocka_unit_test(a_failed_write_is_no_reason_to_stop),
+	    cmocka_unit_test(an_old_file_is_freed_in_pieces),
+	    cmocka_unit_test(an_old_file_stays_whole_for_its_reader),
+	    cmocka_unit_test(an_old_file_stays_whole_under_another_name),
 	};
 
 	return cmocka_run_group_tests(
