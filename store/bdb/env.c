@@ -127,6 +127,7 @@ configure_handle(struct env *env, const struct env_options *o)
 	h->set_errcall(h, on_message);
 	if ((r = h->set_event_notify(h, on_event)) != 0)
 		return r;
+	env->syncs = o->sync;
 	if (!o->sync && (r = h->set_flags(h, DB_TXN_WRITE_NOSYNC, 1)) != 0)
 		return r;
 	return set_limits(h, o->cache_bytes);

@@ -20,6 +20,7 @@ struct env {
 	struct env_tables *tables;
 	txn_propose_f *propose; /* NULL: the node is alone */
 	void *propose_arg;
+	bool syncs; /* a commit waits for the disk */
 	atomic_bool panicked;
 	atomic_bool has_failed; /* the library, in this process */
 	bool is_recovering;     /* this process, just now */

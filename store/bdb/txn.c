@@ -61,9 +61,7 @@ commit_flags(enum txn_kind kind)
 {
 	if (kind == TXN_WRITE_LATER)
 		return DB_TXN_NOSYNC;
-	if (kind == TXN_WRITE_HELD || kind == TXN_WRITE_LOCAL)
-		return DB_TXN_WRITE_NOSYNC;
-	return 0;
+	return kind == TXN_READ ? 0 : DB_TXN_WRITE_NOSYNC;
 }
 
 /*
@@ -71,11 +69,17 @@ commit_flags(enum txn_kind kind)
  * only recovery can tell.
  */
 static enum err
-txn_commit(struct txn *tx)
+txn_commit(struct txn *tx, void *arg)
 {
+	DB_ENV *h = tx->env->handle;
 	int r = tx->handle->commit(tx->handle, commit_flags(tx->kind));
-	enum err e = env_err(r);
+	enum err e;
 
+	if (r == 0 && tx->committed != NULL)
+		tx->committed(arg);
+	if (r == 0 && tx->kind == TXN_WRITE && tx->env->syncs)
+		r = h->log_flush(h, NULL);
+	e = env_err(r);
 	if (tx->kind == TXN_READ || e == ERR_OK || e == ERR_DEADLOCK ||
 	    e == ERR_RECOVERY)
 		return e;
@@ -87,12 +91,12 @@ txn_commit(struct txn *tx)
 
 /* Commit or abort.  The library frees the handle in any case. */
 static enum err
-txn_end(struct txn *tx, enum err e)
+txn_end(struct txn *tx, enum err e, void *arg)
 {
 	int r;
 
 	if (e == ERR_OK && (e = env_err(env_fault(tx->env))) == ERR_OK)
-		return txn_commit(tx);
+		return txn_commit(tx, arg);
 	if ((r = tx->handle->abort(tx->handle)) != 0)
 		return env_err(r);
 	return e;
@@ -137,7 +141,7 @@ try_body(struct txn *tx, txn_body_f *body, void *arg)
 		tx->writes = &writes;
 	if ((e = run_body(tx, body, arg)) == ERR_OK && tx->writes != NULL)
 		e = replicate_writes(tx);
-	e = txn_end(tx, e);
+	e = txn_end(tx, e, arg);
 	tx->kind = kind;
 	tx->writes = NULL;
 	buf_fini(&writes);

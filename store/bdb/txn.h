@@ -5,6 +5,10 @@
  * run_read() or run_write(), and no other code knows what a deadlock is.  A
  * body must not begin another transaction: the two would wait for each other's
  * locks.
+ *
+ * A write gives up its locks before its commit is flushed, so that the next one
+ * runs meanwhile.  That one may therefore read rows that are not on the disk
+ * yet.  A TXN_WRITE returns only when they are, even if it wrote nothing.
  */
 #ifndef STORE_BDB_TXN_H
 #define STORE_BDB_TXN_H
@@ -38,6 +42,8 @@ struct txn {
 	struct defaults *defaults;    /* see defaults_get() */
 	bool knows_defaults;          /* defaults is what $settings says */
 	void (*forget)(struct txn *); /* called after each try; may be NULL */
+	/* Called with the body's argument between a commit and its flush. */
+	void (*committed)(void *arg);
 };
 
 /*

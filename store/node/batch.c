@@ -36,10 +36,12 @@ announce(struct batch *b)
 static bool
 may_be_lost(const struct batch *b)
 {
+	struct role *role = store_role(b->store);
 	const struct task *t;
 	size_t i;
 
-	if (role_has_peers(store_role(b->store)))
+	/* An event that it hands out may still be on its way to the disk. */
+	if (role_has_peers(role) || role_acked(role) < b->end)
 		return false;
 	for (i = 0; i < b->n; i++) {
 		t = b->changes[i]->tasks;

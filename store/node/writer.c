@@ -12,73 +12,53 @@
 #include "store/base/alloc.h"
 #include "store/base/clock.h"
 #include "store/base/loop.h"
-#include "store/node/batch.h"
+#include "store/node/lot.h"
 #include "store/node/role.h"
-#include "store/node/run.h"
 #include "store/node/store.h"
 #include "store/node/tally.h"
-#include "store/node/wakeup.h"
 #include "store/node/writer.h"
-#include "store/streams/erasure.h"
 #include "store/streams/indexing.h"
-#include "store/subscriptions/change.h"
 
-#define BATCH_MAX_JOBS 1024 /* a tenth faster for BatchAppend than 256 */
-#define BATCH_MAX_BYTES \
-	((size_t)16 << 20)    /* a cluster holds a batch in memory */
-#define BATCH_MAX_EVENTS 4096 /* unless one request alone has more */
+/*
+ * A lot begins while the one before it is flushed only if so many events wait.
+ * For fewer, the extra commit costs more than the wait.
+ */
+#define OVERLAP_EVENTS 64
+
+#define FUTEXES 4 /* more than the two lots under way and the next */
 
 /* How often, and how long, the writer leaves its processor to others. */
 #define YIELDS   5
 #define YIELD_US 100
-
-struct job {
-	const struct change *change;
-	struct job *next;
-	size_t bytes;
-	size_t events; /* and conditions, tasks, and those erased */
-	int64_t queued_us;
-	enum err result;
-	/* Called with the result; NULL: a thread waits for it. */
-	writer_done_f *done;
-	void *arg;
-	_Atomic uint32_t
-	    round; /* the round of its batch; may grow while it is queued */
-	atomic_bool is_done;
-};
-
-/* Jobs that share a transaction. */
-struct lot {
-	struct job *jobs[BATCH_MAX_JOBS];
-	size_t n;
-	size_t events, bytes;
-	uint32_t round;
-};
 
 struct writer {
 	struct store *store;
 	struct indexing *indexing;
 	struct loop loop; /* its mutex is of what follows */
 	struct job *first, **last;
-	uint32_t round; /* of the next batch */
+	size_t queued;     /* events of those jobs */
+	size_t taken;      /* events of the lots under way */
+	uint32_t round;    /* of the next lot */
+	uint32_t finished; /* the round of the oldest lot under way */
+	uint64_t opening;  /* of the lot that was committed last */
 	/*
-	 * The futexes of threads that wait for the end of a batch, one for even
-	 * rounds and one for odd: its change wakes all of them at once, and no
-	 * others.
+	 * The futexes of threads that wait for the end of a lot, by its round:
+	 * a change wakes all of them at once, and no others.
 	 */
-	_Atomic uint32_t ended[2];
+	_Atomic uint32_t ended[FUTEXES];
 	atomic_uint waiting; /* threads in writer_write() */
-	bool has_leader; /* a caller's thread is carrying out its own change */
-	bool is_idle;    /* the writer's thread has nothing in hand */
+	bool has_leader;  /* a caller's thread is carrying out its own change */
+	bool is_applying; /* a lot is not committed yet: no other may begin */
 };
 
-static bool
-may_join(const struct lot *lot, const struct job *j)
-{
-	return lot->n == 0 || (lot->n < BATCH_MAX_JOBS &&
-				  lot->events + j->events <= BATCH_MAX_EVENTS &&
-				  lot->bytes + j->bytes <= BATCH_MAX_BYTES);
-}
+/* One of the writer's two threads. */
+struct lane {
+	struct writer *writer;
+	struct lot lot;
+	uint32_t round;
+	bool is_applying;
+	struct job *jobs[LOT_MAX_JOBS];
+};
 
 static void
 note_wait(struct writer *w, const struct job *j)
@@ -89,177 +69,121 @@ note_wait(struct writer *w, const struct job *j)
 	    (uint64_t)(now - j->queued_us), now);
 }
 
-/*
- * Wait for jobs and take as many as fit into a batch.  False: the queue is
- * empty and the writer is to stop.
- */
 static bool
-take_lot(struct writer *w, struct lot *lot)
+may_begin(const struct writer *w)
 {
+	assert(mutex_is_held(&w->loop.mutex));
+	return w->first != NULL && !w->has_leader && !w->is_applying &&
+	       (w->finished == w->round || w->queued >= OVERLAP_EVENTS);
+}
+
+/* Let the other lane begin, if this one has not done so yet. */
+static void
+end_applying(void *arg)
+{
+	struct lane *l = arg;
+	struct writer *w = l->writer;
+
+	if (!l->is_applying)
+		return;
+	mutex_lock(&w->loop.mutex);
+	l->is_applying = w->is_applying = false;
+	w->opening = l->lot.opening;
+	if (may_begin(w))
+		pthread_cond_signal(&w->loop.changed);
+	mutex_unlock(&w->loop.mutex);
+}
+
+/*
+ * Take about half of all events under way.  Clients that wait for their answers
+ * then come back while the other half is written, and the writer never rests.
+ */
+static void
+fill_lot(struct lane *l)
+{
+	struct writer *w = l->writer;
+	size_t half = (w->queued + w->taken + 1) / 2;
 	struct job *j;
 
-	lot->n = 0;
-	lot->events = lot->bytes = 0;
-	mutex_lock(&w->loop.mutex);
-	w->is_idle = true;
-	while (w->has_leader || (w->first == NULL && !w->loop.stopping))
-		mutex_wait(&w->loop.mutex, &w->loop.changed);
-	w->is_idle = false;
-	while ((j = w->first) != NULL && may_join(lot, j)) {
-		lot->jobs[lot->n++] = j;
-		lot->events += j->events;
-		lot->bytes += j->bytes;
+	l->lot = (struct lot){.store = w->store,
+	    .indexing = w->indexing,
+	    .jobs = l->jobs,
+	    .committed = end_applying,
+	    .arg = l,
+	    .follows = w->finished == w->round ? 0 : w->opening};
+	while ((j = w->first) != NULL &&
+	       (l->lot.events < half ||
+		   w->queued - l->lot.events < OVERLAP_EVENTS) &&
+	       lot_add(&l->lot, j))
 		if ((w->first = j->next) == NULL)
 			w->last = &w->first;
-	}
-	lot->round = w->round++;
+	w->queued -= l->lot.events;
+	w->taken += l->lot.events;
+	l->is_applying = w->is_applying = true;
+	l->round = w->round++;
 	for (; j != NULL; j = j->next)
 		atomic_store(&j->round, w->round);
-	tally_move(store_tally(w->store), TALLY_QUEUED, -(int64_t)lot->n);
-	mutex_unlock(&w->loop.mutex);
-	if (lot->n > 0)
-		note_wait(w, lot->jobs[0]);
-	return lot->n > 0;
+	tally_move(store_tally(w->store), TALLY_QUEUED, -(int64_t)l->lot.n);
 }
 
-/* What the records of a change take. */
-static size_t
-record_bytes(const struct change *c)
-{
-	const struct append *a;
-	size_t i, n = 0;
-
-	for (a = c->appends; a != NULL; a = a->next)
-		for (i = 0; i < a->n; i++)
-			n += a->events[i].record_len;
-	return n;
-}
-
-/* Add what the batch wrote to the tally. */
 static void
-count_written(const struct batch *b, int64_t since_us)
+finish_lot(struct lane *l)
 {
-	struct tally *t = store_tally(b->store);
-	uint64_t bytes = 0, granted = 0;
-	int64_t now = clock_mono_us();
-	size_t i;
+	struct writer *w = l->writer;
 
-	for (i = 0; i < b->n; i++) {
-		if (b->changes[i]->appends == NULL ||
-		    change_outcome(b->changes[i]) != ERR_OK)
-			continue;
-		granted++;
-		bytes += record_bytes(b->changes[i]);
-	}
-	tally_add(t, TALLY_APPENDS, granted);
-	tally_add(t, TALLY_EVENT_BYTES, bytes);
-	tally_add(t, TALLY_EVENTS, b->end - b->begin - b->skipped);
-	tally_add(t, TALLY_COMMITS, 1);
-	tally_add(t, TALLY_COMMIT_US, (uint64_t)(now - since_us));
-	tally_peak(t, TALLY_PEAK_COMMIT_US, (uint64_t)(now - since_us), now);
-	tally_peak(t, TALLY_PEAK_COMMIT_BYTES, bytes, now);
-	tally_peak(t, TALLY_PEAK_COMMIT_APPENDS, granted, now);
+	if (l->is_applying)
+		w->is_applying = false;
+	w->taken -= l->lot.events;
+	if (++w->finished != w->round)
+		pthread_cond_signal(&w->loop.changed);
 }
 
-/* Carry out jobs in one transaction. */
-static enum err
-write_jobs(struct writer *w, struct job **jobs, size_t n)
+static bool
+may_stop(const struct writer *w)
 {
-	const struct change *changes[BATCH_MAX_JOBS];
-	struct batch b = {.store = w->store,
-	    .indexing = w->indexing,
-	    .changes = changes,
-	    .n = n};
-	struct role *role = store_role(w->store);
-	int64_t since_us = clock_mono_us();
-	size_t i;
-	enum err e;
-
-	if (role_has_peers(role) && !role_is_master(role, NULL))
-		return ERR_NOT_MASTER;
-	for (i = 0; i < n; i++)
-		changes[i] = jobs[i]->change;
-	e = run_write(w->store, batch_apply, &b);
-	store_stop_if_lost(w->store);
-	if (e != ERR_OK)
-		return e;
-	indexing_confirm(w->indexing);
-	role_raise_acked(role, b.end);
-	count_written(&b, since_us);
-	return ERR_OK;
+	return w->loop.stopping && w->first == NULL && !w->has_leader;
 }
 
 /*
- * Whether the requests are to be tried one by one: a single one may have made
- * the whole batch fail.
+ * Finish the lane's lot, and wait for its next.  False: the queue is empty and
+ * the writer is to stop.
  */
 static bool
-worth_splitting(enum err e)
+take_lot(struct lane *l)
 {
-	return e == ERR_NO_MEMORY || e == ERR_CORRUPT || e == ERR_BUSY ||
-	       e == ERR_IO || e == ERR_DISK_FULL || e == ERR_TAKEN ||
-	       e == ERR_TOO_LARGE || e == ERR_TOO_COMPLEX;
+	struct writer *w = l->writer;
+	bool goes_on;
+
+	mutex_lock(&w->loop.mutex);
+	if (l->lot.n > 0)
+		finish_lot(l);
+	while (!(goes_on = may_begin(w)) && !may_stop(w))
+		mutex_wait(&w->loop.mutex, &w->loop.changed);
+	if (goes_on)
+		fill_lot(l);
+	else
+		pthread_cond_signal(&w->loop.changed);
+	mutex_unlock(&w->loop.mutex);
+	if (goes_on)
+		note_wait(w, l->jobs[0]);
+	return goes_on;
 }
 
-/* Streams whose readers are to be woken, as many at a time. */
-struct woken {
-	struct wakeup *wakeup;
-	struct slice streams[BATCH_MAX_JOBS];
-	size_t n;
-};
-
-static void
-wake_noted(struct woken *wk)
-{
-	if (wk->n > 0)
-		wakeup_bump(wk->wakeup, wk->streams, wk->n);
-	wk->n = 0;
-}
-
-/* A change_stream_f. */
-static void
-note_woken(void *arg, struct slice stream)
-{
-	struct woken *wk = arg;
-
-	if (wk->n == BATCH_MAX_JOBS)
-		wake_noted(wk);
-	wk->streams[wk->n++] = stream;
-}
-
-/*
- * Wake the readers who wait for these streams.  If the outcome of a write is
- * not known, its readers are woken too.
+/* Wait until the lot before is finished.  Returns whether the next has begun.
  */
-static void
-wake_readers(struct writer *w, struct job **jobs, size_t n)
+static bool
+await_earlier(struct lane *l)
 {
-	struct woken wk;
-	size_t i;
+	struct writer *w = l->writer;
+	bool is_followed;
 
-	wk.wakeup = store_wakeup(w->store);
-	wk.n = 0;
-	for (i = 0; i < n; i++)
-		if (jobs[i]->result != ERR_OK ||
-		    change_outcome(jobs[i]->change) == ERR_OK)
-			change_each_stream(jobs[i]->change, note_woken, &wk);
-	wake_noted(&wk);
-}
-
-/* Carry out jobs, together if that can be; each one's result is set. */
-static void
-carry_out(struct writer *w, struct job **jobs, size_t n)
-{
-	enum err e = write_jobs(w, jobs, n);
-	bool is_split = n > 1 && worth_splitting(e);
-	size_t i;
-
-	for (i = 0; i < n; i++)
-		jobs[i]->result = is_split ? write_jobs(w, &jobs[i], 1) : e;
-	wake_readers(w, jobs, n);
-	for (i = 0; i < n; i++)
-		if (jobs[i]->result == ERR_OK)
-			jobs[i]->result = change_outcome(jobs[i]->change);
+	mutex_lock(&w->loop.mutex);
+	while (w->finished != l->round)
+		mutex_wait(&w->loop.mutex, &w->loop.changed);
+	is_followed = w->round != l->round + 1;
+	mutex_unlock(&w->loop.mutex);
+	l->lot.follows = 0;
+	return is_followed;
 }
 
 static void
@@ -276,20 +200,22 @@ tell_of(struct job *j)
 static void
 end_round(struct writer *w, uint32_t round)
 {
-	atomic_fetch_add(&w->ended[round % 2], 1);
-	syscall(SYS_futex, &w->ended[round % 2], FUTEX_WAKE_PRIVATE, INT_MAX,
-	    NULL, NULL, 0);
+	atomic_fetch_add(&w->ended[round % FUTEXES], 1);
+	syscall(SYS_futex, &w->ended[round % FUTEXES], FUTEX_WAKE_PRIVATE,
+	    INT_MAX, NULL, NULL, 0);
 }
 
 void
 writer_wake(struct writer *w)
 {
-	end_round(w, 0);
-	end_round(w, 1);
+	uint32_t round;
+
+	for (round = 0; round < FUTEXES; round++)
+		end_round(w, round);
 }
 
 /*
- * Wait until the job is done.  A job that did not fit into its batch gets the
+ * Wait until the job is done.  A job that did not fit into its lot gets the
  * next round; its thread is then woken once too often.
  */
 static void
@@ -299,7 +225,7 @@ await_done(struct writer *w, struct job *j)
 	uint32_t seen;
 
 	for (;;) {
-		ended = &w->ended[atomic_load(&j->round) % 2];
+		ended = &w->ended[atomic_load(&j->round) % FUTEXES];
 		seen = atomic_load(ended);
 		if (atomic_load(&j->is_done))
 			return;
@@ -324,27 +250,47 @@ let_more_come(void)
 		sched_yield();
 }
 
-static void *
-write_on(void *arg)
+static void
+carry_out(struct lane *l)
 {
-	struct writer *w = arg;
-	struct lot *lot = xcalloc(1, sizeof(*lot));
+	struct writer *w = l->writer;
+	enum err e = lot_write(&l->lot);
+	bool is_followed = await_earlier(l);
 	size_t i;
 
-	while (take_lot(w, lot)) {
-		carry_out(w, lot->jobs, lot->n);
-		for (i = 0; i < lot->n; i++)
-			tell_of(lot->jobs[i]);
-		/*
-		 * Ended even if nobody waits for this lot: a job that did not
-		 * fit into it waits with its old round.
-		 */
-		if (atomic_load(&w->waiting) > 0)
-			end_round(w, lot->round);
-		if (lot->n > 1)
-			let_more_come();
-	}
-	free(lot);
+	lot_settle(&l->lot, l->lot.is_early ? lot_write(&l->lot) : e);
+	for (i = 0; i < l->lot.n; i++)
+		tell_of(l->jobs[i]);
+	/*
+	 * Ended even if nobody waits for this lot: a job that did not fit into
+	 * it waits with its old round.
+	 */
+	if (atomic_load(&w->waiting) > 0)
+		end_round(w, l->round);
+	if (l->lot.n > 1 && !is_followed)
+		let_more_come();
+}
+
+static void *
+run_lane(void *arg)
+{
+	struct lane *l = xcalloc(1, sizeof(*l));
+
+	l->writer = arg;
+	while (take_lot(l))
+		carry_out(l);
+	free(l);
+	return NULL;
+}
+
+static void *
+run_lanes(void *arg)
+{
+	struct loop second;
+
+	loop_start(&second, run_lane, arg, "writer");
+	run_lane(arg);
+	loop_stop(&second);
 	return NULL;
 }
 
@@ -356,8 +302,7 @@ writer_new(struct store *st)
 	w->store = st;
 	w->indexing = indexing_new();
 	w->last = &w->first;
-	w->is_idle = true;
-	loop_start(&w->loop, write_on, w, "writer");
+	loop_start(&w->loop, run_lanes, w, "writer");
 	return w;
 }
 
@@ -376,22 +321,6 @@ writer_free(struct writer **wp)
 	*wp = NULL;
 }
 
-static struct job
-job_of(const struct change *c)
-{
-	struct job j = {.change = c, .bytes = sizeof(j) + record_bytes(c)};
-	const struct append *a;
-	const struct task *t;
-
-	for (a = c->appends; a != NULL; a = a->next)
-		j.events += a->n > 0 ? a->n : 1;
-	for (t = c->tasks; t != NULL; t = t->next)
-		j.events++;
-	if (c->erasure != NULL)
-		j.events += c->erasure->n;
-	return j;
-}
-
 static void
 enqueue(struct writer *w, struct job *j)
 {
@@ -403,7 +332,8 @@ enqueue(struct writer *w, struct job *j)
 	*w->last = j;
 	w->last = &j->next;
 	tally_move(store_tally(w->store), TALLY_QUEUED, 1);
-	if (!w->has_leader)
+	w->queued += j->events;
+	if (may_begin(w))
 		pthread_cond_signal(&w->loop.changed);
 	mutex_unlock(&w->loop.mutex);
 }
@@ -412,7 +342,7 @@ static bool
 has_nothing_under_way(const struct writer *w)
 {
 	assert(mutex_is_held(&w->loop.mutex));
-	return w->is_idle && w->first == NULL && !w->has_leader;
+	return w->finished == w->round && w->first == NULL && !w->has_leader;
 }
 
 /*
@@ -457,10 +387,12 @@ stop_leading(struct writer *w)
 enum err
 writer_write(struct writer *w, const struct change *c)
 {
-	struct job j = job_of(c), *alone = &j;
+	struct job j = lot_job_of(c), *alone = &j;
+	struct lot lot = {
+	    .store = w->store, .indexing = w->indexing, .jobs = &alone, .n = 1};
 
 	if (may_lead(w)) {
-		carry_out(w, &alone, 1);
+		lot_settle(&lot, lot_write(&lot));
 		stop_leading(w);
 		return j.result;
 	}
@@ -487,7 +419,7 @@ writer_write_later(
 {
 	struct job *j = xmalloc(sizeof(*j));
 
-	*j = job_of(c);
+	*j = lot_job_of(c);
 	j->done = done;
 	j->arg = arg;
 	enqueue(w, j);

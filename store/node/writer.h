@@ -5,7 +5,9 @@
  * that asks.  Those that come meanwhile wait for a thread of the writer's, or
  * leave word what to call: it puts all that wait into one transaction, commits
  * it, and tells each of them: what costs is the commit, which waits for the
- * disk.
+ * disk.  The writer has two threads, so that under load one transaction runs
+ * while the one before it is flushed.  Changes are written, and their results
+ * told, in the order in which they came.
  */
 #ifndef STORE_NODE_WRITER_H
 #define STORE_NODE_WRITER_H
@@ -46,8 +48,8 @@ bool writer_is_busy(struct writer *);
 
 /*
  * The same without waiting: what came of it is told by a call of done() in
- * the writer's thread, from which on nobody here uses the change.  It must not
- * take long, nor call the store.
+ * a thread of the writer's, from which on nobody here uses the change.  It must
+ * not take long, nor call the store.
  */
 typedef void writer_done_f(void *arg, enum err);
 void writer_write_later(

@@ -106,6 +106,7 @@ APART = {
     },
     "store/node": {
         "batch": "what runs in the transaction, and may run again",
+        "lot": "what becomes of jobs, which needs no thread or queue",
     },
     "store/projections": {
         "readers": "reads JSON with jansson, whose names clash with our parser's",

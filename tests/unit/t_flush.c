@@ -1,6 +1,7 @@
 #include "config.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -26,6 +27,19 @@ ssize_t write(int fd, const void *p, size_t n);
 static int flush_error;      /* of the next flush */
 static int write_error;      /* of all writes from now on */
 static unsigned int flushes; /* so far */
+static int range_error;      /* of all waits for a part of a file */
+static unsigned int waits;   /* for such parts, so far */
+
+int
+sync_file_range(int fd, off64_t offset, off64_t n, unsigned int flags)
+{
+	(void)fd, (void)offset, (void)n;
+	if ((flags & SYNC_FILE_RANGE_WAIT_AFTER) == 0)
+		return 0;
+	waits++;
+	errno = range_error;
+	return range_error == 0 ? 0 : -1;
+}
 
 int
 fdatasync(int fd)
@@ -59,7 +73,7 @@ write(int fd, const void *p, size_t n)
 static void
 recover(struct fixture *f)
 {
-	flush_error = write_error = 0;
+	flush_error = write_error = range_error = 0;
 	env_abandon(&f->env);
 	assert_int_equal(fixture_env_open(f), ERR_OK);
 }
@@ -186,6 +200,66 @@ a_failed_commit_is_void(void **state)
 	}
 }
 
+/* Returns its result; waits is how often it has waited for the disk. */
+static enum err
+paced_checkpoint(struct fixture *f, unsigned int pages, int error)
+{
+	enum err e;
+
+	assert_int_equal(fixture_fill(f, "paced", 1000, 1000).outcome, ERR_OK);
+	waits = 0;
+	range_error = error;
+	env_io_pace(pages);
+	e = env_checkpoint(f->env, 0);
+	env_io_pace(0);
+	return e;
+}
+
+static void
+a_checkpoint_waits_for_the_disk_only_as_far_as_it_is_paced(void **state)
+{
+	assert_int_equal(paced_checkpoint(*state, 0, 0), ERR_OK);
+	assert_int_equal(waits, 0);
+	assert_int_equal(paced_checkpoint(*state, 128, 0), ERR_OK);
+	assert_int_equal(waits, 4);
+}
+
+static void
+a_system_that_cannot_wait_for_parts_still_checkpoints(void **state)
+{
+	assert_int_equal(paced_checkpoint(*state, 128, ENOSYS), ERR_OK);
+	assert_true(env_is_sound(((struct fixture *)*state)->env));
+}
+
+/* The flush at the checkpoint's end would not hear of the error again. */
+static void
+a_write_that_fails_behind_a_checkpoint_ends_it(void **state)
+{
+	struct fixture *f = *state;
+
+	assert_int_not_equal(paced_checkpoint(f, 128, EIO), ERR_OK);
+	assert_false(env_is_sound(f->env));
+	recover(f);
+	check_usable(f);
+}
+
+/* It may have answered a retry by what the other has not flushed yet. */
+static void
+a_write_without_rows_flushes_what_it_has_read(void **state)
+{
+	struct fixture *f = *state;
+	struct late l = {.f = f};
+	unsigned int before;
+
+	assert_int_equal(
+	    fixture_run(f, TXN_WRITE_HELD, write_late, &l), ERR_OK);
+	before = flushes;
+	assert_int_equal(fixture_run(f, TXN_WRITE, look_late, NULL), ERR_OK);
+	assert_int_equal(flushes, before + 1);
+	assert_int_equal(fixture_run(f, TXN_WRITE, look_late, NULL), ERR_OK);
+	assert_int_equal(flushes, before + 1);
+}
+
 int
 main(void)
 {
@@ -195,6 +269,12 @@ main(void)
 	    cmocka_unit_test(a_failed_flush_of_a_table_ends_the_checkpoint),
 	    cmocka_unit_test(logs_are_flushed_before_recovery),
 	    cmocka_unit_test(a_failed_commit_is_void),
+	    cmocka_unit_test(
+		a_checkpoint_waits_for_the_disk_only_as_far_as_it_is_paced),
+	    cmocka_unit_test(
+		a_system_that_cannot_wait_for_parts_still_checkpoints),
+	    cmocka_unit_test(a_write_that_fails_behind_a_checkpoint_ends_it),
+	    cmocka_unit_test(a_write_without_rows_flushes_what_it_has_read),
 	};
 
 	return cmocka_run_group_tests(
