@@ -57,12 +57,13 @@ take_path(struct request *r, struct slice path)
 	size_t i;
 
 	r->has_path = true;
-	r->is_append =
-	    slice_is(path, "/event_store.client.streams.Streams/Append");
 	r->is_read = slice_is(path, "/event_store.client.streams.Streams/Read");
 	r->is_for_gateway = slice_is(path, "/gateway/metrics");
 	r->wants_details = slice_starts(
 	    path, "/kurrentdb.protocol.v2.streams.StreamsService/Append");
+	r->is_append =
+	    r->wants_details ||
+	    slice_is(path, "/event_store.client.streams.Streams/Append");
 	for (i = 0; i < COUNT(two_way); i++)
 		if (slice_is(path, two_way[i]))
 			r->is_two_way = true;

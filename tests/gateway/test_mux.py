@@ -84,6 +84,12 @@ def test_answers_find_their_calls_in_any_order(channel, mux):
     assert [each.result() for each in calls] == [b"%d" % n for n in range(50)]
 
 
+def test_a_multi_stream_append_shares_it_too(channel, mux):
+    asked = call(channel, path="/kurrentdb.protocol.v2.streams.StreamsService/AppendSession")
+    mux.sendall(answer(*take(mux)))
+    assert asked.result() == b"some"
+
+
 def test_an_answer_may_come_byte_by_byte(channel, mux):
     asked = call(channel)
     for byte in answer(*take(mux)):
