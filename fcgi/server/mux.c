@@ -437,6 +437,8 @@ muxes_take(struct muxes *all)
 	all->is_ringing |= rings;
 	if (c == NULL)
 		flush_all(all);
+	else
+		c->has_company = !STAILQ_EMPTY(&all->inbox);
 	mutex_unlock(&all->mutex);
 	if (rings)
 		watch_fd(all, EPOLL_CTL_MOD, all->bell_fd,

@@ -19,6 +19,7 @@ struct mux_call {
 	struct mux *mux; /* on which it came */
 	STAILQ_ENTRY(mux_call) link;
 	int id;
+	bool has_company;  /* more were in the inbox when it was taken */
 	bool is_sent_back; /* instead of being answered */
 	FCGX_Stream body;
 	size_t size;  /* of all, with the strings and the body behind envp */

@@ -4,6 +4,7 @@
 
 #include "fcgi/auth/auth.h"
 #include "fcgi/server/intake.h"
+#include "fcgi/server/mux_call.h"
 #include "fcgi/server/parking.h"
 #include "fcgi/server/request.h"
 #include "fcgi/server/server.h"
@@ -156,12 +157,16 @@ hand_over(struct request *r)
 		note_result(r, e);
 }
 
+/* The first of many calls leaves an idle writer alone, to share its commit. */
 static bool
-is_worth_parking(struct store *st)
+is_worth_parking(const struct request *r)
 {
+	struct store *st = r->server->store;
+
 	if (role_has_peers(store_role(st)))
 		return submit_may_leave(st);
-	return submit_would_wait(st);
+	return (r->mux_call != NULL && r->mux_call->has_company) ||
+	       submit_would_wait(st);
 }
 
 /* Returns another request to go on with; NULL: this one is not parked. */
@@ -170,7 +175,7 @@ park_request(struct request *r)
 {
 	struct request *other;
 
-	if (!is_worth_parking(r->server->store) || r->pending->answers_slowly ||
+	if (!is_worth_parking(r) || r->pending->answers_slowly ||
 	    !intake_skip(r) ||
 	    (other = parking_swap(r, PARKING_APPEND)) == NULL)
 		return NULL;
