@@ -127,7 +127,8 @@ def measure(bench, part):
             for streams in sorted({FEW_STREAMS, large.streams}):
                 compare(bench, part, f"{label}, {streams:,} streams", large,
                         streams, SMALL)
-        judge(part, part.rows[-2], MOST)
+        if large.streams > FEW_STREAMS:
+            judge(part, part.rows[-2], MOST)
         judge(part, part.rows[-1], MOST_PAGE_OF_ALL)
         add_restart(part, label, large)
 
