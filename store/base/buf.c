@@ -99,6 +99,13 @@ buf_print_int(char out[BUF_INT_SIZE], int64_t v)
 	char text[2 * BUF_INT_SIZE] = {0}, *end = text + BUF_INT_SIZE, *p = end;
 	uint64_t u = v < 0 ? 0 - (uint64_t)v : (uint64_t)v;
 
+	/* Each division waits for the one before, so it yields two digits. */
+	for (; u >= 100; u /= 100) {
+		unsigned int two = (unsigned int)(u % 100);
+
+		*--p = (char)('0' + two % 10);
+		*--p = (char)('0' + two / 10);
+	}
 	do
 		*--p = (char)('0' + u % 10);
 	while ((u /= 10) != 0);

@@ -34,6 +34,7 @@ APART = {
         "group_info": "a message of its own",
         "group_settings": "a message of its own",
         "memory_streams": "streams that are not in the store",
+        "read_event": "a message of its own",
         "record": "a message of its own",
         "status_details": "a format of its own",
     },
