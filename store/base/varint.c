@@ -46,7 +46,7 @@ varint_take(struct slice *rest, uint64_t *v)
 	found = p[0] & 0xffu >> n;
 	for (i = 1; i < n; i++)
 		found = found << 8 | p[i];
-	if (varint_size(found) != n)
+	if (n > 1 && found >> 7 * (n - 1) == 0)
 		return false;
 	*v = found;
 	*rest = slice_from(*rest, n);

@@ -5,7 +5,20 @@
 #include "store/bdb/tbl_bulk.h"
 #include "store/events/event.h"
 
-#define BULK_SIZE ENV_PAGE_BYTES /* the least that the library accepts */
+/*
+ * The library copies whole pages, and 16 bytes for each row that it returns. It
+ * accepts no less room than a page has, and only multiples of 1024.
+ */
+#define BULK_ROW_BYTES 16
+#define BULK_MOST      (3 * ENV_PAGE_BYTES)
+
+static size_t
+bulk_size(size_t rows)
+{
+	size_t size = (ENV_PAGE_BYTES + rows * BULK_ROW_BYTES) & ~(size_t)1023;
+
+	return size < BULK_MOST ? size : BULK_MOST;
+}
 
 enum err
 tbl_all_insert(struct txn *tx, const struct all_row *row)
@@ -35,7 +48,7 @@ read_row(struct all_row *row, struct slice key, struct slice value)
 enum err
 tbl_all_read(struct txn *tx, uint64_t from, struct all_row *rows, size_t *n)
 {
-	uint32_t flags = DB_SET_RANGE, bulk[BULK_SIZE / sizeof(uint32_t)];
+	uint32_t flags = DB_SET_RANGE, bulk[BULK_MOST / sizeof(uint32_t)];
 	unsigned char start[VARINT_MOST];
 	struct slice key, value;
 	struct tbl_cursor c;
@@ -44,7 +57,7 @@ tbl_all_read(struct txn *tx, uint64_t from, struct all_row *rows, size_t *n)
 	    tbl_cursor_open(&c, tx, TABLE_ALL, tbl_number(start, from));
 
 	for (*n = 0; e == ERR_OK && *n < want; flags = DB_NEXT) {
-		c.value = tbl_dbt(bulk, sizeof(bulk));
+		c.value = tbl_dbt(bulk, bulk_size(want - *n));
 		e = tbl_cursor_get(&c, flags | DB_MULTIPLE_KEY);
 		while (e == ERR_OK && *n < want &&
 		       tbl_cursor_take(&c, &key, &value))

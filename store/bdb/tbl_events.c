@@ -13,6 +13,7 @@
 #define PAIR_BYTES  48      /* key, offsets and slack of a pair in bulk */
 #define BULK_MOST   1048576 /* unless one record alone has more */
 #define FIRST_GUESS 4096
+#define GUESS_MOST  1024 /* for records yet to come; more may be wasted */
 
 /*
  * Room for one page and its offsets; it must not be less.  The library copies
@@ -225,32 +226,43 @@ tbl_events_flags(
 	return ERR_OK;
 }
 
-static size_t
-bulk_size(const struct events_range *range, int64_t from)
-{
-	uint64_t events = (uint64_t)(range->to - from) + 1, bytes;
-
-	if (events > PAGE_MAX_EVENTS)
-		events = PAGE_MAX_EVENTS;
-	bytes = events * (range->mean_bytes + PAIR_BYTES);
-	if (bytes < BULK_LEAST)
-		return BULK_LEAST;
-	return bytes > BULK_MOST ? BULK_MOST : bytes;
-}
-
 struct reader {
 	struct page *page;
 	const struct events_range *range;
 	struct tbl_cursor cursor; /* its value is the bulk buffer */
 	uint32_t flags;
-	int64_t next; /* the next number to read */
+	int64_t next;       /* the next number to read */
+	size_t rows, bytes; /* that were read so far */
 };
+
+/* If the range does not say, the records that came first tell. */
+static size_t
+mean_bytes(const struct reader *r)
+{
+	if (r->range->mean_bytes > 0 || r->rows == 0)
+		return r->range->mean_bytes;
+	return r->bytes / r->rows < GUESS_MOST ? r->bytes / r->rows
+					       : GUESS_MOST;
+}
+
+static size_t
+bulk_size(const struct reader *r)
+{
+	uint64_t events = (uint64_t)(r->range->to - r->next) + 1, bytes;
+
+	if (events > PAGE_MAX_EVENTS)
+		events = PAGE_MAX_EVENTS;
+	bytes = events * (mean_bytes(r) + PAIR_BYTES);
+	if (bytes < BULK_LEAST)
+		return BULK_LEAST;
+	return bytes > BULK_MOST ? BULK_MOST : bytes;
+}
 
 /* Read the next records into a buffer that has room for one at least. */
 static enum err
 bulk_get(struct reader *r)
 {
-	size_t size = bulk_size(r->range, r->next);
+	size_t size = bulk_size(r);
 	void *room;
 	enum err e;
 
@@ -283,6 +295,8 @@ add_entry(struct reader *r, struct slice key, struct slice record)
 	if (stream_id != r->range->stream_id || number > r->range->to)
 		return ERR_NO_EVENT;
 	r->next = number + 1;
+	r->rows++;
+	r->bytes += record.n;
 	if (is_gap(record, number))
 		return ERR_OK;
 	if ((e = page_add(r->page, &entry)) != ERR_OK)
@@ -318,12 +332,55 @@ tbl_events_read(
 	r.range = range;
 	r.flags = DB_SET_RANGE;
 	r.next = range->from;
+	r.rows = r.bytes = 0;
 	e = tbl_cursor_open(&r.cursor, tx, TABLE_EVENTS,
 	    make_key(key, range->stream_id, range->from));
 	for (; e == ERR_OK; r.flags = DB_NEXT)
 		if ((e = bulk_get(&r)) == ERR_OK)
 			e = add_bulk(&r);
 	return tbl_cursor_end(&r.cursor, e);
+}
+
+static bool
+continues_run(const struct events_run *run, const struct events_row *row)
+{
+	return row->number - run->first == (int64_t)run->n &&
+	       !is_gap(row->record, row->number);
+}
+
+enum err
+tbl_events_read_run(struct txn *tx, uint64_t stream_id, struct events_run *run)
+{
+	unsigned char start[EVENT_KEY_MOST];
+	struct events_row row;
+	struct tbl_cursor c;
+	struct slice key;
+	enum err e = tbl_cursor_open(
+	    &c, tx, TABLE_EVENTS, make_key(start, stream_id, run->first));
+
+	run->n = 0;
+	c.value = tbl_dbt(run->memory, sizeof(run->memory));
+	if (e == ERR_OK)
+		e = tbl_cursor_get_any(&c, DB_SET_RANGE | DB_MULTIPLE_KEY);
+	while (e == ERR_OK && run->n < EVENTS_RUN_MOST &&
+	       tbl_cursor_take(&c, &key, &row.record)) {
+		e = event_key_read(key, &row.stream_id, &row.number);
+		if (e != ERR_OK || row.stream_id != stream_id ||
+		    !continues_run(run, &row))
+			break;
+		run->records[run->n].at =
+		    (uint16_t)(row.record.p - (const char *)run->memory);
+		run->records[run->n++].n = (uint16_t)row.record.n;
+	}
+	return tbl_cursor_end(&c, e == ERR_TOO_LARGE ? ERR_OK : e);
+}
+
+struct slice
+tbl_events_run_record(const struct events_run *run, size_t i)
+{
+	assert(i < run->n);
+	return slice(
+	    (const char *)run->memory + run->records[i].at, run->records[i].n);
 }
 
 /* Read many rows from the cursor's key on, with a buffer that grows as needed.

@@ -20,6 +20,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "store/bdb/env_tables.h"
 #include "store/bdb/txn.h"
 #include "store/events/page.h"
 
@@ -27,7 +28,7 @@ struct events_range {
 	uint64_t stream_id;
 	int64_t from, to;  /* both included; from <= to */
 	size_t mean_bytes; /* about the length of a record; chooses the buffer's
-			      size */
+			      size.  0: unknown */
 };
 
 /* Write an event.  ERR_TAKEN: the stream has this number already. */
@@ -89,6 +90,25 @@ enum err tbl_events_flags(
  */
 enum err tbl_events_read(
     struct txn *, struct page *, const struct events_range *);
+
+/*
+ * Read the records of a stream that stand beside one, from that one on: about a
+ * page of the table, for one descent.  Their numbers follow each other.  There
+ * are none if the first is missing or too large.
+ */
+#define EVENTS_RUN_MOST  64
+#define EVENTS_RUN_BYTES (ENV_PAGE_BYTES + 1024)
+struct events_run {
+	int64_t first; /* set by the caller */
+	size_t n;
+	struct {
+		uint16_t at, n; /* in memory */
+	} records[EVENTS_RUN_MOST];
+	uint32_t memory[EVENTS_RUN_BYTES / sizeof(uint32_t)];
+};
+enum err tbl_events_read_run(
+    struct txn *, uint64_t stream_id, struct events_run *);
+struct slice tbl_events_run_record(const struct events_run *, size_t i);
 
 /*
  * Call a function for each event and gap of all streams, in the order of keys,

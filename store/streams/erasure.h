@@ -47,7 +47,8 @@ void erasure_blank(struct event *);
  * Carry out an append and, if it is written, erase these events, which must be
  * allowed.  Those that are gone or erased already are passed over.  The append
  * may be empty: the position that it takes tells caches of the change (see
- * store/node/wakeup.h).  Returns as append_apply() does.
+ * store/node/wakeup.h).  It must be to ERASURE_STREAM, for read_ahead.h.
+ * Returns as append_apply() does.
  */
 enum err erasure_apply(
     const struct erasure *, struct append *, struct append_batch *);

@@ -402,6 +402,9 @@ walk_filter(struct walk *w, struct source_walk *a, size_t most)
 {
 	enum err e = choose_indexes(w);
 
+	if (!a->is_back)
+		w->view.ahead = read_ahead_begin(
+		    w->view.tx, w->source->stream.last - a->next);
 	if (e == ERR_OK && w->indexes.n > 0)
 		e = avoid_unindexed(w, a);
 	if (e == ERR_OK)

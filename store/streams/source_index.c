@@ -495,6 +495,8 @@ read_index(
 
 	index_key_make(&w.key, &s->index);
 	source_walk_begin(s, a);
+	if (!a->is_back)
+		w.view.ahead = read_ahead_begin(tx, s->stream.last - a->next);
 	while (e == ERR_OK && source_walk_is_within(s, a) &&
 	       page_count(pg) - before < a->n &&
 	       w.view.passed <= a->most_hidden)

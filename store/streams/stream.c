@@ -11,13 +11,18 @@
 #include "store/bdb/tbl_streams.h"
 #include "store/streams/defaults.h"
 #include "store/streams/link.h"
+#include "store/streams/read_ahead.h"
 #include "store/streams/stream.h"
+#include "store/streams/stream_names.h"
 
 /*
  * So often a read is repeated when an event is missing.  That is more often
  * than scavenging can remove events while a page is read.
  */
 #define TRIES_IN_DOUBT 8
+
+/* So few events of one stream are not worth a bulk read of their own. */
+#define FEW_NEIGHBOURS 4
 
 static int64_t
 later(int64_t a, int64_t b)
@@ -335,23 +340,40 @@ stream_end(struct txn *tx, uint64_t *position)
 	return e;
 }
 
+typedef enum err read_rows_f(
+    struct txn *, uint64_t, struct all_row *, size_t *);
+
+/* A walk over the events of all streams. */
+struct all_walk {
+	struct txn *tx;
+	struct page *page;
+	const struct stream_walk *asked;
+	read_rows_f *read_rows;
+	uint64_t at;  /* where to go on */
+	uint64_t end; /* from this position on, events may not be committed */
+	struct all_row *rows;
+	bool is_over;
+	struct read_ahead ahead;
+};
+
 /*
- * Add the events of these rows one by one.  If an event has been removed, its
- * row was read just before it was removed as well, and is skipped.
+ * Add the events of these rows, which are of one stream, one by one.  If an
+ * event has been removed, its row was read just before it was removed as well,
+ * and is skipped.
  */
 static enum err
-add_one_by_one(
-    struct txn *tx, struct page *pg, const struct all_row *rows, size_t n)
+add_one_by_one(struct all_walk *w, const struct all_row *rows, size_t n)
 {
 	struct entry *entry;
 	struct event ev;
+	struct read_ahead_wish wish = {w->tx, w->page, rows->stream_id, &ev};
 	enum err e = ERR_OK;
 	size_t i;
 
 	for (i = 0; i < n && (e == ERR_OK || e == ERR_NO_EVENT); i++) {
 		ev.number = rows[i].number;
-		e = tbl_events_get(tx, pg, rows[i].stream_id, &ev);
-		if (e == ERR_OK && (e = page_add(pg, &entry)) == ERR_OK)
+		e = read_ahead_get(&w->ahead, &wish);
+		if (e == ERR_OK && (e = page_add(w->page, &entry)) == ERR_OK)
 			entry->event = ev;
 	}
 	return e == ERR_NO_EVENT ? ERR_OK : e;
@@ -374,9 +396,9 @@ count_neighbours(const struct all_row *rows, size_t n)
 }
 
 static enum err
-add_neighbours(
-    struct txn *tx, struct page *pg, const struct all_row *rows, size_t n)
+add_neighbours(struct all_walk *w, const struct all_row *rows, size_t n)
 {
+	struct page *pg = w->page;
 	int64_t first = rows[0].number, last = rows[n - 1].number;
 	struct events_range range = {.stream_id = rows[0].stream_id,
 	    .from = first < last ? first : last,
@@ -384,33 +406,18 @@ add_neighbours(
 	size_t begin = page_count(pg);
 	enum err e;
 
-	if (n == 1)
-		return add_one_by_one(tx, pg, rows, n);
-	if ((e = tbl_events_read(tx, pg, &range)) != ERR_OK)
+	if (n == 1 || (w->ahead.is_on && n <= FEW_NEIGHBOURS))
+		return add_one_by_one(w, rows, n);
+	if ((e = tbl_events_read(w->tx, pg, &range)) != ERR_OK)
 		return e;
 	if (page_count(pg) - begin < n) {
 		page_drop_last(pg, page_count(pg) - begin);
-		return add_one_by_one(tx, pg, rows, n);
+		return add_one_by_one(w, rows, n);
 	}
 	if (first > last)
 		page_reverse_from(pg, begin);
 	return ERR_OK;
 }
-
-typedef enum err read_rows_f(
-    struct txn *, uint64_t, struct all_row *, size_t *);
-
-/* A walk over the events of all streams. */
-struct all_walk {
-	struct txn *tx;
-	struct page *page;
-	const struct stream_walk *asked;
-	read_rows_f *read_rows;
-	uint64_t at;  /* where to go on */
-	uint64_t end; /* from this position on, events may not be committed */
-	struct all_row *rows;
-	bool is_over;
-};
 
 /*
  * Add the events of rows that count_neighbours() found, with their stream's
@@ -424,12 +431,12 @@ add_rows(struct all_walk *w, const struct all_row *rows, size_t n)
 	struct slice name;
 	enum err e;
 
-	e = tbl_streams_name(w->tx, rows[0].stream_id, text, &len);
+	e = stream_names_get(w->tx, rows[0].stream_id, text, &len);
 	if (e == ERR_OK && w->asked->may_see != NULL)
 		e = w->asked->may_see(w->tx, w->asked->arg, slice(text, len));
 	if (e != ERR_OK)
 		return e == ERR_DENIED ? ERR_OK : e;
-	e = add_neighbours(w->tx, w->page, rows, n);
+	e = add_neighbours(w, rows, n);
 	if (e != ERR_OK || page_count(w->page) == i)
 		return e;
 	if ((e = page_copy(w->page, slice(text, len), &name)) != ERR_OK)
@@ -491,6 +498,8 @@ stream_walk(struct txn *tx, const struct stream_walk *asked, struct page *pg)
 		return e;
 	if (w.at > w.end)
 		w.at = w.end;
+	if (!asked->is_back)
+		w.ahead = read_ahead_begin(tx, (int64_t)(w.end - w.at));
 	w.rows = xmalloc(asked->n * sizeof(*w.rows));
 	while (e == ERR_OK && !w.is_over && page_count(pg) < full)
 		e = walk_rows(&w, full - page_count(pg));

@@ -1,13 +1,12 @@
 #include "config.h"
 
-#include "store/bdb/tbl_events.h"
-#include "store/bdb/tbl_streams.h"
 #include "store/events/filter.h"
 #include "store/events/page.h"
 #include "store/streams/access.h"
 #include "store/streams/content.h"
 #include "store/streams/hidden.h"
 #include "store/streams/source.h"
+#include "store/streams/stream_names.h"
 #include "store/streams/view.h"
 
 static void
@@ -49,7 +48,7 @@ look_at(struct view *v, struct view_source *s)
 {
 	char raw[STREAM_MAX_META_NAME];
 	size_t n;
-	enum err e = tbl_streams_name(v->tx, s->id, raw, &n);
+	enum err e = stream_names_get(v->tx, s->id, raw, &n);
 
 	s->is_shown = false;
 	if (e != ERR_OK)
@@ -100,12 +99,13 @@ enum err
 view_event(struct view *v, const struct view_source *s, int64_t number,
     struct event *ev)
 {
+	const struct read_ahead_wish wish = {v->tx, v->page, s->id, ev};
 	size_t size;
 	enum err e = ERR_NO_EVENT;
 
 	ev->number = number;
 	if (s->is_shown && number >= s->first && number <= s->last)
-		e = tbl_events_get(v->tx, v->page, s->id, ev);
+		e = read_ahead_get(&v->ahead, &wish);
 	if (e == ERR_OK && (e = judge(v, s, ev)) == ERR_NO_EVENT) {
 		size = event_record_size(ev);
 		page_trim(v->page, size);

@@ -12,6 +12,7 @@
 
 #include "store/base/err.h"
 #include "store/base/slice.h"
+#include "store/streams/read_ahead.h"
 
 struct event;
 struct filter;
@@ -43,6 +44,7 @@ struct view {
 	const struct filter *filter;
 	enum view_scope scope;
 	struct page *page;
+	struct read_ahead ahead;
 	bool not_for_all; /* out: others may be shown something else */
 	size_t passed;    /* out: see source.h */
 	struct view_source sources[VIEW_SOURCES];
