@@ -21,6 +21,12 @@
 /* Of a page: a client that does not read holds it in the worker's memory. */
 #define PAGE_BYTES ((size_t)64 << 10)
 
+/*
+ * A client that has taken more pages in a row than all buffers on their way can
+ * hold does read, and gets pages of twice the size.
+ */
+#define PROVING_PAGES 128
+
 /* Of a response that a worker's socket has room for. */
 #define SOCKET_BYTES ((size_t)96 << 10)
 
@@ -37,6 +43,12 @@ struct range_page {
 	bool is_last;
 };
 
+static size_t
+page_scale(const struct read_call *c)
+{
+	return c->pages < PROVING_PAGES ? 1 : 2;
+}
+
 /*
  * A page that turns out too large was read in vain, so size the next one by the
  * events of this one.
@@ -44,11 +56,15 @@ struct range_page {
 static void
 adapt_page_size(struct read_call *c, const struct page *pg)
 {
-	size_t n = page_count(pg) * (PAGE_BYTES / 4 * 3) / (page_bytes(pg) + 1);
+	size_t n, most;
 
-	if (page_count(pg) > 0)
-		c->page_size =
-		    n > SUBSCRIBER_PAGE ? SUBSCRIBER_PAGE : n + (n == 0);
+	if (page_count(pg) == 0)
+		return;
+	c->pages += c->pages < PROVING_PAGES;
+	most = SUBSCRIBER_PAGE * page_scale(c);
+	n = page_count(pg) * (PAGE_BYTES / 4 * 3) * page_scale(c) /
+	    (page_bytes(pg) + 1);
+	c->page_size = n > most ? most : n + (n == 0);
 }
 
 static void
@@ -112,8 +128,11 @@ print_subscription(struct request *r, struct subscriber *s)
 	if (s->is_caught_up && !c->has_caught_up)
 		print_caught_up(r, s);
 	c->has_caught_up = s->is_caught_up;
+	if (s->is_caught_up)
+		c->pages = 0;
 	adapt_page_size(c, r->page);
 	s->max_events = c->page_size;
+	s->max_bytes = PAGE_BYTES * page_scale(c);
 }
 
 /* A live subscriber gets the stream's tombstone before its error. */
@@ -157,7 +176,7 @@ read_range(
 	    .n = n + (n == 0),
 	    .goes_on = true,
 	    .page = r->page};
-	if (!read_page_within(r, &read, PAGE_BYTES))
+	if (!read_page_within(r, &read, PAGE_BYTES * page_scale(c)))
 		return false;
 	p->is_last = p->is_missing = read.outcome == ERR_NO_STREAM;
 	if (read.outcome != ERR_OK)

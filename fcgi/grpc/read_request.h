@@ -46,6 +46,7 @@ struct read_call {
 	uint64_t unreported; /* how many they are since that checkpoint */
 	int64_t
 	    sent; /* a stream's last number that it has had, or began after */
+	unsigned int pages;       /* in a row, up to a limit: see read.c */
 	size_t page_size;         /* events to read next */
 	struct guid state_digest; /* of the last event of a memory stream */
 };
