@@ -15,6 +15,7 @@
 #include "store/streams/stream.h"
 
 #define SLOTS       4096               /* a power of two */
+#define WAYS        8                  /* slots in which a key may stand */
 #define MOST_BYTES  ((size_t)16 << 20) /* of all that is kept */
 #define MOST_OF_ONE ((size_t)64 << 10) /* headers and body */
 #define KEY_MOST    1024
@@ -49,7 +50,8 @@ struct settings_age {
 struct response_cache {
 	struct mutex mutex;
 	size_t bytes;
-	size_t hand; /* the next slot to evict */
+	size_t hand;      /* the next slot to evict */
+	atomic_uint turn; /* which of its ways a new key takes */
 	struct settings_age settings_age;
 	struct slot slots[SLOTS];
 };
@@ -145,9 +147,41 @@ make_key(struct key *k, const struct request *r, const struct cached *c)
 }
 
 static struct slot *
+ways_of(struct response_cache *a, uint64_t key)
+{
+	return &a->slots[key % (SLOTS / WAYS) * WAYS];
+}
+
+/* NULL: no slot has a response for the key. */
+static struct slot *
 slot_of(struct response_cache *a, uint64_t key)
 {
-	return &a->slots[key % SLOTS];
+	struct slot *ways = ways_of(a, key), *s;
+
+	for (s = ways; s < ways + WAYS; s++)
+		if (atomic_load(&s->key) == key)
+			return s;
+	return NULL;
+}
+
+/*
+ * A key that is displaced comes back to another way, so keys that are in use
+ * end up beside each other.
+ */
+static struct slot *
+slot_for(struct response_cache *a, uint64_t key)
+{
+	struct slot *ways = ways_of(a, key), *s = slot_of(a, key);
+
+	if (s != NULL)
+		return s;
+	for (s = ways; s < ways + WAYS; s++)
+		if (atomic_load(&s->asked) == key)
+			return s;
+	for (s = ways; s < ways + WAYS; s++)
+		if (atomic_load(&s->asked) == 0)
+			return s;
+	return &ways[atomic_fetch_add(&a->turn, 1) % WAYS];
 }
 
 static bool
@@ -175,7 +209,7 @@ find_entry(struct request *r, const struct key *key, void *extra)
 	struct slot *s = slot_of(a, key->hash);
 	bool found;
 
-	if (atomic_load(&s->key) != key->hash)
+	if (s == NULL)
 		return false;
 	mutex_lock(&a->mutex);
 	found = s->kept != NULL &&
@@ -320,12 +354,14 @@ response_cache_store(
     struct request *r, const struct stream *stream, const struct cached *c)
 {
 	struct response_cache *a = r->server->responses;
-	struct slot *s = slot_of(a, r->basis.key);
+	struct slot *s;
 	struct kept *k;
 	struct key key;
 
-	if (!may_be_cached(r, stream) || !is_lasting(r, stream) ||
-	    atomic_exchange(&s->asked, r->basis.key) != r->basis.key ||
+	if (!may_be_cached(r, stream) || !is_lasting(r, stream))
+		return;
+	s = slot_for(a, r->basis.key);
+	if (atomic_exchange(&s->asked, r->basis.key) != r->basis.key ||
 	    !make_key(&key, r, c) || (k = make_entry(r, &key, c)) == NULL)
 		return;
 	mutex_lock(&a->mutex);

@@ -223,3 +223,17 @@ def test_memory_for_answers_is_bounded(tmp_path):
     assert 0 < ask_all(names[-100:]) <= 100
     assert 0 < ask_all(names) < len(names)
     assert node.stop() == 0
+
+
+def test_answers_do_not_displace_each_other_while_there_is_room(tmp_path):
+    node = Node(tmp_path / "node")
+    node.start()
+    await_accounts(node)
+    stream, count = new_name(), 300
+    write(node, stream, [event() for _ in range(count)])
+    for _ in range(3):  # kept when asked for twice
+        before = repeated(node)
+        for number in range(count):
+            assert get(node, path(stream, number)).status == 200
+    assert repeated(node) - before == count
+    assert node.stop() == 0
