@@ -24,6 +24,7 @@ ALL_EVENTS, LEAST_ALL = 200_000, 1.9  # they take more room than the cache has
 # length: so many times --seconds.  A long run has checkpoints and a new log file in it.
 Case = collections.namedtuple("Case", "label load goal length", defaults=(1,))
 LONG = 2
+LOG_APPENDS = 20_000  # fill a log file
 
 
 def by_grpc(mode, connections, at_once):
@@ -74,11 +75,19 @@ def compare(bench, builds, cases):
     for name in alternately(builds, bench.options.rounds):
         with new_node(bench, builds[name]) as node:
             for case, rates, slowest in found:
-                case.load(node, BRIEF_WARM_SECONDS)
-                rate, ms = case.load(node, case.length * bench.options.seconds)
+                rate, ms = take_turn(node, case, case.length * bench.options.seconds)
                 rates.add(name, rate)
                 slowest.add(name, ms)
     return found
+
+
+def take_turn(node, case, seconds):
+    """A long run that was too slow to fill a log file is made again, for longer."""
+    case.load(node, BRIEF_WARM_SECONDS)
+    rate, ms = case.load(node, seconds)
+    if case.length == LONG and rate * seconds < LOG_APPENDS:
+        return case.load(node, LOG_APPENDS / rate)
+    return rate, ms
 
 
 def compare_reading(bench, builds):
