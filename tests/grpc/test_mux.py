@@ -1,6 +1,8 @@
 """A worker's side of a multiplexed connection, with the test in the gateway's place."""
 
+import fcntl
 import struct
+import termios
 
 import pytest
 
@@ -50,6 +52,12 @@ def answers(mux, count):
 
 def is_goodbye(mux):
     return read_record(mux) == (MUX_GOODBYE, 0, b"")
+
+
+def send_until_read(mux, requests):
+    mux.sendall(requests)
+    wait_until(lambda: fcntl.ioctl(mux, termios.TIOCOUTQ, bytes(4)) == bytes(4), START_SECONDS,
+               "the worker has read them")
 
 
 @pytest.fixture(name="worker")
@@ -110,8 +118,9 @@ def test_a_call_that_is_sent_back_counts_once(node_factory):
 def test_unread_answers_hold_no_thread_and_come_later(worker, mux, client):
     stream, numbers = new_name("unread"), range(1, 301)
     client.append(stream, event(bytes(50_000), json=False))
-    mux.sendall(b"".join(read(n, stream, count=1) for n in numbers))
-    for _ in range(50):
+    send_until_read(mux, b"".join(read(n, stream, count=1) for n in numbers[:-1]))
+    send_until_read(mux, read(numbers[-1], stream, count=1))  # the others are in the inbox
+    for _ in range(50):  # more than there are threads, so one has found the inbox empty
         assert worker.request("GET", "/ping").status == 200
     assert set(answers(mux, len(numbers)).values()) == {True, SENT_BACK}
 
