@@ -64,7 +64,7 @@ struct muxes {
 	int bell_fd; /* always readable */
 	atomic_uint n;
 	struct mutex mutex; /* of what follows, and the last part of each mux */
-	LIST_HEAD(, mux) list;
+	LIST_HEAD(mux_list, mux) list;
 	struct mux_calls inbox;
 	bool is_ringing, is_closing;
 };

@@ -25,7 +25,7 @@
 
 struct pending_writes {
 	struct mutex mutex;
-	LIST_HEAD(, pending) parked; /* and not yet due */
+	LIST_HEAD(pending_list, pending) parked; /* and not yet due */
 };
 
 struct pending *

@@ -14,6 +14,7 @@ from fastcgi import (BEGIN_REQUEST, CANT_MPX_CONN, END_REQUEST, MUX_GOODBYE, MUX
 from metrics import Scrape
 from node import START_SECONDS, wait_until
 
+CALLS = "kurrentdb_incoming_grpc_calls_total"
 SENT_BACK = "sent back"
 
 
@@ -111,8 +112,8 @@ def test_a_call_that_is_sent_back_counts_once(node_factory):
         for _ in range(5):
             client.read("long", count=1)
             client.read("long")
-    wait_until(lambda: Scrape(node).value("kurrentdb_incoming_grpc_calls_total", kind="total") == 11,
-               START_SECONDS, "each call has counted once")
+    wait_until(lambda: Scrape(node).value(CALLS, kind="total") == 11, START_SECONDS,
+               "each call has counted once")
 
 
 def test_unread_answers_hold_no_thread_and_come_later(worker, mux, client):
