@@ -148,17 +148,29 @@ parking_may_wait(const struct request *r)
 	       !atomic_load(&r->server->stopping);
 }
 
+/* The requests are linked by next. */
+static void
+add_all_due(struct lot *lot, struct request *first, enum due why)
+{
+	struct request *r, **last = NULL;
+
+	for (r = first; r != NULL; r = r->next) {
+		r->wait.due = why;
+		request_step(r, REQUEST_DUE);
+		last = &r->next;
+	}
+	mutex_lock(&lot->mutex);
+	*lot->last = first;
+	lot->last = last;
+	pthread_cond_signal(&lot->due);
+	mutex_unlock(&lot->mutex);
+}
+
 static void
 add_due(struct lot *lot, struct request *r, enum due why)
 {
-	r->wait.due = why;
-	request_step(r, REQUEST_DUE);
 	r->next = NULL;
-	mutex_lock(&lot->mutex);
-	*lot->last = r;
-	lot->last = &r->next;
-	pthread_cond_signal(&lot->due);
-	mutex_unlock(&lot->mutex);
+	add_all_due(lot, r, why);
 }
 
 /* Whether the web server has closed the connection, and so nobody reads on. */
@@ -211,7 +223,7 @@ parking_swap(struct request *r, enum parking_kind kind)
 void
 parking_call(struct request *r, enum parking_kind kind)
 {
-	add_due(&r->server->parking->lots[kind], r, DUE_CALLED);
+	add_all_due(&r->server->parking->lots[kind], r, DUE_CALLED);
 }
 
 void

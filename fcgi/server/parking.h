@@ -95,8 +95,8 @@ void parking_park(struct request *);
 struct request *parking_swap(struct request *, enum parking_kind);
 
 /*
- * Say once that such a request is due, and the threads of which kind run it.
- * That is its own kind or a later one.
+ * Say once that such requests are due, and the threads of which kind run them.
+ * That is their own kind or a later one.  They are linked by next.
  */
 void parking_call(struct request *, enum parking_kind);
 

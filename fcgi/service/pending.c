@@ -118,6 +118,25 @@ take_parked(struct pending *p)
 	return r;
 }
 
+/*
+ * All that a commit has finished become due together.  Otherwise the thread
+ * that answers them would interrupt the writer for each.  r may be NULL.
+ */
+static void
+collect_finished(struct request *r)
+{
+	static _Thread_local struct request *first, *last;
+
+	if (r != NULL) {
+		*(first == NULL ? &first : &last->next) = r;
+		last = r;
+	}
+	if (first == NULL || writer_tells_more())
+		return;
+	parking_call(first, PARKING_APPEND);
+	first = NULL;
+}
+
 /* Called by the writer when it has finished the change. */
 static void
 note_result(void *arg, enum err e)
@@ -128,10 +147,13 @@ note_result(void *arg, enum err e)
 	mutex_lock(&all->mutex);
 	r = take_parked(r->pending);
 	mutex_unlock(&all->mutex);
-	if (r == NULL)
-		return;
-	r->pending->result = e;
-	parking_call(r, needs_next_master(e) ? PARKING_RETRY : PARKING_APPEND);
+	if (r != NULL) {
+		r->pending->result = e;
+		r->next = NULL;
+	}
+	if (r != NULL && needs_next_master(e))
+		parking_call(r, PARKING_RETRY);
+	collect_finished(needs_next_master(e) ? NULL : r);
 }
 
 /* Hand the change to the writer; another thread may answer at any moment. */

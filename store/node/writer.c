@@ -186,9 +186,19 @@ await_earlier(struct lane *l)
 	return is_followed;
 }
 
-static void
-tell_of(struct job *j)
+static _Thread_local bool tells_more;
+
+bool
+writer_tells_more(void)
 {
+	return tells_more;
+}
+
+/* next: the job that is told of after it, or NULL. */
+static void
+tell_of(struct job *j, const struct job *next)
+{
+	tells_more = next != NULL && next->done == j->done;
 	if (j->done == NULL) {
 		atomic_store(&j->is_done, true); /* the job may be gone now */
 		return;
@@ -260,7 +270,7 @@ carry_out(struct lane *l)
 
 	lot_settle(&l->lot, l->lot.is_early ? lot_write(&l->lot) : e);
 	for (i = 0; i < l->lot.n; i++)
-		tell_of(l->jobs[i]);
+		tell_of(l->jobs[i], i + 1 < l->lot.n ? l->jobs[i + 1] : NULL);
 	/*
 	 * Ended even if nobody waits for this lot: a job that did not fit into
 	 * it waits with its old round.

@@ -55,4 +55,7 @@ typedef void writer_done_f(void *arg, enum err);
 void writer_write_later(
     struct writer *, const struct change *, writer_done_f *done, void *arg);
 
+/* Within done(): whether this thread calls the same function again at once. */
+bool writer_tells_more(void);
+
 #endif
