@@ -23,7 +23,7 @@
  * A lot begins while the one before it is flushed only if so many events wait.
  * For fewer, the extra commit costs more than the wait.
  */
-#define OVERLAP_EVENTS 64
+#define OVERLAP_EVENTS 32
 
 #define FUTEXES 4 /* more than the two lots under way and the next */
 
@@ -37,7 +37,6 @@ struct writer {
 	struct loop loop; /* its mutex is of what follows */
 	struct job *first, **last;
 	size_t queued;     /* events of those jobs */
-	size_t taken;      /* events of the lots under way */
 	uint32_t round;    /* of the next lot */
 	uint32_t finished; /* the round of the oldest lot under way */
 	uint64_t opening;  /* of the lot that was committed last */
@@ -94,15 +93,10 @@ end_applying(void *arg)
 	mutex_unlock(&w->loop.mutex);
 }
 
-/*
- * Take about half of all events under way.  Clients that wait for their answers
- * then come back while the other half is written, and the writer never rests.
- */
 static void
 fill_lot(struct lane *l)
 {
 	struct writer *w = l->writer;
-	size_t half = (w->queued + w->taken + 1) / 2;
 	struct job *j;
 
 	l->lot = (struct lot){.store = w->store,
@@ -111,14 +105,10 @@ fill_lot(struct lane *l)
 	    .committed = end_applying,
 	    .arg = l,
 	    .follows = w->finished == w->round ? 0 : w->opening};
-	while ((j = w->first) != NULL &&
-	       (l->lot.events < half ||
-		   w->queued - l->lot.events < OVERLAP_EVENTS) &&
-	       lot_add(&l->lot, j))
+	while ((j = w->first) != NULL && lot_add(&l->lot, j))
 		if ((w->first = j->next) == NULL)
 			w->last = &w->first;
 	w->queued -= l->lot.events;
-	w->taken += l->lot.events;
 	l->is_applying = w->is_applying = true;
 	l->round = w->round++;
 	for (; j != NULL; j = j->next)
@@ -133,7 +123,6 @@ finish_lot(struct lane *l)
 
 	if (l->is_applying)
 		w->is_applying = false;
-	w->taken -= l->lot.events;
 	if (++w->finished != w->round)
 		pthread_cond_signal(&w->loop.changed);
 }
