@@ -11,6 +11,7 @@ import fastcgi
 from events import EVENTS, event, new_name, path, stored_ids
 from node import wait_until
 
+THREADS = 32  # that serve requests, by default
 MANY = 40  # connections; more than a worker has threads
 LARGE = 300 * 1000  # bytes: more than one read, and than a socket holds
 MAX_BODY = 16 * 1024 * 1024
@@ -153,13 +154,13 @@ def test_a_worker_stops_though_connections_are_kept(node, tmp_path):
         assert is_closed(kept) and is_closed(silent)
 
 
-def tell_to_stop(worker, share=0.5):
-    """Returns when fewer than that share of its threads are left."""
+def tell_to_stop(worker, ended=THREADS):
+    """Returns when that many of its threads have ended."""
     threads = pathlib.Path(f"/proc/{worker.process.pid}/task")
     serving = len(list(threads.iterdir()))
     worker.process.terminate()
     wait_until(lambda: worker.process.poll() is not None or
-               len(list(threads.iterdir())) < serving * share, 30,
+               len(list(threads.iterdir())) <= serving - ended, 30,
                "its threads end")
 
 
