@@ -317,7 +317,7 @@ int
 files_remove_gradually(const char *path)
 {
 	int fd = open(path, O_WRONLY | O_CLOEXEC | O_NOFOLLOW);
-	int r = unlink(path) == 0 ? 0 : errno;
+	int r = remove(path) == 0 ? 0 : errno;
 	char *copy;
 	off_t size;
 

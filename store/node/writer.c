@@ -34,7 +34,8 @@
 struct writer {
 	struct store *store;
 	struct indexing *indexing;
-	struct loop loop; /* its mutex is of what follows */
+	struct loop second; /* only for its thread */
+	struct loop loop;   /* its mutex is of what follows */
 	struct job *first, **last;
 	size_t queued;     /* events of those jobs */
 	uint32_t round;    /* of the next lot */
@@ -282,14 +283,14 @@ run_lane(void *arg)
 	return NULL;
 }
 
+/* Both lanes use this thread's mutex, which is freed when it has ended. */
 static void *
-run_lanes(void *arg)
+run_first_lane(void *arg)
 {
-	struct loop second;
+	struct writer *w = arg;
 
-	loop_start(&second, run_lane, arg, "writer");
-	run_lane(arg);
-	loop_stop(&second);
+	run_lane(w);
+	loop_stop(&w->second);
 	return NULL;
 }
 
@@ -301,7 +302,8 @@ writer_new(struct store *st)
 	w->store = st;
 	w->indexing = indexing_new();
 	w->last = &w->first;
-	loop_start(&w->loop, run_lanes, w, "writer");
+	loop_start(&w->loop, run_first_lane, w, "writer");
+	loop_start(&w->second, run_lane, w, "writer");
 	return w;
 }
 
