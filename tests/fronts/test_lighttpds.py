@@ -99,6 +99,8 @@ class Own(front.Lighttpd):
 class Debians(front.Lighttpd):
     """Its main configuration, with the site beside it."""
 
+    cleans_names = (*front.Lighttpd.cleans_names, "/streams/a%0Ab")
+
     def check(self):
         super().check()
         if not DEBIANS.exists():
