@@ -41,14 +41,6 @@ install_inside() { # PACKAGE|FILE...
     }
 }
 
-within() { # SECONDS COMMAND...
-    local end=$((SECONDS + $1))
-    until "${@:2}"; do
-        ((SECONDS < end)) || return 1
-        sleep 0.1
-    done
-}
-
 answers() {
     within 30 inside curl -s --fail -o /dev/null "$base/streams/\$all" \
         -u admin:changeit
@@ -97,12 +89,6 @@ counts() { # EVENTS
     within 60 make_projection counted 'fromStream("first").when({
         $any: (state) => ({seen: (state.seen || 0) + 1})})' &&
         within 60 has_counted "$1" || ! cat "$machine/log" >&2
-}
-
-nothing_failed() {
-    local failed
-    failed=$(inside systemctl --failed --plain --no-legend)
-    [[ -z $failed ]] || ! echo "$failed" >&2
 }
 
 is_on() { # UNIT
@@ -362,7 +348,7 @@ try_other_fronts() {
     echo "== other web servers"
     do_as_shown web-servers.md "Replacing the bundled lighttpd"
     claim "nobody answers" not inside curl -s -o /dev/null "$base/ping"
-    claim "but the gateway" speaks_grpc 2114
+    claim "but the gateway" speaks_grpc 2115
 
     inside cp $examples/lighttpd-debian.conf \
         /etc/lighttpd/conf-available/50-rill.conf

@@ -26,6 +26,14 @@ not() {
     ! "$@"
 }
 
+within() { # SECONDS COMMAND...
+    local end=$((SECONDS + $1))
+    until "${@:2}"; do
+        ((SECONDS < end)) || return 1
+        sleep 0.1
+    done
+}
+
 # Of Debian itself, as apt has it.
 find_mirror() {
     # shellcheck disable=SC2016 # apt fills it in
@@ -142,9 +150,14 @@ exec setpriv --bounding-set "$off,-wake_alarm,-block_suspend,-bpf,-perfmon" \
     env -i container=other PATH=/usr/sbin:/usr/bin:/sbin:/bin \
     /lib/systemd/systemd --system --log-target=console'
 
+# A script may run several: it sets machine and keeper to those of the one it means.
+control_group() {
+    echo "$(findmnt -n -o TARGET -t cgroup2 | head -n 1)/rill-machine.$$.${machine##*/}"
+}
+
 start_machine() {
     local tries=0 group
-    group=$(findmnt -n -o TARGET -t cgroup2 | head -n 1)/rill-machine.$$
+    group=$(control_group)
     mkdir -p "$group"
     (
         echo "$BASHPID" >"$group/cgroup.procs"
@@ -175,6 +188,12 @@ inside() { # COMMAND...
         LC_ALL=C HOME=/root "$@"
 }
 
+nothing_failed() {
+    local failed
+    failed=$(inside systemctl --failed --plain --no-legend)
+    [[ -z $failed ]] || ! echo "$failed" >&2
+}
+
 stop_machine() {
     [[ -n ${keeper-} ]] || return 0
     inside systemctl poweroff 2>/dev/null || true
@@ -185,6 +204,5 @@ stop_machine() {
     done
     wait "$keeper" 2>/dev/null || true
     keeper=
-    find "$(findmnt -n -o TARGET -t cgroup2 | head -n 1)/rill-machine.$$" -depth \
-        -type d -exec rmdir '{}' ';' 2>/dev/null || true
+    find "$(control_group)" -depth -type d -exec rmdir '{}' ';' 2>/dev/null || true
 }
