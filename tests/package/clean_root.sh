@@ -485,8 +485,7 @@ UNIT'
 }
 
 trap remove_machine EXIT
-make_base "$release" "$folder/$release" systemd systemd-sysv dbus curl iproute2 \
-    procps
+make_bootable_base "$release" "$folder/$release"
 try_installation
 try_readiness
 try_socket_unit

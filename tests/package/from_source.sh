@@ -1,14 +1,14 @@
 #!/bin/bash
 # Follows docs/from-source.md on clean machines (machine.sh) whose Apache or lighttpd
-# already has a site: one node, a reboot, three nodes, removal.  A user with sudo types
-# every block of commands as it is printed, and a block that is left over fails the test.
+# already has a site: one node, a reboot, three nodes, TLS, removal.  A user with sudo
+# types every block of commands as it is printed, and one that is left over fails the test.
 # As root; nothing outside FOLDER changes, where what takes long to make is kept for the
 # next time.
 #
 # BUILD is a build for this release of Debian, with the default prefix.  It stands in
 # for the page's first block, and its make for `sudo make uninstall`.  With --compile in
 # its place those are run as printed too, which takes minutes.  Beside that, the test
-# sets `me`, copies the secret, and types the password.
+# sets `me`, copies the secret, types the password, and brings a certificate.
 #
 # usage: from_source.sh BUILD|--compile FOLDER [apache2|lighttpd...]
 set -euo pipefail
@@ -26,6 +26,7 @@ release=$(sed -n 's/^VERSION_CODENAME=//p' /etc/os-release)
 password=not-changeit
 work=$folder/from-source
 declare -A keepers=() runs=()
+declare -A choice=([apache2]=1 [lighttpd]=2) # where a section has a block for each
 
 # The page's blocks as files: "HEADING.N.sh", and "HEADING.N.text" for what that prints.
 split_page() {
@@ -142,7 +143,10 @@ LIGHTTPD
 
 # The layer that all machines start from.
 prepare_machines() {
-    make_machine "$folder/$release-sites" "$work/installed"
+    make_machine "$folder/$release" "$work/installed"
+    with_root sh -c 'apt-get -q update && apt-get -q -y --no-install-recommends install \
+        sudo openssl apache2 lighttpd lighttpd-mod-openssl nodejs' >"$machine/log" 2>&1 ||
+        { tail -n 20 "$machine/log" >&2 && return 1; }
     with_root useradd --create-home user
     with_root runuser -u user -- sh -c 'cd /home/user && mkdir rill && touch variables'
     echo 'user ALL=(ALL) NOPASSWD: ALL' >"$machine/root/etc/sudoers.d/user"
@@ -255,12 +259,12 @@ list_addresses() { # ROW
 }
 
 # Gossip by gRPC, which names each node by its address and a port, as a varint.
-tells_grpc_ports() { # HOST:PORT
-    local port=${1#*:} named
+tells_grpc_ports() { # URL [ARGUMENT of curl...]
+    local port=${1##*:} named
     named=$(printf '10 %02x %02x' $((port % 128 + 128)) $((port / 128)))
     printf '\0\0\0\0\0' | inside curl -s --http2-prior-knowledge --data-binary @- \
-        -H 'Content-Type: application/grpc' -H 'TE: trailers' --output - \
-        "http://$1/event_store.client.gossip.Gossip/Read" | od -An -v -w65536 -tx1 |
+        -H 'Content-Type: application/grpc' -H 'TE: trailers' --output - "${@:2}" \
+        "$1/event_store.client.gossip.Gossip/Read" | od -An -v -w65536 -tx1 |
         grep -o "2e 3[123] $named" | sort -u | wc -l | grep -qx 3
 }
 
@@ -276,7 +280,7 @@ install_node() {
     local -A section=([apache2]=Apache [lighttpd]=lighttpd)
     new_machine
     old_site_works && follow "Start the services.1" && follow "${section[$server]}.1" &&
-        old_site_works
+        within 30 gives . http://127.0.0.1:2113/ping && old_site_works
 }
 
 try_alone() {
@@ -315,7 +319,6 @@ form_cluster() {
     for number in 2 3; do
         on "$number"
         claim "machine $number is installed" install_node
-        follow "Run projections.1"
     done
     connect_machines
     follow "Three nodes.1"
@@ -339,10 +342,12 @@ try_three() {
     follow "What a cluster's clients see.1" 's/^curl /curl -sS /'
     claim "an event is appended, and replicas point to the master" \
         printed "What a cluster's clients see.1" "s|http://10.0.0.1|$master|"
+    on_each follow "Run projections.1"
     claim "the projection has gone on" within 60 has_counted 2
     on 2
     for address in $(list_addresses gRPC); do
-        claim "gRPC at $address names all nodes with that port" tells_grpc_ports "$address"
+        claim "gRPC at $address names all nodes with that port" \
+            tells_grpc_ports "http://$address"
     done
     claim "TCP is served" answers_tcp "$(list_addresses TCP | head -n 1)"
     follow "Install a new version.1"
@@ -350,19 +355,49 @@ try_three() {
     claim "nothing has failed" on_each nothing_failed
 }
 
+# For all addresses, and where the page expects it.
+add_certificate() {
+    [[ -e $work/$server.pem ]] || openssl req -x509 -newkey rsa:2048 -nodes -subj /CN=rill \
+        -addext subjectAltName=IP:10.0.0.1,IP:10.0.0.2,IP:10.0.0.3 \
+        -keyout "$work/$server.key" -out "$work/$server.pem" 2>/dev/null
+    cp "$work/$server.pem" "$machine/root/etc/ssl/certs/rill.pem"
+    cp -p "$work/$server.key" "$machine/root/etc/ssl/private/rill.key"
+}
+
+turn_on_tls() {
+    add_certificate && follow "Turn on TLS.${choice[$server]}" && follow "Turn on TLS.3" &&
+        old_site_works
+}
+
+try_tls() {
+    local trusting=(--cacert /etc/ssl/certs/rill.pem --location-trusted -u "admin:$password")
+    echo "== TLS with $server ($SECONDS s)"
+    claim "it is turned on" on_each turn_on_tls
+    claim "the cluster is whole" within 60 has_formed
+    claim "an event is appended by https" within 30 gives '^HTTP/.* 201' "${trusting[@]}" \
+        https://10.0.0.3:2113/streams/hello -d '{}' -H 'Content-Type: application/json' \
+        -H 'ES-EventType: tried' -H "ES-EventId: $(</proc/sys/kernel/random/uuid)" \
+        -H 'ES-RequireMaster: True'
+    claim "the projection has gone on" within 60 gives '"seen": *3\>' "${trusting[@]}" \
+        https://10.0.0.1:2113/projection/counted/state
+    claim "gRPC has TLS" tells_grpc_ports https://10.0.0.2:2115 "${trusting[@]}"
+}
+
+only_the_site_listens() {
+    [[ $(inside ss -Hltn | grep -Evc ':(80|443) ') == 0 ]]
+}
+
 list_remains() {
-    inside find /usr/local /etc/systemd /etc/apache2 /etc/lighttpd /var/lib /run \
-        -ignore_readdir_race -path '*rill*' ! -path '/run/*'
+    inside find /usr/local /etc/systemd /etc/apache2 /etc/lighttpd /var/lib -path '*rill*'
 }
 
 try_removal() {
-    local -A number=([apache2]=1 [lighttpd]=2)
     echo "== removal from $server ($SECONDS s)"
     on 1
-    follow "Uninstall.${number[$server]}"
+    follow "Uninstall.${choice[$server]}"
     claim "it is uninstalled" uninstall
     claim "the old site works" old_site_works
-    claim "and nothing else listens" test "$(inside ss -Hltn | grep -vc ':80 ')" = 0
+    claim "and nothing else listens" within 30 only_the_site_listens
     claim "nothing runs" not inside pgrep -u rill
     claim "the events are kept" inside grep -rqa 'one node' /var/lib/rill
     follow Uninstall.4
@@ -375,12 +410,12 @@ try_server() {
     trap remove_machines EXIT
     try_alone
     try_three
+    try_tls
     try_removal
 }
 
 trap clean_up EXIT
-make_base "$release" "$folder/$release-sites" systemd systemd-sysv dbus curl iproute2 \
-    procps sudo openssl apache2 lighttpd nodejs
+make_bootable_base "$release" "$folder/$release"
 split_page
 prepare_machines
 start_machine # or skip, if this one cannot; from here on that is a failure

@@ -67,6 +67,10 @@ make_base() { # RELEASE FOLDER [PACKAGE...]
     touch "$base/made"
 }
 
+make_bootable_base() { # RELEASE FOLDER
+    make_base "$1" "$2" systemd systemd-sysv dbus curl iproute2 procps
+}
+
 # A layer above a base, which a machine or with_root writes to.
 make_machine() { # BASE FOLDER
     machine=$2
