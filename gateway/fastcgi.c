@@ -74,57 +74,6 @@ fastcgi_add_management(struct buf *b, int type)
 	buf_add(b, header, sizeof(header));
 }
 
-static void
-add_length(struct buf *b, size_t n)
-{
-	const unsigned char long_form[] = {(unsigned char)(n >> 24 | 0x80),
-	    (unsigned char)(n >> 16), (unsigned char)(n >> 8),
-	    (unsigned char)n};
-
-	if (n < 0x80)
-		buf_add_char(b, (char)n);
-	else
-		buf_add(b, long_form, sizeof(long_form));
-}
-
-void
-fastcgi_add_pair(struct buf *b, struct slice name, struct slice value)
-{
-	add_length(b, name.n);
-	add_length(b, value.n);
-	buf_add_slice(b, name);
-	buf_add_slice(b, value);
-}
-
-static bool
-take_length(struct slice *rest, size_t *n)
-{
-	const unsigned char *p = (const unsigned char *)rest->p;
-	size_t size = rest->n > 0 && p[0] >= 0x80 ? 4 : 1;
-
-	if (rest->n < size)
-		return false;
-	*n = size == 1 ? p[0]
-		       : (size_t)(p[0] & 0x7f) << 24 | (size_t)p[1] << 16 |
-			     (size_t)p[2] << 8 | p[3];
-	*rest = slice_from(*rest, size);
-	return true;
-}
-
-bool
-fastcgi_take_pair(struct slice *rest, struct slice *name, struct slice *value)
-{
-	size_t nname, nvalue;
-
-	if (!take_length(rest, &nname) || !take_length(rest, &nvalue) ||
-	    rest->n < nname || rest->n - nname < nvalue)
-		return false;
-	*name = slice(rest->p, nname);
-	*value = slice(rest->p + nname, nvalue);
-	*rest = slice_from(*rest, nname + nvalue);
-	return true;
-}
-
 /* Take at most n bytes off *rest, and count them. */
 static struct slice
 take_some(struct slice *rest, size_t *n)

@@ -10,6 +10,7 @@
 #include <stdbool.h>
 
 #include "store/base/buf.h"
+#include "store/base/fastcgi_pair.h"
 
 enum fastcgi_stream { FASTCGI_PARAMS = 4, FASTCGI_STDIN = 5 };
 
@@ -27,19 +28,6 @@ void fastcgi_set_id(struct buf *, size_t from, unsigned int id);
 
 /* Add a record that has no content, and belongs to no request. */
 void fastcgi_add_management(struct buf *, int type);
-
-/* Parameters, from which the content of FASTCGI_PARAMS is made. */
-void fastcgi_add_pair(struct buf *, struct slice name, struct slice value);
-
-static inline void
-fastcgi_add_string(struct buf *b, const char *name, const char *value)
-{
-	fastcgi_add_pair(b, slice_str(name), slice_str(value));
-}
-
-/* Take one off what fastcgi_add_pair() has made.  False: none. */
-bool fastcgi_take_pair(
-    struct slice *rest, struct slice *name, struct slice *value);
 
 /* What has come of a worker's answer.  An empty one is {0}. */
 struct fastcgi_reader {

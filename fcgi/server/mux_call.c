@@ -6,7 +6,7 @@
 #include "fcgi/server/mux_call.h"
 #include "protocol/mux.h"
 #include "store/base/alloc.h"
-#include "store/base/be.h"
+#include "store/base/fastcgi_pair.h"
 
 /* The contents of all records of one type, in a row. */
 struct joined {
@@ -34,33 +34,6 @@ join_records(struct joined *to, struct slice records, int type)
 	}
 }
 
-static bool
-take_length(struct slice *rest, size_t *n)
-{
-	const unsigned char *p = (const unsigned char *)rest->p;
-	size_t size = rest->n > 0 && p[0] >= 0x80 ? 4 : 1;
-
-	if (rest->n < size)
-		return false;
-	*n = size == 1 ? p[0] : be_get32(p) & 0x7fffffff;
-	*rest = slice_from(*rest, size);
-	return true;
-}
-
-static bool
-take_pair(struct slice *rest, struct slice *name, struct slice *value)
-{
-	size_t nname, nvalue;
-
-	if (!take_length(rest, &nname) || !take_length(rest, &nvalue) ||
-	    rest->n < nname || rest->n - nname < nvalue)
-		return false;
-	*name = slice(rest->p, nname);
-	*value = slice(rest->p + nname, nvalue);
-	*rest = slice_from(*rest, nname + nvalue);
-	return true;
-}
-
 /* False: they are malformed. */
 static bool
 count_pairs(struct slice rest, size_t *n)
@@ -68,7 +41,7 @@ count_pairs(struct slice rest, size_t *n)
 	struct slice name, value;
 
 	for (*n = 0; rest.n > 0; ++*n)
-		if (!take_pair(&rest, &name, &value))
+		if (!fastcgi_take_pair(&rest, &name, &value))
 			return false;
 	return true;
 }
@@ -79,7 +52,7 @@ print_pairs(char **envp, char *to, struct slice rest)
 {
 	struct slice name, value;
 
-	while (take_pair(&rest, &name, &value)) {
+	while (fastcgi_take_pair(&rest, &name, &value)) {
 		*envp++ = to;
 		to = mempcpy(to, name.p, name.n);
 		*to++ = '=';

@@ -29,7 +29,8 @@ def test_a_layer_includes_only_itself_and_what_is_below():
 def test_the_gateway_knows_nothing_of_the_store():
     """Of store/base it uses these, and they need nothing else."""
     allowed = {f"store/base/{name}.h" for name in (
-        "address", "alloc", "be", "buf", "clock", "conf", "log", "option", "slice")}
+        "address", "alloc", "be", "buf", "clock", "conf", "fastcgi_pair", "log",
+        "option", "slice")}
     wrong = [f"{path} includes {name}"
              for path in source.files(".c", ".h", folders=["gateway"])
              for _, name in source.includes(path)
