@@ -23,6 +23,7 @@ from stores import (EventsFile, append_each, assert_sound, await_agent,
 
 ANN = "ann", "battery staple"
 KNOCKING_SECONDS = 2  # long enough for a node to call the others many times
+ASKING_SECONDS = 1  # for which an old master heeds a replica's request for commits
 # A worker of a release that stops may cut off requests that are coming in.
 CUT_OFF = (400, 500)
 
@@ -111,6 +112,17 @@ def stop_all(lab):
         node.stop()
 
 
+def await_quiet_log(master):
+    """An old master commits every 50 ms for a replica that has just joined.  Replicas
+    that stop between two of those commits have different stores."""
+    def log_stands_still():
+        log = max(master.store.rglob("log.0*"))
+        before = log.read_bytes()
+        time.sleep(ASKING_SECONDS)
+        return log.read_bytes() == before
+    wait_until(log_stands_still, START_SECONDS, "the old master commits nothing more")
+
+
 def launch_upgraded(*nodes):
     for node in nodes:
         node.use(BUILD)
@@ -126,6 +138,7 @@ def upgrade_in_place(node):
 
 
 def test_all_nodes_are_upgraded_at_once_and_none_copies_the_store(old, belongings):
+    await_quiet_log(old.master)
     stop_all(old)
     with contextlib.ExitStack() as stack:
         files = [stack.enter_context(EventsFile(node)) for node in old.nodes]
