@@ -74,6 +74,8 @@ on_done(void *arg, enum err e)
 	struct batch_call *b = a->call;
 
 	a->written = e;
+	if (a->was_left && e == ERR_UNAVAILABLE)
+		atomic_store(&b->has_outage, true);
 	before = atomic_load(&b->done);
 	do
 		a->next = before;
@@ -145,6 +147,7 @@ leave_append(struct batch_call *b, struct batch_append *a)
 	enum err e;
 
 	a->was_left = begin_try(a);
+	a->change.is_withdrawn = &b->has_outage;
 	if (!a->was_left)
 		on_done(a, a->result);
 	else if ((e = submit_change_later(
@@ -220,7 +223,10 @@ submit_ready(struct batch_call *b)
 
 	if (a == NULL)
 		return;
-	may_leave = submit_may_leave(store_of(b)) && !is_lone(b);
+	if (b->submitted == 0)
+		atomic_store(&b->has_outage, false);
+	may_leave = !atomic_load(&b->has_outage) &&
+		    submit_may_leave(store_of(b)) && !is_lone(b);
 	/* Earlier appends may need a retry, and must be written first. */
 	if (!may_leave && b->submitted > 0)
 		return;

@@ -36,6 +36,12 @@ struct batch_call {
 	int64_t masterless_ms; /* until then ready ones wait for a master */
 	size_t submitted;      /* given to the writer and not yet taken back */
 	_Atomic(struct batch_append *) done; /* by the writer, newest first */
+	/*
+	 * The store was away too long for a submitted append.  Those behind it
+	 * then fail too: the call may end before its client has heard of that
+	 * one, and they would have overtaken its retry.
+	 */
+	atomic_bool has_outage;
 	int fd;
 	uint64_t unsignalled; /* lists taken from done before fd said so */
 };

@@ -67,6 +67,10 @@ change_apply(const struct change *c, struct append_batch *batch)
 {
 	if (c->appends == NULL)
 		return task_apply(c->tasks, batch, false);
+	if (c->is_withdrawn != NULL && atomic_load(c->is_withdrawn)) {
+		c->appends->outcome = ERR_UNAVAILABLE;
+		return ERR_OK;
+	}
 	if (c->erasure != NULL)
 		return erasure_apply(c->erasure, c->appends, batch);
 	if (c->appends->next == NULL && c->tasks == NULL &&

@@ -7,6 +7,7 @@
 #ifndef STORE_SUBSCRIPTIONS_CHANGE_H
 #define STORE_SUBSCRIPTIONS_CHANGE_H
 
+#include <stdatomic.h>
 #include <stdint.h>
 
 #include "store/streams/append.h"
@@ -20,6 +21,11 @@ struct change {
 	struct task *tasks;          /* beside appends each is a TASK_ANSWER */
 	struct condition *condition; /* of the appends, by who asks; or NULL */
 	const struct erasure *erasure; /* beside one append alone; or NULL */
+	/*
+	 * Beside one append alone; or NULL.  If this is true when its turn
+	 * comes, it is not tried, and its outcome is ERR_UNAVAILABLE.
+	 */
+	const atomic_bool *is_withdrawn;
 };
 
 /*

@@ -190,6 +190,25 @@ those_who_wait_and_those_who_do_not_are_written_together(void **state)
 	assert_int_equal(fixture_end(&n->f), THREADS * 2 * CROWD);
 }
 
+static void
+a_withdrawn_append_fails_and_the_next_is_written(void **state)
+{
+	const atomic_bool yes = true, no = false;
+	struct hand h = {.node = *state, .stream = "own"};
+
+	h.left[0].change.is_withdrawn = &yes;
+	h.left[1].change.is_withdrawn = &no;
+	assert_int_equal(leave_one(&h, &h.left[0], -1, false), ERR_OK);
+	assert_int_equal(leave_one(&h, &h.left[1], -1, false), ERR_OK);
+	store_close(&h.node->f.store);
+	new_event_fini(&h.left[0].event);
+	new_event_fini(&h.left[1].event);
+	assert_int_equal(h.left[0].result, ERR_UNAVAILABLE);
+	assert_int_equal(h.left[1].result, ERR_OK);
+	node_open_store(h.node, FIXTURE_PATIENCE_MS);
+	assert_int_equal(fixture_end(&h.node->f), 1);
+}
+
 #define WITH_AGENT(test) \
 	cmocka_unit_test_setup_teardown(test, node_setup_open, node_teardown)
 
@@ -200,6 +219,7 @@ main(void)
 	    WITH_AGENT(who_does_not_wait_is_told_of_the_result),
 	    WITH_AGENT(
 		those_who_wait_and_those_who_do_not_are_written_together),
+	    WITH_AGENT(a_withdrawn_append_fails_and_the_next_is_written),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
