@@ -266,7 +266,8 @@ take_event(struct forward_request *f, struct slice *rest, struct new_event *ne)
 	struct event ev;
 
 	if (!msg_take_part(rest, &record) ||
-	    event_decode(&ev, record) != ERR_OK || ev.type.n > EVENT_MAX_TYPE)
+	    event_decode(&ev, record) != ERR_OK || ev.type.n > EVENT_MAX_TYPE ||
+	    ev.position > UINT32_MAX)
 		return false;
 	*ne = (struct new_event){.id = ev.id,
 	    .record = (unsigned char *)f->bytes + (record.p - f->bytes),

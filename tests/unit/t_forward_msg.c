@@ -207,6 +207,16 @@ what_breaks_a_rule_is_refused(void **state)
 	}
 }
 
+/* It stands in the place of the record's position, which has 48 bits. */
+static void
+a_rank_beyond_32_bits_is_refused(void **state)
+{
+	struct sample *s = *state;
+
+	s->message.p[s->message.n - s->events[1].record_len] = 1;
+	expect_corrupt(buf_slice(&s->message));
+}
+
 static void
 an_answer_arrives_as_it_was_sent(void **state)
 {
@@ -447,6 +457,8 @@ main(void)
 		a_wrong_byte_never_does_harm, sample_make, sample_free),
 	    cmocka_unit_test_setup_teardown(
 		what_breaks_a_rule_is_refused, sample_make, sample_free),
+	    cmocka_unit_test_setup_teardown(
+		a_rank_beyond_32_bits_is_refused, sample_make, sample_free),
 	    cmocka_unit_test(an_answer_arrives_as_it_was_sent),
 	    cmocka_unit_test(no_error_of_the_inside_travels),
 	    cmocka_unit_test(only_known_outcomes_are_read),
