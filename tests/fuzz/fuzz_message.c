@@ -76,7 +76,7 @@ check_answers(struct slice message)
 
 	check_answer(message, &(struct change){.appends = &a});
 	check_answer(message, &(struct change){.tasks = &take});
-	check_answer(message, &(struct change){&a, &done, NULL});
+	check_answer(message, &(struct change){.appends = &a, .tasks = &done});
 	page_free(&take.page);
 }
 
