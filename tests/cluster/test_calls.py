@@ -10,6 +10,7 @@ import pytest
 import record_calls
 from batches import Batch, error_of, part
 from calls import Client, event, events_of, pb, read_request, trailers
+from events import fill
 from group_calls import GroupClient
 from lab import CALM
 from node import START_SECONDS, wait_until
@@ -188,7 +189,7 @@ def test_with_strict_leader_a_replica_refuses_what_kurrentdbs_would(strict_lab):
 
 def test_the_next_master_reports_an_interrupted_scavenge(lab):
     with connected(lab.master) as leader, connected(lab.followers[0]) as replica:
-        leader.append("hidden", *(event() for _ in range(100000)))
+        fill(lab.master, "hidden", 100000)
         leader.delete("hidden")
         call = replica.call_read(read_request("$scavenges", links=True), SIGNED_IN)
         data = (json.loads(each.event.event.data) for each in call if each.HasField("event"))
