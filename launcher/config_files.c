@@ -197,6 +197,8 @@ config_files_write(struct plan *p)
 	p->config = generate(p, "rill.json", text);
 	free(text);
 	require_valid(p->config);
+	/* For rillctl: the setting url may not be reachable from here. */
+	generate(p, "url", plan_url(p, p->local, p->port));
 	if (strcmp(conf_path(NULL), CONFIG_LINK) == 0 &&
 	    !replace_link(p->config, CONFIG_LINK))
 		console_say("rillctl needs --config %s here", p->config);

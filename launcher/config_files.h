@@ -17,7 +17,7 @@ void config_files_read(struct plan *);
  */
 void config_files_read_default(struct plan *);
 
-/* Write rill.json and lighttpd.conf into the plan's run folder. */
+/* Write rill.json, lighttpd.conf and url into the plan's run folder. */
 void config_files_write(struct plan *);
 
 #endif

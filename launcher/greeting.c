@@ -123,8 +123,8 @@ print_first_steps(const struct plan *p, const char *url)
 	if (!plan_says(p, "sign_in", "off") && !has_own_password(p))
 		printf(" Sign in as admin; a new store's password is changeit. "
 		       "Change it there, or with\n"
-		       "  %s --config %s user passwd admin",
-		    p->programs.rillctl, shell_quoted(p->config));
+		       "  %s --data %s user passwd admin",
+		    p->programs.rillctl, shell_quoted(p->data));
 	printf("\nWrite an event and read it back:\n"
 	       "  %s %s/streams/greetings -H 'Content-Type: application/json' "
 	       "-H 'ES-EventType: greeting' -H 'ES-EventId: %s' -d "

@@ -2,7 +2,7 @@
 #
 # `rillctl complete -- LINE WORD` does the work.  LINE ends at the cursor, and
 # WORD is the end of it that bash replaces.  It prints one replacement per line,
-# already quoted, or a tab and "files" where a file name is expected.
+# already quoted, or a tab and "files" or "folders" where one is expected.
 
 _rillctl() { # PROGRAM WORD
     local program=${1/#\~\//$HOME/}
@@ -12,6 +12,9 @@ _rillctl() { # PROGRAM WORD
     if [[ ${COMPREPLY[0]-} == $'\tfiles' ]]; then
         COMPREPLY=()
         compopt -o default 2>/dev/null
+    elif [[ ${COMPREPLY[0]-} == $'\tfolders' ]]; then
+        COMPREPLY=()
+        compopt -o dirnames 2>/dev/null
     elif [[ ${#COMPREPLY[@]} == 1 && ${COMPREPLY[0]} =~ (=|\$(ce|et|tag)-)$ ]]; then
         compopt -o nospace 2>/dev/null
     fi

@@ -22,6 +22,7 @@ struct ctl_address {
 	size_t n;                       /* 0 for a URL that has a path */
 	bool has_tls;
 	bool discovers;          /* the nodes tell which others there are */
+	bool is_guess;           /* the user has named no node */
 	bool trusts_any;         /* certificate */
 	char *authorities;       /* a file: what they have signed is trusted */
 	char *certificate, *key; /* files: the client's own */

@@ -35,6 +35,24 @@ struct work {
 	int64_t expected; /* of the next event */
 };
 
+/* As PowerShell writes it.  Such a file was probably meant to be JSON. */
+static void
+warn_of_utf16(const char *name, struct slice data)
+{
+	enum encoding encoding = encoding_of(data);
+	struct buf text = {0};
+
+	if (encoding == ENCODING_UTF16_LE || encoding == ENCODING_UTF16_BE)
+		encoding_add_utf16(&text, data, encoding);
+	if (text.n > 0 && !buf_failed(&text) &&
+	    json_is_container(encoding_without_mark(buf_slice(&text))))
+		ctl_text_fail(0,
+		    "%s is JSON in UTF-16, so it is stored as bytes; save it "
+		    "as UTF-8, or add --bytes if you mean it",
+		    name);
+	buf_fini(&text);
+}
+
 /*
  * The data and its media type.  What is neither JSON nor looks as if it were
  * meant to be goes as it is.  False: the user has been told what is wrong.
@@ -55,14 +73,17 @@ find_media_type(const struct work *w, const char *name, struct slice *data,
 		*data = v.text;
 		return true;
 	}
+	warn_of_utf16(name, *data);
 	text = slice_trim(text);
 	if (!slice_starts(text, "{") && !slice_starts(text, "["))
 		return true;
 	return ctl_text_fail(false,
 	    "%s is not valid JSON: byte %zu: %s; use --bytes to append it "
-	    "anyway",
+	    "anyway%s",
 	    name, fault.at + 1,
-	    json_cause(encoding_without_mark(*data), &fault));
+	    json_cause(encoding_without_mark(*data), &fault),
+	    fault.want == JSON_WANT_END ? ", or --lines for an event per line"
+					: "");
 }
 
 /* The number in .../streams/NAME/5, which is where the event is. */
@@ -167,9 +188,14 @@ check_options(struct work *w)
 	const struct ctl_args *args = w->args;
 	const char *why = NULL;
 
-	if (args->id != NULL && args->nwords > 2)
+	if (args->id != NULL && args->nwords > 2 && !args->lines)
 		return ctl_text_fail(
 		    EX_USAGE, "--id applies to one event only");
+	if (args->lines && args->bytes)
+		return ctl_text_fail(
+		    EX_USAGE, "--lines takes JSON, so leave out --bytes");
+	if (args->lines && args->type != NULL && args->type[0] == '\0')
+		return ctl_text_fail(EX_USAGE, "--type is empty");
 	if (args->id != NULL && !guid_parse(&w->id, slice_str(args->id)))
 		why = "--id is not a UUID";
 	else if (args->type != NULL && !is_line(args->type))
@@ -186,6 +212,8 @@ ctl_append(const struct ctl_args *args)
 	int status = check_options(&w);
 	size_t i;
 
+	if (status == EX_OK && args->lines)
+		return ctl_append_lines(args);
 	if (status == EX_OK)
 		status = ctl_login_open(&w.http, args);
 	if (status != EX_OK)

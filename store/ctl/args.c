@@ -18,7 +18,10 @@
 
 const struct ctl_option ctl_args_options[] = {
     {"url", "URL", TEXT(url), TAKES_URL,
-	"the node (default: $RILL_URL or http://127.0.0.1:2113)"},
+	"the node (default: $RILL_URL, http://127.0.0.1:2113, or\n"
+	"the node that you have started with rill)"},
+    {"data", "DIR", TEXT(data), TAKES_CONFIG | TAKES_URL,
+	"the node that \"rill DIR\" runs"},
     {"user", "LOGIN", TEXT(user), TAKES_URL | TAKES_LOGIN,
 	"sign in as this user (default: $RILL_USER or anonymous)"},
     {"passfile", "FILE", TEXT(passfile), TAKES_URL | TAKES_LOGIN,
@@ -32,17 +35,22 @@ const struct ctl_option ctl_args_options[] = {
 	"its private key (default: in the certificate's file)"},
     {"config", "FILE", TEXT(config), TAKES_CONFIG | TAKES_URL,
 	"the local node's rill.json (default: $RILL_CONFIG, the\n"
-	"installed one, or that of \"make run\")"},
+	"installed one, or that of rill or \"make run\")"},
     {"json", NULL, FLAG(json), TAKES_JSON,
 	"print one line of JSON per event, row or result"},
     {"type", "TYPE", TEXT(type), TAKES_EVENT | TAKES_FILTER,
 	"append: the event type (default: \"event\");\n"
-	"find: only these types, such as placed,paid or 'order-*'"},
+	"otherwise: only these types, as placed,paid or 'order-*'"},
     {"expect", "VERSION", NUMBER(expect), TAKES_EXPECT,
 	"fail unless the stream's last event has this number;\n"
 	"-1: the stream must not exist; -2: do not check"},
     {"id", "UUID", TEXT(id), TAKES_EVENT,
-	"the event id, so that you can retry an append safely"},
+	"the event id, so that you can retry an append safely;\n"
+	"with --lines, the id of the run that you are repeating"},
+    {"lines", NULL, FLAG(lines), TAKES_EVENT,
+	"append each line of JSON as an event, in batches: with\n"
+	"--type the line is its data, else an object with eventType,\n"
+	"data, and maybe metadata and eventId, as read --json prints"},
     {"bytes", NULL, FLAG(bytes), TAKES_EVENT,
 	"store the data as bytes, even if it looks like JSON"},
     {"from", "NUMBER", NUMBER(from), TAKES_FROM, "start at this number"},
@@ -80,7 +88,9 @@ const struct ctl_option ctl_args_options[] = {
     {"stream", "NAME", CTL_STREAM, 0, TAKES_STREAM,
 	"only this stream and its metadata; migrate takes several"},
     {"since", "TIME", TEXT(since), TAKES_CHOICE | TAKES_FILTER,
-	"only events from this time on (UTC), such as 2026-01-31"},
+	"only events from this time on: 2026-01-31 (UTC) or\n"
+	"2026-01-31T08:00+01:00; except for migrate, also today,\n"
+	"yesterday, or an age such as 90s, 15m, 2h or 7d"},
     {"until", "TIME", TEXT(until), TAKES_FILTER,
 	"only events from before this time"},
     {"contains", "TEXT", TEXT(contains), TAKES_FILTER,
@@ -280,6 +290,14 @@ ctl_args_read(struct ctl_args *args, int argc, char **argv)
 	args->words = argv + optind;
 	args->nwords = (size_t)(argc - optind);
 	return true;
+}
+
+const char *
+ctl_args_or_variable(const char *option, const char *variable)
+{
+	const char *said = option != NULL ? option : getenv(variable);
+
+	return said != NULL && said[0] != '\0' ? said : NULL;
 }
 
 bool

@@ -34,7 +34,7 @@
 #define TAKES_MODE      (1u << 19) /* of a new projection */
 #define TAKES_EMITTED   (1u << 20)
 #define TAKES_VOTE      (1u << 21)
-#define TAKES_FILTER    (1u << 22) /* of what is to be found */
+#define TAKES_FILTER    (1u << 22) /* of what is to be read */
 #define TAKES_ERASURE   (1u << 23)
 
 #define CTL_ARGS_STREAMS 256 /* how often --stream can be given */
@@ -65,12 +65,13 @@ struct ctl_args {
 	/* NULL: not given. */
 	const char *config, *full_name, *to, *partition, *cert, *key;
 	const char *url, *user, *passfile, *cacert, *type, *id, *since, *reader;
-	const char *until, *contains, *where, *tag, *reason;
+	const char *until, *contains, *where, *tag, *reason, *data;
 	int64_t expect;      /* -2: any version */
 	int64_t from, count; /* -1: not given */
-	bool full, json, bytes, backwards, follow, verify, dry_run;
+	bool full, lines, json, bytes, backwards, follow, verify, dry_run;
 	bool with_groups, closed, skip_oversized, help, version;
 	bool hard, all, emit, track, once, disabled, with_streams, no_vote;
+	bool works_offline; /* the command needs no running node */
 	bool is_completing; /* be quick, and ask for no password */
 };
 
@@ -81,6 +82,9 @@ struct ctl_args {
  * the node and the account: there the last one counts, with a notice.
  */
 bool ctl_args_read(struct ctl_args *, int argc, char **argv);
+
+/* An option's value, else that of a variable.  NULL: none, or it is empty. */
+const char *ctl_args_or_variable(const char *option, const char *variable);
 
 bool ctl_args_has(const struct ctl_args *, const char *option);
 

@@ -18,6 +18,7 @@ int ctl_complete(const struct ctl_args *);
 
 /* Clients, which need no data folder. */
 int ctl_append(const struct ctl_args *); /* prints which event each became */
+int ctl_append_lines(const struct ctl_args *); /* for ctl_append() */
 int ctl_read(const struct ctl_args *);
 int ctl_tail(const struct ctl_args *);
 int ctl_find(const struct ctl_args *); /* EX_NOINPUT: nothing was found */

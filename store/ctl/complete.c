@@ -16,8 +16,10 @@
 #include "store/base/conf.h"
 #include "store/ctl/args.h"
 #include "store/ctl/commands.h"
+#include "store/ctl/local_node.h"
 #include "store/ctl/quoting.h"
 #include "store/ctl/remote.h"
+#include "store/ctl/running.h"
 #include "store/ctl/settings.h"
 #include "store/ctl/syntax.h"
 #include "store/ctl/text.h"
@@ -26,6 +28,7 @@
 #define MOST_NAMES  "200"
 #define PATIENCE_MS 1000
 #define FILES       "\tfiles" /* no name with a control character is offered */
+#define FOLDERS     "\tfolders"
 
 struct completion {
 	struct ctl_quoting line;
@@ -191,11 +194,14 @@ offer_nodes(const struct completion *c, bool are_members)
 {
 	json_t *request, *m;
 	struct control_call call = {.patience_ms = PATIENCE_MS};
-	char why[CONF_WHY_SIZE];
+	char why[CONF_WHY_SIZE], *path = ctl_local_node_config(&c->args);
 	struct conf *conf = NULL;
 	size_t i;
 
-	if (conf_read(&conf, conf_path(c->args.config), why) != ERR_OK)
+	if (path != NULL)
+		conf_read(&conf, path, why);
+	free(path);
+	if (conf == NULL)
 		return;
 	call.dir = conf->data;
 	call.request = request = json_pack("{s:s}", "command", "cluster");
@@ -221,7 +227,7 @@ offer_argument(struct completion *c, const struct ctl_command *command)
 					  strcmp(command->name, "parked") == 0);
 
 	if (slice_is(kind, "FILE") || slice_is(kind, "DIR"))
-		puts(FILES);
+		puts(slice_is(kind, "DIR") ? FOLDERS : FILES);
 	else if (slice_is(kind, "COMMAND") && c->args.nwords < 2)
 		offer_commands(c, c->args.words[0]);
 	else if (slice_is(kind, "SETTING=VALUE") ||
@@ -283,6 +289,12 @@ offer_next(struct completion *c)
 	}
 }
 
+static bool
+has_joined_value(const char *word)
+{
+	return word[0] == '-' && strchr(word, '=') != NULL;
+}
+
 /* The option whose value is being typed, as --name VALUE or --name=VALUE. */
 static const struct ctl_option *
 find_open_option(const struct ctl_quoting *line)
@@ -290,7 +302,7 @@ find_open_option(const struct ctl_quoting *line)
 	const char *word = line->words[line->nwords - 1];
 	const struct ctl_option *o;
 
-	if (line->last[0] == '-' && strchr(line->last, '=') != NULL)
+	if (has_joined_value(line->last))
 		word = line->last;
 	else if (strchr(word, '=') != NULL)
 		return NULL;
@@ -301,28 +313,129 @@ find_open_option(const struct ctl_quoting *line)
 	return NULL;
 }
 
+/* The last of a list such as placed,paid; before is all up to its start. */
+static void
+offer_types(struct completion *c, const char *before)
+{
+	char *prefix =
+	    ctl_http_escape(slice_str(c->line.last + strlen(before)));
+	char *path =
+	    xasprintf("/indexes/types?count=" MOST_NAMES "&prefix=%s", prefix);
+	const json_t *item;
+	const char *index;
+	size_t i;
+
+	if (ctl_remote_get(&c->remote, path) == EX_OK)
+		json_array_foreach(
+		    json_object_get(c->remote.document, "indexes"), i, item) {
+			index = ctl_text_of(item, "streamId");
+			if (slice_starts(slice_str(index), "$et-"))
+				offer_with(
+				    c, before, index + strlen("$et-"), "");
+		}
+	if (has_next_page(c->remote.document))
+		ctl_quoting_offer(&c->line, c->line.last);
+	free(path);
+	free(prefix);
+}
+
+static void
+offer_times(const struct completion *c, const char *before)
+{
+	static const char *const times[] = {
+	    "now", "today", "yesterday", "15m", "1h", "7d"};
+	size_t i;
+
+	for (i = 0; i < sizeof(times) / sizeof(times[0]); i++)
+		offer_with(c, before, times[i], "");
+}
+
+/* False: no node that is running matches what was typed. */
+static bool
+offer_running(const struct completion *c, const char *before, bool as_urls)
+{
+	struct ctl_running r;
+	const char *value;
+	bool has_match = false;
+	size_t i;
+
+	ctl_running_init(&r);
+	for (i = 0; i < r.nown; i++) {
+		value = as_urls ? r.nodes[i].url : r.nodes[i].data;
+		offer_with(c, before, value, "");
+		has_match = has_match || slice_starts(slice_str(value),
+					     c->line.last + strlen(before));
+	}
+	ctl_running_fini(&r);
+	return has_match;
+}
+
+static void
+offer_value(struct completion *c, const struct ctl_option *o, size_t start)
+{
+	const char *last = c->line.last, *comma = strrchr(last + start, ',');
+	bool is_type = strcmp(o->name, "type") == 0;
+	char *before = xstrndup(last,
+	    is_type && comma != NULL ? (size_t)(comma + 1 - last) : start);
+
+	if (is_type)
+		offer_types(c, before);
+	else if (strcmp(o->value, "TIME") == 0 &&
+		 (c->args.nwords == 0 ||
+		     strcmp(c->args.words[0], "migrate") != 0))
+		offer_times(c, before);
+	else if (strcmp(o->value, "URL") == 0)
+		offer_running(c, before, true);
+	else if (strcmp(o->value, "FILE") == 0)
+		puts(FILES);
+	else if (strcmp(o->name, "stream") == 0 && start == 0 &&
+		 c->args.nwords > 0 && strcmp(c->args.words[0], "export") == 0)
+		offer_streams(c);
+	else if (strcmp(o->value, "DIR") == 0 &&
+		 (strcmp(o->name, "data") != 0 ||
+		     !offer_running(c, before, false)))
+		puts(FOLDERS);
+	free(before);
+}
+
+/* As bash would.  Returns what the caller frees. */
+static char *
+expand_home(const char **path)
+{
+	const char *home = getenv("HOME");
+	char *expanded;
+
+	if (*path == NULL || home == NULL ||
+	    !slice_starts(slice_str(*path), "~/"))
+		return NULL;
+	*path = expanded = xasprintf("%s%s", home, *path + 1);
+	return expanded;
+}
+
 static void
 complete_line(struct completion *c)
 {
 	const struct ctl_option *open = find_open_option(&c->line);
-	const char *home = getenv("HOME");
-	char *passfile = NULL;
+	const char **paths[] = {&c->args.passfile, &c->args.data,
+	    &c->args.config, &c->args.cacert, &c->args.cert, &c->args.key};
+	char *expanded[sizeof(paths) / sizeof(paths[0])];
+	bool is_joined = has_joined_value(c->line.last);
+	size_t i;
 
-	if (open != NULL) {
-		if (strcmp(open->value, "FILE") == 0 ||
-		    strcmp(open->value, "DIR") == 0)
-			puts(FILES);
-		return;
-	}
+	if (open != NULL && !is_joined)
+		c->line.words[--c->line.nwords] = NULL;
 	if (!ctl_args_read(&c->args, c->line.nwords, c->line.words))
 		return;
 	c->args.is_completing = true;
-	if (c->args.passfile != NULL && home != NULL &&
-	    slice_starts(slice_str(c->args.passfile), "~/"))
-		c->args.passfile = passfile =
-		    xasprintf("%s%s", home, c->args.passfile + 1);
-	offer_next(c);
-	free(passfile);
+	for (i = 0; i < sizeof(paths) / sizeof(paths[0]); i++)
+		expanded[i] = expand_home(paths[i]);
+	if (open != NULL)
+		offer_value(
+		    c, open, is_joined ? strcspn(c->line.last, "=") + 1 : 0);
+	else
+		offer_next(c);
+	while (i > 0)
+		free(expanded[--i]);
 }
 
 int

@@ -20,7 +20,9 @@
 #include "store/ctl/event.h"
 #include "store/ctl/login.h"
 #include "store/ctl/progress.h"
+#include "store/ctl/quoting.h"
 #include "store/ctl/refusal.h"
+#include "store/ctl/selection.h"
 #include "store/ctl/text.h"
 #include "store/ctl/walk.h"
 #include "store/events/name.h"
@@ -331,27 +333,10 @@ go_on(void *arg, int64_t number)
 	return s->status == EX_OK;
 }
 
-/* In single quotes, for the shell. */
-static char *
-quote(const char *name)
-{
-	struct slice rest = slice_str(name), part;
-	char *quoted = xstrdup("'"), *before;
-
-	while (rest.p != NULL) {
-		part = slice_take(&rest, '\'');
-		before = quoted;
-		quoted = xasprintf("%s%.*s%s", before, (int)part.n, part.p,
-		    rest.p == NULL ? "'" : "'\\''");
-		free(before);
-	}
-	return quoted;
-}
-
 static void
 say_how_to_go_on(const struct ctl_walk *walk)
 {
-	char *name = quote(walk->stream);
+	char *name = ctl_quoting_always(walk->stream);
 
 	fflush(stdout);
 	ctl_text_fail(0,
@@ -433,36 +418,17 @@ search_everywhere(struct search *s)
 	return is_over(s) || s->found > 0 ? s->status : report_nothing(s);
 }
 
-/* The node ignores an empty filter, which an unset variable easily gives. */
-static bool
-add_filter(struct search *s, const char *name, const char *value)
-{
-	char *before = s->filter, *escaped;
-
-	if (value == NULL)
-		return true;
-	if (value[0] == '\0')
-		return ctl_text_fail(false, "--%s is empty", name);
-	escaped = ctl_http_escape(slice_str(value));
-	s->filter = xasprintf("%s%c%s=%s", before == NULL ? "" : before,
-	    before == NULL ? '?' : '&', name, escaped);
-	free(escaped);
-	free(before);
-	return true;
-}
-
 static int
 read_search(struct search *s)
 {
 	const struct ctl_args *args = s->args;
+	struct ctl_selection selection;
+	int status = ctl_selection_read(&selection, args);
 	const char *why;
 
-	if (!add_filter(s, "type", args->type) ||
-	    !add_filter(s, "since", args->since) ||
-	    !add_filter(s, "until", args->until) ||
-	    !add_filter(s, "contains", args->contains) ||
-	    !add_filter(s, "where", args->where))
-		return EX_USAGE;
+	s->filter = selection.query;
+	if (status != EX_OK)
+		return status;
 	if (args->nwords == 0 && s->filter == NULL)
 		return ctl_text_fail(EX_USAGE,
 		    "say what to find, or give --type, --since, --until, "

@@ -41,7 +41,7 @@ struct ctl_http {
 	char *urls[CTL_ADDRESS_NODES]; /* without a slash at their ends */
 	size_t n, at;                  /* which of them is asked */
 	size_t untried;                /* since the last wait */
-	bool is_grpc, has_tls, has_login;
+	bool is_grpc, has_tls, has_login, is_guess;
 	struct ctl_progress progress;
 	int64_t failing_since; /* clock_mono_ms(); 0: the last call went well */
 	int64_t wait_ms;       /* before the next try */
@@ -103,6 +103,7 @@ set_nodes(struct ctl_http *h, const struct ctl_address *a)
 
 	h->is_grpc = a->url == NULL;
 	h->has_tls = a->has_tls;
+	h->is_guess = a->is_guess;
 	while (n > 0 && a->url[n - 1] == '/')
 		n--;
 	if (!h->is_grpc)
@@ -405,6 +406,17 @@ may_pass(const struct ctl_http *h, CURLcode code)
 	       (h->n > 1 && code == CURLE_PEER_FAILED_VERIFICATION);
 }
 
+static const char *
+advice_on(const struct ctl_http *h, enum ctl_http_cause cause)
+{
+	if (cause == CTL_HTTP_NO_PORT && h->is_guess)
+		return "; start a node with \"rill DIR\", or name one with "
+		       "--url http://HOST:PORT";
+	return cause == CTL_HTTP_UNTRUSTED && !h->is_grpc
+		   ? "; use --cacert to trust its certificate authority"
+		   : "";
+}
+
 /* There was no whole answer. */
 static enum err
 explain_failure(struct exchange *x, CURLcode code)
@@ -426,9 +438,7 @@ explain_failure(struct exchange *x, CURLcode code)
 	snprintf(call->why, sizeof(call->why), "%s: %s%s",
 	    ctl_http_node(x->http),
 	    x->fault[0] != '\0' ? x->fault : curl_easy_strerror(code),
-	    call->cause == CTL_HTTP_UNTRUSTED && !x->http->is_grpc
-		? "; use --cacert to trust its certificate authority"
-		: "");
+	    advice_on(x->http, call->cause));
 	return ERR_UNAVAILABLE;
 }
 

@@ -1,15 +1,41 @@
 /*
- * local_node - finding the rill.json of the node on this machine.
+ * local_node - which node on this machine a command is for.
+ *
+ * What the options or the environment name comes first.  Next is the default:
+ * the installed node or that of `make run`, and for a client port 2113.  If it
+ * is not in use, the command is for the one node that this user runs with
+ * rill(1).  Where there is a choice, standard error says so.
  */
 #ifndef STORE_CTL_LOCAL_NODE_H
 #define STORE_CTL_LOCAL_NODE_H
 
 #include <stdbool.h>
 
-/* Whether one is named or installed, readable or not.  option is --config. */
-bool ctl_local_node_is_configured(const char *option);
+struct ctl_args;
 
-/* That one, or else that of `make run`, or NULL.  The caller frees it. */
-char *ctl_local_node_path(const char *option);
+#define CTL_LOCAL_NODE_URL "http://127.0.0.1:2113"
+
+/* Whether a rill.json is named or installed, readable or not. */
+bool ctl_local_node_is_configured(const struct ctl_args *);
+
+/*
+ * The rill.json for a command that works on the data folder; the caller frees
+ * it.  NULL: there is none, and the user has been told what to type.
+ */
+char *ctl_local_node_config(const struct ctl_args *);
+
+struct conf;
+
+struct ctl_local_node {
+	char *url;
+	struct conf *conf; /* or NULL */
+	bool is_guess;     /* nothing says that a node is there */
+};
+
+/*
+ * Where a client connects.  Returns an exit status, and has reported a failure.
+ * The caller frees the members either way.
+ */
+int ctl_local_node_locate(struct ctl_local_node *, const struct ctl_args *);
 
 #endif

@@ -13,15 +13,13 @@
 
 #include "store/accounts/users.h"
 #include "store/base/alloc.h"
-#include "store/base/conf.h"
+#include "store/base/encoding.h"
 #include "store/ctl/address.h"
 #include "store/ctl/args.h"
 #include "store/ctl/http.h"
 #include "store/ctl/local_node.h"
 #include "store/ctl/login.h"
 #include "store/ctl/text.h"
-
-#define USUAL_URL "http://127.0.0.1:2113"
 
 /* What ends or stops a program at the keyboard. */
 static const int signals[] = {SIGINT, SIGTERM, SIGHUP, SIGQUIT, SIGTSTP};
@@ -54,6 +52,28 @@ read_line(int fd, char out[CTL_LOGIN_PASSWORD])
 	}
 	out[n] = '\0';
 	return got < 0 || (got == 0 && n == 0) || caught != 0 ? -1 : (int)n;
+}
+
+/*
+ * Take from a file's first line what an editor has added; no password has
+ * control characters.  n is what read_line() returned.  False: it is in another
+ * encoding, and the user has been told.
+ */
+static bool
+trim_line(char line[CTL_LOGIN_PASSWORD], int n, const char *name)
+{
+	struct slice text = slice(line, (size_t)n);
+	enum encoding encoding = encoding_of(text);
+
+	if (encoding == ENCODING_UTF16_LE || encoding == ENCODING_UTF16_BE ||
+	    encoding == ENCODING_UTF32)
+		return ctl_text_fail(
+		    false, "%s: %s", name, encoding_why(encoding));
+	text = encoding_without_mark(text);
+	memmove(line, text.p, text.n + 1);
+	if (text.n > 0 && line[text.n - 1] == '\r')
+		line[text.n - 1] = '\0';
+	return true;
 }
 
 /* Read without echo; the terminal is set back before a signal has its way. */
@@ -130,18 +150,11 @@ ctl_login_new_password(char out[CTL_LOGIN_PASSWORD])
 		    "no password was read: expected one line of at most %d "
 		    "bytes",
 		    ACCOUNT_MAX_PASSWORD);
+	if (!trim_line(out, n, "standard input"))
+		return false;
 	if (users_password_fits(slice_str(out), why))
 		return true;
 	return ctl_text_fail(false, "%s", why);
-}
-
-/* An option, else what the environment says, if it says anything. */
-static const char *
-option_or_variable(const char *option, const char *variable)
-{
-	const char *said = option != NULL ? option : getenv(variable);
-
-	return said != NULL && said[0] != '\0' ? said : NULL;
 }
 
 /* Others can see the command line, so no password may stand there. */
@@ -188,11 +201,17 @@ find_password(char out[CTL_LOGIN_PASSWORD], const char *path, const char *login)
 	n = path != NULL ? read_line(fd, out)
 			 : read_at_terminal(fd, out, login);
 	close(fd);
+	if (n < 0 && path != NULL)
+		return ctl_text_fail(false,
+		    "no password was read from %s: expected one line of at "
+		    "most %d bytes",
+		    path, ACCOUNT_MAX_PASSWORD);
 	if (n < 0)
-		ctl_text_fail(0, "no password was read");
-	else /* of a file from Windows; no password has control characters */
-		out[strcspn(out, "\r")] = '\0';
-	return n >= 0;
+		return ctl_text_fail(false, "no password was read");
+	if (!trim_line(out, n, path != NULL ? path : "the terminal"))
+		return false;
+	out[strcspn(out, "\r")] = '\0';
+	return true;
 }
 
 /* False: there are two that differ, which is said. */
@@ -231,7 +250,7 @@ ctl_login_complete(struct ctl_address *a, const struct ctl_args *args)
 {
 	const char *login = a->login != NULL || args->cert != NULL
 				? args->user
-				: option_or_variable(args->user, "RILL_USER");
+				: ctl_args_or_variable(args->user, "RILL_USER");
 	char password[CTL_LOGIN_PASSWORD] = "";
 
 	if (args->is_completing && args->passfile == NULL &&
@@ -251,43 +270,20 @@ ctl_login_complete(struct ctl_address *a, const struct ctl_args *args)
 	return true;
 }
 
-/* A client needs no rill.json, so only one that it was given must be read. */
-static bool
-read_local_conf(const struct conf **out, const char *option)
-{
-	static struct conf *conf; /* connections refer to it */
-	char why[CONF_WHY_SIZE], *path = ctl_local_node_path(option);
-	const bool has_failed = conf == NULL && path != NULL &&
-				conf_read(&conf, path, why) != ERR_OK;
-
-	free(path);
-	*out = conf;
-	return !has_failed || option == NULL || ctl_text_fail(false, "%s", why);
-}
-
-static const char *
-choose_url(const struct ctl_args *args, const struct conf *local)
-{
-	const char *url = option_or_variable(args->url, "RILL_URL");
-
-	if (local != NULL && args->config != NULL && args->url == NULL)
-		return local->url;
-	if (url != NULL)
-		return url;
-	return local != NULL && local->tls != NULL && is_https_url(local->url)
-		   ? local->url
-		   : USUAL_URL;
-}
-
 int
 ctl_login_open(struct ctl_http **out, const struct ctl_args *args)
 {
+	static struct ctl_local_node node; /* connections refer to its conf */
 	struct ctl_address a = {0};
+	int status;
 
 	*out = NULL;
-	if (!read_local_conf(&a.local, args->config))
-		return EX_CONFIG;
-	a.url = xstrdup(choose_url(args, a.local));
+	if (node.url == NULL &&
+	    (status = ctl_local_node_locate(&node, args)) != EX_OK)
+		return status;
+	a.url = xstrdup(node.url);
+	a.local = node.conf;
+	a.is_guess = node.is_guess;
 	*out = ctl_login_complete(&a, args) ? ctl_http_open(&a) : NULL;
 	ctl_address_fini(&a);
 	return *out == NULL ? EX_DATAERR : EX_OK;

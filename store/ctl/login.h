@@ -24,7 +24,7 @@ int ctl_login_open(struct ctl_http **, const struct ctl_args *);
  */
 bool ctl_login_complete(struct ctl_address *, const struct ctl_args *);
 
-#define CTL_LOGIN_PASSWORD (ACCOUNT_MAX_PASSWORD + 2) /* line's end and NUL */
+#define CTL_LOGIN_PASSWORD (ACCOUNT_MAX_PASSWORD + 5) /* BOM, CR and NUL */
 
 /*
  * Read a new password: from a terminal twice and without echo, else the first

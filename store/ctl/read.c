@@ -16,6 +16,7 @@
 #include "store/ctl/http.h"
 #include "store/ctl/login.h"
 #include "store/ctl/refusal.h"
+#include "store/ctl/selection.h"
 #include "store/ctl/text.h"
 #include "store/ctl/walk.h"
 #include "store/events/name.h"
@@ -24,6 +25,8 @@
 #define PATIENCE_MS      10000
 #define USUAL_RETRY_MS   1500
 #define LONGEST_RETRY_MS 60000
+#define LONGEST_FEED_MS  600000
+#define TICKS_PER_MS     (CLOCK_TICKS_PER_S / 1000)
 
 /* The user is told why it failed, but of a missing stream only if need be. */
 static enum err
@@ -40,6 +43,9 @@ read_stream(struct ctl_walk *w, const char *subject, bool need_be)
 struct feed {
 	struct ctl_http *http;
 	const char *stream, *subject;
+	struct ctl_selection selection;
+	int64_t left;  /* events at most; -1: all */
+	int64_t floor; /* the first event has at least this number */
 	int64_t after; /* begin behind this number; -1: with the first event */
 	bool from_end; /* begin with what is yet to come, whatever after says */
 	bool as_json;
@@ -57,6 +63,22 @@ go_behind(struct feed *feed, int64_t number)
 	feed->from_end = false;
 }
 
+/* A ctl_walk_take_f.  A feed that begins beyond the end starts over. */
+static bool
+take_event(void *arg, const struct ctl_event *e)
+{
+	struct feed *feed = arg;
+
+	if (e->number >= feed->floor) {
+		if (!ctl_event_print(e, feed->as_json) || fflush(stdout) != 0)
+			return false;
+		feed->floor = 0;
+		feed->left -= feed->left > 0;
+	}
+	go_behind(feed, e->number);
+	return true;
+}
+
 /* An event is whole with its line: it counts before the message ends. */
 static bool
 show_event(struct feed *feed, struct slice data)
@@ -65,12 +87,8 @@ show_event(struct feed *feed, struct slice data)
 
 	if (feed->is_word)
 		return true;
-	feed->has_failed = !ctl_event_parse(&e, data) ||
-			   !ctl_event_print(&e, feed->as_json) ||
-			   fflush(stdout) != 0;
-	if (!feed->has_failed)
-		go_behind(feed, e.number);
-	return !feed->has_failed;
+	feed->has_failed = !ctl_event_parse(&e, data) || !take_event(feed, &e);
+	return !feed->has_failed && feed->left != 0;
 }
 
 /* A ctl_http_line_f; docs/live-feeds.md has the lines. */
@@ -96,11 +114,25 @@ take_line(void *arg, struct slice line)
 	return true;
 }
 
-static enum err
-read_feed(struct feed *feed, struct ctl_call *call)
+/* How long the next feed may last; 0: --until has passed. */
+static int64_t
+time_left_ms(const struct feed *feed)
 {
-	char *path = ctl_http_stream(
-	    slice_str(feed->stream), "%s", feed->from_end ? "?after=end" : "");
+	int64_t ticks = feed->selection.until - clock_now_ticks();
+
+	if (feed->selection.until < 0 ||
+	    ticks / TICKS_PER_MS >= LONGEST_FEED_MS)
+		return LONGEST_FEED_MS;
+	return ticks <= 0 ? 0 : ticks / TICKS_PER_MS + 1;
+}
+
+static enum err
+read_feed(struct feed *feed, struct ctl_call *call, int64_t ms)
+{
+	const char *query = feed->selection.query;
+	char *path = ctl_http_stream(slice_str(feed->stream),
+	    "%s%ctimeout=%" PRId64 "%s", query == NULL ? "" : query,
+	    query == NULL ? '?' : '&', ms, feed->from_end ? "&after=end" : "");
 	char *last = xasprintf("Last-Event-ID: %" PRId64, feed->after);
 	enum err e;
 
@@ -113,29 +145,56 @@ read_feed(struct feed *feed, struct ctl_call *call)
 	return e;
 }
 
+/* What was written before --until, but has not come by the feed. */
+static enum err
+read_rest(struct feed *feed)
+{
+	struct ctl_walk walk = {.http = feed->http,
+	    .stream = feed->stream,
+	    .filter = feed->selection.query,
+	    .from = feed->after < feed->floor ? feed->floor : feed->after + 1,
+	    .left = feed->left,
+	    .take = take_event,
+	    .arg = feed};
+	enum err e =
+	    feed->from_end ? ERR_OK : read_stream(&walk, feed->subject, false);
+
+	return e == ERR_NO_STREAM ? ERR_OK : e;
+}
+
+static void
+await_next_feed(struct feed *feed)
+{
+	int64_t ms = time_left_ms(feed);
+
+	if (feed->retry_ms < 0 || feed->retry_ms >= LONGEST_RETRY_MS)
+		feed->retry_ms = USUAL_RETRY_MS;
+	clock_sleep_ms(ms < feed->retry_ms ? ms : feed->retry_ms);
+}
+
 /*
- * Print events as they are written.  It ends when the node refuses to go on, or
- * when standard output fails, as ctl_http_call() says; the user has been told
- * why.
+ * Print events as they are written, up to --until.  It fails when the node
+ * refuses to go on, or when standard output does, as ctl_http_call() says; the
+ * user has been told why.
  */
 static enum err
 follow_stream(struct feed *feed)
 {
 	struct ctl_call call = {
 	    .type = "text/event-stream", .on_line = take_line, .arg = feed};
+	int64_t ms;
 	enum err e;
 
 	feed->retry_ms = USUAL_RETRY_MS;
 	fflush(stdout);
-	for (;;) {
-		e = read_feed(feed, &call);
+	while (feed->left != 0 && (ms = time_left_ms(feed)) > 0) {
+		e = read_feed(feed, &call, ms);
 		if (feed->has_failed)
 			return ERR_IO;
+		if (feed->left == 0)
+			return ERR_OK;
 		if (e == ERR_OK) {
-			if (feed->retry_ms < 0 ||
-			    feed->retry_ms >= LONGEST_RETRY_MS)
-				feed->retry_ms = USUAL_RETRY_MS;
-			clock_sleep_ms(feed->retry_ms);
+			await_next_feed(feed);
 			continue;
 		}
 		if (!ctl_http_again(feed->http, &call,
@@ -144,6 +203,7 @@ follow_stream(struct feed *feed)
 			return e;
 		}
 	}
+	return read_rest(feed);
 }
 
 /* A ctl_walk_take_f. */
@@ -155,32 +215,58 @@ print_each(void *arg, const struct ctl_event *e)
 	return ctl_event_print(e, args->json);
 }
 
+/* What read and tail do once they are connected. */
+typedef enum err show_f(struct feed *, const struct ctl_args *);
+
 static int
-open_stream(struct ctl_http **http, const struct ctl_args *args)
+show_stream(const struct ctl_args *args, show_f *show)
 {
+	struct feed feed = {.stream = args->words[0],
+	    .subject = args->subject,
+	    .left = -1,
+	    .as_json = args->json};
+	int status = ctl_selection_read(&feed.selection, args);
 	const char *why;
 
-	if (!name_check(slice_str(args->words[0]), &why))
-		return ctl_text_fail(EX_DATAERR, "%s", why);
-	return ctl_login_open(http, args);
+	if (status == EX_OK && !name_check(slice_str(feed.stream), &why))
+		status = ctl_text_fail(EX_DATAERR, "%s", why);
+	if (status == EX_OK)
+		status = ctl_login_open(&feed.http, args);
+	if (status == EX_OK)
+		status = ctl_http_exit(show(&feed, args));
+	ctl_http_close(&feed.http);
+	free(feed.selection.query);
+	return status;
 }
 
-int
-ctl_read(const struct ctl_args *args)
+/* A show_f. */
+static enum err
+show_from_start(struct feed *feed, const struct ctl_args *args)
 {
-	struct ctl_walk walk = {.stream = args->words[0],
+	struct ctl_walk walk = {.http = feed->http,
+	    .stream = feed->stream,
+	    .filter = feed->selection.query,
 	    .from = args->from,
 	    .left = args->count,
 	    .backwards = args->backwards,
 	    .take = print_each,
 	    .arg = (void *)args};
-	int status = open_stream(&walk.http, args);
 
-	if (status != EX_OK)
-		return status;
-	status = ctl_http_exit(read_stream(&walk, args->subject, true));
-	ctl_http_close(&walk.http);
-	return status;
+	if (!args->follow)
+		return read_stream(&walk, args->subject, true);
+	feed->left = args->count;
+	feed->floor = args->from < 0 ? 0 : args->from;
+	feed->after = feed->floor - 1;
+	return follow_stream(feed);
+}
+
+int
+ctl_read(const struct ctl_args *args)
+{
+	if (args->follow && args->backwards)
+		return ctl_text_fail(
+		    EX_USAGE, "--follow cannot be combined with --backwards");
+	return show_stream(args, show_from_start);
 }
 
 /* The last few events, which come with the newest first. */
@@ -220,42 +306,32 @@ print_last(struct last *l, bool as_json)
 	return ok;
 }
 
-/* Show the last few, and then, if that is wanted, what comes. */
+/* A show_f: the last few, and then, if that is wanted, what comes. */
 static enum err
-show_last(struct ctl_http *http, const struct ctl_args *args)
+show_last(struct feed *feed, const struct ctl_args *args)
 {
 	struct last last = {.newest = -1};
-	struct ctl_walk walk = {.http = http,
-	    .stream = args->words[0],
+	struct ctl_walk walk = {.http = feed->http,
+	    .stream = feed->stream,
+	    .filter = feed->selection.query,
 	    .from = -1,
 	    .left = args->count < 0 ? LAST_FEW : args->count,
 	    .backwards = true,
 	    .take = collect,
 	    .arg = &last};
-	struct feed feed = {.http = http,
-	    .stream = args->words[0],
-	    .subject = args->subject,
-	    .as_json = args->json,
-	    .from_end = args->count == 0};
 	enum err e = read_stream(&walk, args->subject, !args->follow);
 
 	if (!print_last(&last, args->json))
 		return ERR_IO;
 	if (!args->follow || (e != ERR_OK && e != ERR_NO_STREAM))
 		return e;
-	feed.after = last.newest;
-	return follow_stream(&feed);
+	feed->from_end = args->count == 0;
+	feed->after = last.newest;
+	return follow_stream(feed);
 }
 
 int
 ctl_tail(const struct ctl_args *args)
 {
-	struct ctl_http *http;
-	int status = open_stream(&http, args);
-
-	if (status != EX_OK)
-		return status;
-	status = ctl_http_exit(show_last(http, args));
-	ctl_http_close(&http);
-	return status;
+	return show_stream(args, show_last);
 }

@@ -44,15 +44,6 @@ finish_output(int status)
 	return status == EX_OK ? EX_IOERR : status;
 }
 
-/* NULL: it is not set, or empty. */
-static const char *
-read_variable(const char *name)
-{
-	const char *value = getenv(name);
-
-	return value != NULL && value[0] != '\0' ? value : NULL;
-}
-
 /*
  * $RILL_URL alone does not override a configuration: scripts on a node set it
  * for the client commands, and expect the others to work on the local store.
@@ -65,8 +56,8 @@ is_remote(const struct ctl_command *c, const struct ctl_args *args)
 	return args->url != NULL || args->user != NULL ||
 	       args->passfile != NULL || args->cacert != NULL ||
 	       args->cert != NULL || args->key != NULL ||
-	       (read_variable("RILL_URL") != NULL &&
-		   !ctl_local_node_is_configured(args->config));
+	       (ctl_args_or_variable(NULL, "RILL_URL") != NULL &&
+		   !ctl_local_node_is_configured(args));
 }
 
 static int
@@ -90,7 +81,7 @@ run_remotely(const struct ctl_command *c, const struct ctl_args *args)
 static void
 warn_of_other_url(const struct ctl_command *c, const struct conf *conf)
 {
-	const char *url = read_variable("RILL_URL");
+	const char *url = ctl_args_or_variable(NULL, "RILL_URL");
 
 	if (c->run_remote != NULL && url != NULL &&
 	    strcmp(url, conf->url) != 0 && isatty(STDERR_FILENO) == 1)
@@ -103,15 +94,17 @@ warn_of_other_url(const struct ctl_command *c, const struct conf *conf)
 static int
 run_locally(const struct ctl_command *c, struct ctl_args *args)
 {
-	char why[CONF_WHY_SIZE], *found = ctl_local_node_path(args->config);
+	char why[CONF_WHY_SIZE], *found;
 	struct conf *conf = NULL;
 	int status;
 
-	if (found == NULL)
-		return ctl_text_fail(EX_CONFIG,
-		    "no node is configured here (" CONF_DEFAULT_PATH
-		    " does not exist); name its rill.json with --config%s",
-		    c->run_remote != NULL ? ", or its address with --url" : "");
+	args->works_offline = c->run == ctl_verify || c->run == ctl_restore;
+	if ((found = ctl_local_node_config(args)) == NULL)
+		return c->run_remote == NULL || args->data != NULL
+			   ? EX_CONFIG
+			   : ctl_text_fail(EX_CONFIG,
+				 "for a node on another machine, add --url "
+				 "http://HOST:PORT");
 	if (conf_read(&conf, found, why) == ERR_OK) {
 		warn_of_other_url(c, conf);
 		args->conf = conf;
@@ -129,6 +122,9 @@ check_usage(const struct ctl_command *c, const struct ctl_args *args)
 {
 	const char *option = ctl_args_misfit(args, c->takes);
 
+	if (args->data != NULL && args->config != NULL)
+		return ctl_text_fail(
+		    false, "--data and --config both name a node; use one");
 	if (option == NULL)
 		return ctl_syntax_fits(c, args);
 	return ctl_text_fail(false, "%s%s%s does not accept --%s%s", c->name,

@@ -15,12 +15,14 @@
 
 const struct ctl_command ctl_syntax_commands[] = {
     {"append", NULL, "STREAM [FILE]...",
-	"append each file, or stdin, as an event",
+	"append files, stdin, or their --lines",
 	REMOTE | TAKES_EVENT | TAKES_EXPECT, ctl_append, NULL},
     {"read", NULL, "STREAM", "print events, oldest first",
-	REMOTE | TAKES_COUNT | TAKES_FROM | TAKES_ORDER, ctl_read, NULL},
+	REMOTE | TAKES_COUNT | TAKES_FROM | TAKES_ORDER | TAKES_FILTER |
+	    TAKES_FOLLOW,
+	ctl_read, NULL},
     {"tail", NULL, "STREAM", "print the last events; -f follows",
-	REMOTE | TAKES_COUNT | TAKES_FOLLOW, ctl_tail, NULL},
+	REMOTE | TAKES_COUNT | TAKES_FOLLOW | TAKES_FILTER, ctl_tail, NULL},
     {"find", NULL, "[WHAT]", "find events by id, tag, name or content",
 	REMOTE | TAKES_COUNT | TAKES_FROM | TAKES_ORDER | TAKES_FILTER,
 	ctl_find, NULL},

@@ -259,7 +259,8 @@ def test_a_pipe_that_closes_ends_it(many):
     (["read", "a", "b"], 64, "usage: rillctl read STREAM"),
     (["read", "a", "--count", "x"], 64, '--count takes a number, not "x"'),
     (["read", "a", "--count", "-1"], 64, "--count takes a number"),
-    (["read", "a", "--follow"], 64, "read does not accept --follow"),
+    (["read", "a", "--hard"], 64, "read does not accept --hard"),
+    (["read", "a", "--follow", "--backwards"], 64, "--follow cannot be combined"),
     (["verify", "--url", "b"], 64, "verify does not accept --url; run it on"),
     (["read", ""], 65, "rillctl: "),
     (["append", "a", "--id", "x"], 65, "--id is not a UUID"),
@@ -280,7 +281,7 @@ def test_a_pipe_that_closes_ends_it(many):
     (["groups", "delete", "", "g"], 64, "STREAM is empty"),
     (["parked", "discard", "a", "g", ""], 64, "NUMBER is empty"),
     (["user", "delete", "a", "--url", ""], 64, "--url is empty"),
-], ids=range(25))
+], ids=range(26))
 def test_what_cannot_be_done_is_said(node, words, status, sentence):
     assert_refused(rillctl(node, *words), status, sentence)
 

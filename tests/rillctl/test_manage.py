@@ -8,6 +8,7 @@ import subprocess
 
 import pytest
 
+import skips
 import projections
 from events import JSON, event, fill, get, new_name, path, set_metadata, started, write
 from node import BUILD, Node
@@ -366,13 +367,17 @@ def test_a_configuration_wins_over_the_url_in_the_environment(own, mock, tmp_pat
 
 def test_without_a_configuration_the_url_or_make_run_is_used(own, tmp_path):
     def status(**variables):
-        return subprocess.run([tmp_path / "store/rillctl", "status", "--json"], cwd="/",
+        # Without a network, it does not find the nodes of other tests.
+        alone = [] if variables else ["/usr/bin/unshare", "--map-root-user", "--net"]
+        return subprocess.run([*alone, tmp_path / "store/rillctl", "status", "--json"], cwd="/",
                               env=variables, capture_output=True, text=True,
                               timeout=SECONDS)
 
     (tmp_path / "store").mkdir()
     shutil.copy(BUILD / "store/rillctl", tmp_path / "store")
     unconfigured = status()
+    if unconfigured.stderr.startswith("unshare:"):
+        skips.machine_cannot("make network namespaces")
     if unconfigured.returncode != 78:
         pytest.skip("Rill is installed on this machine")
     assert "rill.json" in unconfigured.stderr

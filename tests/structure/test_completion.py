@@ -22,12 +22,12 @@ COMMANDS = {row.split()[0] for row in ROWS}
 
 
 def complete(*words):
-    """What is offered for the last of the words; "files" where bash is to offer those."""
+    """What is offered for the last of the words; "files" or "folders" where bash is to offer those."""
     line = " ".join(["rillctl", *words])
     script = f"""
         set -u
         source {shlex.quote(str(SCRIPT))}
-        compopt() {{ [[ $2 != default ]] || echo files; }}
+        compopt() {{ case $2 in default) echo files;; dirnames) echo folders;; esac; }}
         COMP_LINE={shlex.quote(line)}
         COMP_POINT=${{#COMP_LINE}}
         $(complete -p rillctl | sed 's/.*-F \\([^ ]*\\).*/\\1/') \\
@@ -77,6 +77,8 @@ def test_what_fits_the_place_is_offered(words, offered):
 
 
 def test_files_are_offered_where_files_are_meant():
-    for words in (["--config", "ri"], ["--to=ri"], ["export", "ri"], ["backup", "ri"],
-                  ["append", "a", "b", ""], ["projections", "create", "a", ""]):
+    for words in (["--config", "ri"], ["export", "ri"], ["append", "a", "b", ""],
+                  ["projections", "create", "a", ""]):
         assert complete(*words) == {"files"}
+    for words in (["--to=ri"], ["backup", "ri"]):
+        assert complete(*words) == {"folders"}

@@ -93,7 +93,9 @@ APART = {
         "cache_gaps": "knows the library's allocator, and nothing of pages",
     },
     "store/ctl": {
-        "quoting": "how bash splits a line, not what completes it",
+        "batch": "sends events, and knows nothing of files",
+        "line_event": "a format of its own",
+        "lines": "reads files and pipes, and knows nothing of JSON",
         "http_perform": "how libcurl waits, not what is asked",
     },
     "store/ctl/migrate": {
