@@ -4,6 +4,8 @@
  */
 #include "config.h"
 
+#include <inttypes.h>
+
 #include "fcgi/grpc/call.h"
 #include "fcgi/grpc/services.h"
 #include "fcgi/grpc/value.h"
@@ -13,6 +15,7 @@
 #include "protocol/projections.pb-c.h"
 #include "store/base/identity.h"
 #include "store/base/json.h"
+#include "store/base/json_string.h"
 #include "store/events/message.h"
 #include "store/events/page.h"
 #include "store/projections/projected.h"
@@ -264,13 +267,35 @@ get_result(struct request *r)
 	get_computed(r, true);
 }
 
+/*
+ * A projection notes its place in $all as "C:11/P:11", with HTTP's position of
+ * the event.  Clients compare it with what their appends return, which is 1
+ * more.  The places in streams may follow, after a semicolon.
+ */
+static void
+print_position(struct buf *b, const struct projection_standing *s)
+{
+	struct slice rest = s->position, commit = slice_take(&rest, '/');
+	int64_t n;
+
+	if (s->is_own || rest.p == NULL || !slice_starts(commit, "C:") ||
+	    !json_int(slice_from(commit, strlen("C:")), &n) || n == INT64_MAX) {
+		buf_add_slice(b, s->position);
+		return;
+	}
+	buf_printf(b, "C:%" PRId64 "/P:%" PRId64, n + 1, n + 1);
+	buf_add_slice(b, slice_from(rest, slice_find(rest, ';')));
+}
+
 static void
 add_standing(void *arg, const struct projection_standing *s)
 {
 	Pb__StandingResponse m = PB__STANDING_RESPONSE__INIT;
 	Pb__Standing d = PB__STANDING__INIT;
 	struct request *r = arg;
+	struct buf position = {0};
 
+	print_position(&position, s);
 	d.busy_ms = s->busy_ms;
 	d.version = s->version;
 	d.epoch = s->epoch;
@@ -279,11 +304,12 @@ add_standing(void *arg, const struct projection_standing *s)
 	d.status = message_bytes(s->status);
 	d.reason = message_bytes(s->reason);
 	d.mode = message_bytes(s->mode);
-	d.position = d.checkpoint = message_bytes(s->position);
+	d.position = d.checkpoint = message_bytes(buf_slice(&position));
 	d.progress = (float)s->progress;
 	d.handled = s->handled_since;
 	m.standing = &d;
 	message_add(&r->reply.body, &m.base);
+	buf_fini_part(&position, &r->reply.body);
 }
 
 static void

@@ -200,8 +200,9 @@ tell_status(struct request *r, const struct projection_view *s, bool runs,
     const struct projection_telling *t)
 {
 	const struct projection *p = &s->projection;
-	struct projection_standing now = {
-	    .name = s->name, .mode = projection_text(p->definition, "mode")};
+	struct projection_standing now = {.name = s->name,
+	    .is_own = s->is_own,
+	    .mode = projection_text(p->definition, "mode")};
 	json_t *progress;
 	enum err e = s->is_own
 			 ? read_own_status(r->server->store, s, &progress)

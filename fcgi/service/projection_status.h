@@ -25,6 +25,7 @@ bool projection_is_own(struct slice name);
 /* The status of a projection. */
 struct projection_standing {
 	struct slice name;
+	bool is_own; /* built in */
 	int64_t version, epoch;
 	struct slice mode, status;
 	struct slice reason;   /* why it does not run */

@@ -3,7 +3,7 @@
 import grpc
 import pytest
 
-from calls import NOTHING, Client, events_of, pb
+from calls import NOTHING, Client, event, events_of, pb
 from events import ADMIN, new_name
 from node import wait_until
 from projection_calls import call, command, computed, create, statistics, update
@@ -49,6 +49,15 @@ def test_a_projection_computes_state_and_result(client, stream):
     await_computed(client, name, {"n": 3})
     await_computed(client, name, {"said": ["\xe9\n", 3, None, True, {}, [[0.5]]]},
                    method="Result")
+
+
+def test_its_position_is_the_one_that_the_append_returned(client):
+    """Applications wait for it before they read their own writes."""
+    name, stream = new_name(), new_name()
+    written = client.append(stream, event(kind=stream)).appended.position.commit
+    create(client, name, "fromAll().when({'%s': () => ({n: 1})})" % stream)
+    await_computed(client, name, {"n": 1})
+    assert told_of(client, name).position == f"C:{written}/P:{written}".encode()
 
 
 def test_a_partition_has_a_state_of_its_own(client, stream):
