@@ -113,7 +113,7 @@ advise_on_change(const struct conf *conf, const struct since_move *s)
 		log_error("move",
 		    "Rill has taken appends since the move, which KurrentDB "
 		    "lacks. To keep both: run `mv -T %s %s.old`, and serve "
-		    "that folder with `rill --insecure --port 2114 %s.old`",
+		    "that folder with `rill --insecure --port 2213 %s.old`",
 		    dir, dir, dir);
 		log_error("move",
 		    "then start KurrentDB, copy the events from position "

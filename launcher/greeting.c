@@ -97,8 +97,8 @@ greet_access(const struct plan *p)
 		    "can read and write everything, without a password");
 	else if (network_is_loopback(p->listen) && !plan_has_tls(p))
 		console_say(
-		    "gRPC clients send no password without TLS; to let them "
-		    "read $all and other system streams, start with: %s",
+		    "most gRPC clients send no password without TLS; to let "
+		    "them read $all and other system streams, start with: %s",
 		    plan_hint(p, "insecure", "1"));
 	if (p->is_temporary)
 		console_warn("the store is temporary: all events are gone when "
