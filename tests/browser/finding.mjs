@@ -31,7 +31,7 @@ export const finding = {
     await fill(young, 1);
     await fill(old, 1);
     await v.enter();
-    await v.go();
+    await v.go("#/streams");
     await v.page.getByRole("row", { name: new RegExp(`^${old} 3 `) }).waitFor();
     const found = await names(v);
     assert.ok(found.indexOf(old) < found.indexOf(young), "the newest first");
@@ -47,7 +47,7 @@ export const finding = {
   async "streams are found by the beginning of their names"(v) {
     const word = fresh("typed").replace("-", "");
     for (const tail of ["b", "a", "c"]) await fill(word + tail, 1);
-    await v.go();
+    await v.go("#/streams");
     await v.page.getByLabel("Name starts with").fill(word);
     await shows(v, ["a", "b", "c"].map((tail) => word + tail));
     await v.page.getByLabel("Sort order").selectOption("Recently written");

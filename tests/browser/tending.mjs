@@ -1,23 +1,9 @@
 // The node: how it did and does, and what somebody has to see to.
 
 import assert from "node:assert/strict";
-import { ADMIN, MARKUP, fill, fresh, http } from "./visit.mjs";
+import { ADMIN, MARKUP, change, fill, fresh, http, inJson } from "./visit.mjs";
 
 const concerns = (v) => v.page.locator(".concerns li");
-
-/** Answer with what the node says, changed. */
-async function change(v, url, how) {
-  await v.page.route(url, async (route) => {
-    const response = await route.fetch();
-    await route.fulfill({ response, body: how(await response.text()) });
-  });
-}
-
-const inJson = (how) => (text) => {
-  const document = JSON.parse(text);
-  how(document);
-  return JSON.stringify(document);
-};
 
 const daysAgo = (days) => new Date(Date.now() - days * 86400000).toISOString();
 
@@ -68,10 +54,6 @@ export const tending = {
     assert.equal(await v.page.getByRole("row", { name: "read-only replica" }).getByRole("link").getAttribute("href"), "http://[::1]:8/web/#/node");
     assert.deepEqual(await v.hindrances(), []);
     await v.shot("attention");
-    await v.go();
-    await v.page.getByRole("heading", { name: "Streams", exact: true }).waitFor();
-    await concerns(v).getByText("is unreachable").waitFor();
-    assert.equal(await concerns(v).count(), 2, "the streams' page tells of what is urgent");
   },
 
   async "a faulted projection needs attention"(v) {
@@ -85,7 +67,7 @@ export const tending = {
   async "an insecure node asks nobody to sign in"(v) {
     await change(v, /\/info$/, inJson((d) => { d.authentication.type = "insecure"; }));
     await v.go();
-    await v.page.getByRole("heading", { name: "Streams", exact: true }).waitFor();
+    await v.page.getByRole("heading", { name: "Overview" }).waitFor();
     assert.equal(await v.page.locator("#who").textContent(), "Insecure");
     assert.equal(await v.page.getByRole("link", { name: "Sign in" }).count(), 0);
   },

@@ -13,6 +13,8 @@ import { chromium } from "playwright-core";
 import { computing } from "./computing.mjs";
 import { erasing } from "./erasing.mjs";
 import { finding } from "./finding.mjs";
+import { inspecting } from "./inspecting.mjs";
+import { overseeing } from "./overseeing.mjs";
 import { permitting } from "./permitting.mjs";
 import { searching } from "./searching.mjs";
 import { sharing } from "./sharing.mjs";
@@ -26,7 +28,7 @@ import { ADMIN, MARKUP, PATIENCE_MS, Visit, WEB, base, fill, fresh, http, progra
 const scenarios = {
   async "the root leads to the UI"(v) {
     await v.page.goto(base);
-    await v.page.getByRole("heading", { name: "Streams", exact: true }).waitFor();
+    await v.page.getByRole("heading", { name: "Overview" }).waitFor();
     assert.equal(v.page.url(), `${WEB}index.html`);
   },
 
@@ -39,7 +41,7 @@ const scenarios = {
   },
 
   async "signing in leads back to where it was asked for, and out again"(v) {
-    await v.go("#/streams/%24all");
+    await v.go("#/streams/%24all?system=yes");
     await v.page.getByRole("heading", { name: "Please sign in" }).waitFor();
     await v.page.locator("#content").getByRole("link", { name: "Sign in" }).click();
     await v.page.getByLabel("Login").fill(ADMIN.login);
@@ -171,7 +173,7 @@ const scenarios = {
     await http("POST", "/users/", { who: ADMIN, type: "application/json", body: JSON.stringify(account) });
     const warning = v.page.getByText("still has the default password");
     await v.go();
-    await v.sees("Only public streams are shown");
+    await v.sees("Only what is public is shown");
     assert.equal(await warning.count(), 0, "only those who have signed in are told");
     await v.enter(ada);
     await warning.waitFor();
@@ -183,7 +185,7 @@ const scenarios = {
     const answer = v.page.waitForResponse(asked);
     await v.go();
     assert.deepEqual(await (await answer).json(), { isInUse: false });
-    await v.page.getByRole("table").waitFor();
+    await v.page.locator(".verdict").waitFor();
     assert.equal(await warning.count(), 0);
     await http("POST", "/users/admin/command/reset-password", { who: ada, type: "application/json", body: JSON.stringify({ newPassword: ADMIN.password }) });
   },
@@ -401,7 +403,7 @@ const scenarios = {
     await write(name, ["a-rather-long-event-type-of-somebody", JSON.stringify({ text: "x".repeat(300) })]);
     await v.enter();
     await v.page.setViewportSize({ width: 360, height: 740 });
-    for (const hash of ["#/", "#/categories", "#/groups", "#/groups/new", "#/projections", "#/projections/new", "#/projection/%24by_category", `#/streams/${name}`, `#/streams/${name}/0`, `#/streams/${name}/metadata`, "#/append", "#/users", "#/node"]) {
+    for (const hash of ["#/", "#/streams", "#/categories", "#/groups", "#/groups/new", "#/projections", "#/projections/new", "#/projection/%24by_category", `#/streams/${name}`, `#/streams/${name}/0`, `#/streams/${name}/metadata`, "#/append", "#/users", "#/node"]) {
       await v.go(hash);
       await v.page.locator("#content h1").waitFor();
       const beyond = await v.page.evaluate(() => document.documentElement.scrollWidth - innerWidth);
@@ -462,7 +464,7 @@ const scenarios = {
     const name = fresh("heard");
     await fill(name, 2);
     await v.enter();
-    for (const hash of ["#/", "#/categories", "#/groups", "#/groups/new", "#/projections", "#/projections/new", "#/projection/%24by_category", `#/streams/${name}`, `#/streams/${name}/0`, `#/streams/${name}/metadata`, "#/append", "#/users", "#/users/edit/admin", "#/node", "#/sign-in"]) {
+    for (const hash of ["#/", "#/streams", "#/categories", "#/groups", "#/groups/new", "#/projections", "#/projections/new", "#/projection/%24by_category", `#/streams/${name}`, `#/streams/${name}/0`, `#/streams/${name}/metadata`, "#/append", "#/users", "#/users/edit/admin", "#/node", "#/sign-in"]) {
       await v.go(hash);
       await v.page.locator("#content h1").waitFor();
       assert.deepEqual(await v.hindrances(), [], hash);
@@ -492,7 +494,7 @@ const scenarios = {
 };
 
 const dark = new Set(["a stream is read page by page"]);
-const all = { ...finding, ...watching, ...tending, ...permitting, ...staying, ...sharing, ...steering, ...searching, ...tagging, ...erasing, ...scenarios, ...computing };
+const all = { ...finding, ...watching, ...tending, ...permitting, ...staying, ...sharing, ...steering, ...searching, ...tagging, ...erasing, ...inspecting, ...overseeing, ...scenarios, ...computing };
 
 async function run(browser, name, scenario) {
   const context = await browser.newContext({ viewport: { width: 1180, height: 780 }, colorScheme: dark.has(name) ? "dark" : "light" });

@@ -42,6 +42,20 @@ export async function fill(name, count) {
 
 export const fresh = (word) => `${word}-${randomUUID().slice(0, 8)}`;
 
+/** Answer with what the node says, changed. */
+export async function change(v, url, how) {
+  await v.page.route(url, async (route) => {
+    const response = await route.fetch();
+    await route.fulfill({ response, body: how(await response.text()) });
+  });
+}
+
+export const inJson = (how) => (text) => {
+  const document = JSON.parse(text);
+  how(document);
+  return JSON.stringify(document);
+};
+
 // What a scenario works with: a page that nobody has used yet.
 export class Visit {
   constructor(page) {

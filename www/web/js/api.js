@@ -78,6 +78,7 @@ export function pathOf(uri) {
   return pathname.slice(Math.max(0, pathname.search(/\/(streams|indexes)\b/))) + search;
 }
 
+/** @param {string} path @param {{ signal?: AbortSignal }} [options] */
 export async function feed(path, { signal } = {}) {
   const where = path + (path.includes("?") ? "&" : "?") + "embed=body";
   const answer = await send(where, { headers: { Accept: ATOM }, signal });
@@ -86,8 +87,9 @@ export async function feed(path, { signal } = {}) {
   return document;
 }
 
-export async function text(path, accept) {
-  return (await send(path, { headers: { Accept: accept } })).text();
+/** @param {string} path @param {string} accept @param {AbortSignal} [signal] */
+export async function text(path, accept, signal) {
+  return (await send(path, { headers: { Accept: accept }, signal })).text();
 }
 
 /** @param {string} path @param {{ signal?: AbortSignal }} [options] @returns {Promise<any>} */

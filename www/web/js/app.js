@@ -12,6 +12,7 @@ import { groupsView } from "./groups.js";
 import { lookupView } from "./lookup.js";
 import { metadataView } from "./metadata.js";
 import { nodeView } from "./node.js";
+import { overviewView } from "./overview.js";
 import { newProjectionView, projectionView } from "./projection.js";
 import { projectionsView } from "./projections.js";
 import { search } from "./search.js";
@@ -19,11 +20,13 @@ import { end, share } from "./session.js";
 import { signInView } from "./signin.js";
 import { streamView } from "./stream.js";
 import { streamsView } from "./streams.js";
+import { watchTimes } from "./time.js";
 import { hasUnsaved, mayLeave } from "./unsaved.js";
 import { newUserView, userView, usersView } from "./users.js";
 
 const routes = [
-  [/^$/, "streams", streamsView],
+  [/^$/, "overview", overviewView],
+  [/^streams$/, "streams", streamsView],
   [/^streams\/([^/]+)$/, "streams", streamView],
   [/^streams\/([^/]+)\/metadata$/, "streams", metadataView],
   [/^streams\/([^/]+)\/(\d+)$/, "streams", eventView],
@@ -36,7 +39,7 @@ const routes = [
   [/^projections$/, "projections", projectionsView],
   [/^projections\/new$/, "projections", newProjectionView],
   [/^projection\/([^/]+)$/, "projections", projectionView],
-  [/^append(?:\/([^/]+))?$/, "append", appendView],
+  [/^append(?:\/([^/]+))?$/, "streams", appendView],
   [/^users$/, "users", usersView],
   [/^users\/new$/, "users", newUserView],
   [/^users\/edit\/([^/]+)$/, "users", userView],
@@ -50,7 +53,9 @@ let current = new AbortController();
 let shownHash = "", isAsking = false;
 
 function find() {
-  const { path, query } = place();
+  const { path: asked, query } = place();
+  // Bookmarks have the list of streams at the root, with its filter.
+  const path = asked === "" && query.toString() !== "" ? "streams" : asked;
   for (const [pattern, name, view] of routes) {
     const match = pattern.exec(path);
     if (match) return { name, view, args: match.slice(1).map(decode), query };
@@ -68,7 +73,7 @@ function decode(text) {
 }
 
 function lost({ main: where }) {
-  fill(where, h("section", { class: "card narrow" }, h("h1", null, "Not found"), h("p", null, "There is no such page."), h("a", { class: "button", href: "#/" }, "All streams")));
+  fill(where, h("section", { class: "card narrow" }, h("h1", null, "Not found"), h("p", null, "There is no such page."), h("a", { class: "button", href: "#/streams" }, "All streams")));
 }
 
 function sayWho() {
@@ -100,7 +105,7 @@ function explain(place, error, [stream]) {
     denied ? h("a", { class: "button", href: "#/sign-in", onclick: remember }, user() ? "Use another account" : "Sign in")
       : h("button", { type: "button", onclick: show }, "Try again"), " ",
     error.status === 404 && stream ? h("a", { class: "button", href: address(["streams", stream]) }, `Go to ${stream}`)
-      : h("a", { class: "button", href: "#/" }, "All streams")));
+      : h("a", { class: "button", href: "#/streams" }, "All streams")));
   if (!(error instanceof ApiError)) console.error(error);
 }
 
@@ -151,6 +156,7 @@ async function navigate() {
 }
 
 search(document.getElementById("go"));
+watchTimes(/** @type {HTMLElement} */ (document.getElementById("times")));
 menu.addEventListener("click", () => menu.setAttribute("aria-expanded", String(menu.getAttribute("aria-expanded") !== "true")));
 document.getElementById("pages")?.addEventListener("click", () => menu.setAttribute("aria-expanded", "false"));
 

@@ -6,6 +6,7 @@ import { h } from "./dom.js";
 import { addressOf } from "./members.js";
 import { metrics } from "./metrics.js";
 import { bytes } from "./size.js";
+import { when } from "./time.js";
 
 const DAY_MS = 86400000;
 const WEEK_MS = 7 * DAY_MS;
@@ -16,38 +17,42 @@ const MOST_NAMED = 3; // faulted projections
 /**
  * @typedef {object} Concern
  * @property {boolean} isUrgent
- * @property {string} what
+ * @property {any} what
  * @property {any[]} todo
  */
 
-/** Whoever can reach the node knows the password that every new store has. @returns {Promise<Concern[]>} */
-async function password() {
-  if (isInsecure() || !isIn("$admins") || !(await json("/admin/default-password")).isInUse) return [];
+/** Whoever can reach the node knows the password that every new store has. @param {AbortSignal} [signal] @returns {Promise<Concern[]>} */
+async function password(signal) {
+  if (isInsecure() || !isIn("$admins") || !(await json("/admin/default-password", { signal })).isInUse) return [];
   return [{ isUrgent: true, what: "The admin account still has the default password.", todo: [h("a", { href: "#/users/edit/admin" }, "Change it")] }];
 }
 
-/** When the oldest event was written that is there: a new store needs no backup yet. */
-async function begunAt() {
-  const { entries } = await feed(streamPath("$all", 0, "forward", 1));
+/** When the oldest event was written that is there: a new store needs no backup yet. @param {AbortSignal} [signal] */
+async function begunAt(signal) {
+  const { entries } = await feed(streamPath("$all", 0, "forward", 1), { signal });
   return entries.length === 0 ? Date.now() : Date.parse(entries[0].updated);
 }
 
-/** @returns {Promise<Concern[]>} */
-async function backup() {
+/** @param {AbortSignal} [signal] @returns {Promise<Concern[]>} */
+async function backup(signal) {
   if (!isIn("$admins")) return [];
-  const { folder, last } = await json("/admin/backup");
+  const { folder, last } = await json("/admin/backup", { signal });
   const made = last === null || last.error !== null ? 0 : Date.parse(last.endedAt);
-  if (Date.now() - Math.max(made, await begunAt()) < WEEK_MS) return [];
-  const since = made === 0 ? (last === null ? "This node has never been backed up" : "The last backup of this node failed") : `This node was last backed up ${Math.floor((Date.now() - made) / DAY_MS)} days ago`;
-  return [{ isUrgent: false, what: last?.error ? `${since}: ${last.error}` : `${since}.`, todo: folder === null
-    ? ["Run ", h("code", null, "rillctl backup /backup/rill"), " from cron every hour"] : ["Start a backup under Maintenance below, or run ", h("code", null, "rillctl backup"), " from cron every hour"] }];
+  if (Date.now() - Math.max(made, await begunAt(signal)) < WEEK_MS) return [];
+  const since = made === 0 ? (last === null ? "This node has never been backed up" : "The last backup of this node failed")
+    : [`This node was last backed up ${Math.floor((Date.now() - made) / DAY_MS)} days ago (`, when(last.endedAt), ")"];
+  return [{ isUrgent: false, what: [since, last?.error ? `: ${last.error}` : "."], todo: folder === null
+    ? ["Run ", h("code", null, "rillctl backup /backup/rill"), " from cron every hour"] : ["Start a backup under Maintenance on the ", h("a", { href: "#/node" }, "Node page"), ", or run ", h("code", null, "rillctl backup"), " from cron every hour"] }];
 }
+
+/** @param {number} free @param {number} all */
+export const isNearlyFull = (free, all) => free < LEAST_FREE_BYTES || free < all * LEAST_FREE_PART;
 
 /** @returns {Promise<Concern[]>} */
 async function disk() {
   const { get } = await metrics();
   const free = get("disk_free_bytes"), all = get("disk_bytes");
-  if (free >= LEAST_FREE_BYTES && free >= all * LEAST_FREE_PART) return [];
+  if (!isNearlyFull(free, all)) return [];
   return [{ isUrgent: true, what: `The disk is nearly full: ${bytes(free)} of ${bytes(all)} free. Appends fail when it is full.`,
     todo: ["Free up space, or run ", h("code", null, "rillctl scavenge"), " to remove deleted and expired events"] }];
 }
@@ -72,11 +77,16 @@ async function projections() {
     todo: [h("a", { href: address(["projection", name]) }, "See the error"), ", fix it, and start the projection again"] }));
 }
 
-/** The urgent ones first.  What cannot be looked at is left out. @returns {Promise<Concern[]>} */
-export async function concerns() {
-  const found = await Promise.allSettled([password(), members(), disk(), projections(), backup()]);
+/** The urgent ones first.  What cannot be looked at is left out. @param {Promise<Concern[]>[]} checks */
+async function gather(checks) {
+  const found = await Promise.allSettled(checks);
   return found.flatMap((each) => (each.status === "fulfilled" ? each.value : [])).sort((a, b) => Number(b.isUrgent) - Number(a.isUrgent));
 }
+
+export const concerns = () => gather([password(), members(), disk(), projections(), backup()]);
+
+/** Those that have no panel on the first page. @param {AbortSignal} signal */
+export const housekeeping = (signal) => gather([password(signal), backup(signal)]);
 
 /** @param {Concern[]} list */
 export function concernList(list) {

@@ -2,9 +2,10 @@
 
 import { address } from "./address.js";
 import { json, pathOf } from "./api.js";
-import { fill, h, streamLink, when } from "./dom.js";
+import { fill, h, streamLink } from "./dom.js";
 import { rulesCard } from "./rules.js";
 import { table } from "./table.js";
+import { when } from "./time.js";
 
 const PAGE = 1000;
 
@@ -27,7 +28,7 @@ const name = { title: "Name", by: (/** @type {Index} */ i) => i.name, cell: (/**
 const events = { title: "Events", kind: "right number", by: (/** @type {Index} */ i) => i.events, cell: (/** @type {Index} */ i) => i.events.toLocaleString() };
 const written = { title: "Last written", kind: "right", by: (/** @type {Index} */ i) => i.updated, cell: (/** @type {Index} */ i) => when(i.updated) };
 const streams = { title: "Streams", kind: "right number", by: (/** @type {Index} */ i) => i.streams,
-  cell: (/** @type {Index} */ i) => h("a", { href: address([], { prefix: `${i.name}-` }) }, i.streams.toLocaleString()) };
+  cell: (/** @type {Index} */ i) => h("a", { href: address(["streams"], { prefix: `${i.name}-` }) }, i.streams.toLocaleString()) };
 /**
  * One kind of indexes.  Pages are added until there are no more.
  * @param {string} title @param {string} kind @param {import("./table.js").Column<Index>[]} columns @param {AbortSignal} signal

@@ -2,8 +2,9 @@
 
 import { address } from "./address.js";
 import { json } from "./api.js";
-import { h, snippet, streamLink, when } from "./dom.js";
+import { h, snippet, streamLink } from "./dom.js";
 import { table } from "./table.js";
+import { when } from "./time.js";
 
 /**
  * @typedef {object} Call as /clients has it

@@ -1,10 +1,11 @@
 // A group's connected consumers, and the messages in flight with each consumer.
 
-import { eventLink, fill, h, when } from "./dom.js";
+import { eventLink, fill, h, onChange } from "./dom.js";
 import { number } from "./graph.js";
 import { groupPath, reason } from "./groups.js";
 import { pager } from "./pager.js";
 import { table } from "./table.js";
+import { when } from "./time.js";
 
 const PROTOCOLS = { http: "HTTP", grpc: "gRPC", tcp: "TCP" };
 
@@ -58,25 +59,11 @@ const MESSAGES = [
   { title: "Delivered", kind: "right", by: (m) => Date.parse(m.since ?? "") || 0, cell: (m) => when(m.since ?? "") },
 ];
 
-/**
- * Draw only what has changed, so that a link keeps the focus.
- * @template T
- * @param {(value: T) => void} draw
- */
-function onChange(draw) {
-  let before = "";
-  return (/** @type {T} */ value) => {
-    const text = JSON.stringify(value);
-    if (text !== before) draw(value);
-    before = text;
-  };
-}
-
 export function consumersCard() {
   const shown = table("Consumers", CONNECTIONS, 0), count = h("span", { class: "dim" });
   const none = h("p", { class: "dim note" }, "No gRPC or TCP consumer is connected. HTTP consumers appear only with their messages in flight.");
   return {
-    element: h("section", { class: "card" }, h("div", { class: "title small" }, h("h2", null, "Consumers ", count)), shown.element, none),
+    element: h("section", { class: "card" }, h("div", { class: "title small" }, h("h2", { tabindex: "-1" }, "Consumers ", count)), shown.element, none),
     show: onChange((/** @type {Connection[]} */ connections) => {
       shown.show(connections);
       fill(count, number(connections.length));

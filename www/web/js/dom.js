@@ -36,6 +36,20 @@ export function fill(element, ...children) {
   element.replaceChildren(...children.flat(Infinity).filter((c) => c !== null && c !== undefined && c !== false));
 }
 
+/**
+ * Draw only what has changed, so that a link keeps the focus.
+ * @template T
+ * @param {(value: T) => void} draw
+ */
+export function onChange(draw) {
+  let before = "";
+  return (/** @type {T} */ value) => {
+    const text = JSON.stringify(value);
+    if (text !== before) draw(value);
+    before = text;
+  };
+}
+
 // A sentence that shows for a while, for what was done or went wrong.
 export function notify(text, kind = "done") {
   const note = h("p", { class: `notice ${kind}` }, text,
@@ -52,17 +66,17 @@ export function field(label, control, hint) {
   return h("div", { class: "field" }, h("label", { for: id }, label), control, hintElement);
 }
 
-/** Browsers have no clipboard for pages on plain HTTP, but for localhost. @param {string} text */
-export function copyButton(text) {
+/** Browsers have no clipboard for pages on plain HTTP, but for localhost. @param {string | (() => string)} text */
+export function copyButton(text, label = "Copy") {
   async function copy() {
     try {
-      await navigator.clipboard.writeText(text);
+      await navigator.clipboard.writeText(typeof text === "string" ? text : text());
       notify("Copied.");
     } catch {
       notify("The browser does not allow this page to copy. Select the text and copy it yourself.", "fault");
     }
   }
-  return h("button", { type: "button", class: "plain", onclick: copy }, "Copy");
+  return h("button", { type: "button", class: "plain", onclick: copy }, label);
 }
 
 /** Something to copy, such as a command. @param {string} text */
@@ -85,31 +99,6 @@ export function confirmed(title, text, verb, otherwise = "Cancel") {
     document.body.append(dialog);
     dialog.showModal();
   });
-}
-
-/** How long ago; the very time is its title. @param {string} iso */
-export function when(iso) {
-  const time = new Date(iso);
-  if (Number.isNaN(time.getTime()) || time.getUTCFullYear() < 2) return h("span", { class: "dim" }, "—");
-  return h("time", { datetime: iso, title: iso }, relative(time));
-}
-
-// What was just now is so no longer.
-setInterval(() => {
-  for (const time of document.querySelectorAll("time")) {
-    const text = relative(new Date(time.dateTime));
-    if (time.textContent !== text) time.textContent = text;
-  }
-}, 10000);
-
-function relative(time) {
-  const seconds = (Date.now() - time.getTime()) / 1000;
-  if (seconds < 5) return "just now";
-  if (seconds < 60) return `${Math.floor(seconds)} s ago`;
-  if (seconds < 3600) return `${Math.floor(seconds / 60)} min ago`;
-  if (seconds < 86400) return `${Math.floor(seconds / 3600)} h ago`;
-  if (seconds < 7 * 86400) return `${Math.floor(seconds / 86400)} d ago`;
-  return time.toLocaleDateString(undefined, { dateStyle: "medium" });
 }
 
 /** @param {string} name @param {string} [text] */

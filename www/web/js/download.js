@@ -6,16 +6,11 @@ import { h, notify, several } from "./dom.js";
 const PAGE = 1000;
 const LINES = "application/x-ndjson";
 
-/** @param {Blob} lines @param {string} name */
-function save(lines, name) {
-  const url = URL.createObjectURL(lines);
-  h("a", { href: url, download: name }).click();
+/** What no file should be called is replaced. @param {Blob} blob @param {string} name @param {string} ending */
+export function save(blob, name, ending) {
+  const url = URL.createObjectURL(blob);
+  h("a", { href: url, download: name.replace(/[^\p{L}\p{N}$._-]+/gu, "_").slice(0, 100) + ending }).click();
   URL.revokeObjectURL(url);
-}
-
-/** Of a stream; what no file should be called is replaced. @param {string} stream */
-function fileName(stream) {
-  return `${stream.replace(/[^\p{L}\p{N}$._-]+/gu, "_").slice(0, 100)}.ndjson`;
 }
 
 /** @param {Response} answer @returns {string} the next page's address; empty: there is none */
@@ -29,7 +24,7 @@ function nextOf(answer) {
 /** Save the events of one page. @param {string} stream @param {string} path */
 export async function savePage(stream, path) {
   const answer = await send(path, { headers: { Accept: LINES } });
-  save(await answer.blob(), fileName(stream));
+  save(await answer.blob(), stream, ".ndjson");
 }
 
 /**
@@ -52,7 +47,7 @@ export async function saveAll(stream, path, query) {
       said.textContent = `Downloading… ${several(count, "event")}`;
       next = nextOf(answer);
     }
-    save(new Blob(parts, { type: LINES }), fileName(stream));
+    save(new Blob(parts, { type: LINES }), stream, ".ndjson");
     notify(`Downloaded ${several(count, "event")}.`);
   } catch (error) {
     if (!stopping.signal.aborted) throw error;

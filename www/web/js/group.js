@@ -4,9 +4,10 @@ import { address } from "./address.js";
 import { command, isIn, json } from "./api.js";
 import { consumersCard, inFlightCard } from "./consumers.js";
 import { confirmed, field, fill, h, namesIn, notify, snippet, streamLink } from "./dom.js";
-import { backlog, groupPath, isPaused, keepLooking, reason } from "./groups.js";
+import { groupPath, keepLooking, reason } from "./groups.js";
 import { parkedCard } from "./parked.js";
 import { pauseButton, seekCard } from "./steering.js";
+import { backlog, causes, isPaused } from "./stuck.js";
 import { trendCard } from "./trend.js";
 
 /**
@@ -32,6 +33,9 @@ const STRATEGIES = {
   Pinned: "Delivers each stream's events in order, to one consumer at a time.",
   PinnedByCorrelation: "Delivers events with the same $correlationId in order, to one consumer at a time.",
 };
+
+/** @type {Record<string, string>} */
+const DETAILS = { consumers: "Show consumers", inFlight: "Show messages in flight", parked: "Show parked messages" };
 
 /** The fields of a group's settings; those that are not here stay as they are. @param {Settings} config */
 function settingsFields(config) {
@@ -132,19 +136,45 @@ function consumeCard(stream, group) {
     h("p", null, "Acknowledge each one by its ", h("code", null, "messageId"), ":"), snippet(ack));
 }
 
+/** What holds the group up, each with a way to its details. @param {Record<string, HTMLElement | undefined>} parts the page's cards */
+function causeList(parts) {
+  const element = h("ul", { class: "concerns causes", "aria-label": "What holds this group up" });
+  /** @param {HTMLElement} card */
+  function goTo(card) {
+    card.scrollIntoView();
+    card.querySelector("h2")?.focus({ preventScroll: true });
+  }
+  /** @param {import("./stuck.js").Cause} cause */
+  function line({ isUrgent, what, todo, part }) {
+    const card = parts[part];
+    return h("li", { class: isUrgent ? "urgent" : null }, h("strong", null, what), ` ${todo} `, card && h("button", { type: "button", onclick: () => goTo(card) }, DETAILS[part]));
+  }
+  return {
+    element,
+    /** @param {Group} group */
+    show(group) {
+      const lines = causes(group).map(line);
+      if (lines.map((each) => each.textContent).join("") !== element.textContent) fill(element, lines);
+      element.hidden = lines.length === 0;
+    },
+  };
+}
+
 /** @param {{ main: Element, signal: AbortSignal, args: string[] }} view */
 export async function groupView({ main, signal, args }) {
   const [stream, name] = args;
   document.title = `${name} · Rill`;
   const state = h("dl", { class: "facts counts" }), isAdmin = isIn("$admins");
-  const paused = h("span", { class: "tag warn" }, "Paused"), pause = isAdmin ? pauseButton(stream, name, look) : null;
+  const paused = h("span", { class: "tag idle" }, "Paused"), pause = isAdmin ? pauseButton(stream, name, look) : null;
   const trend = trendCard(stream, name, signal), consumers = consumersCard(), inFlight = inFlightCard(stream, name, signal);
   const parked = isAdmin ? parkedCard(stream, name, { signal, changed: look }) : null;
+  const why = causeList({ consumers: consumers.element, inFlight: inFlight.element, parked: parked?.element });
 
   async function look() {
     /** @type {Group} */
     const group = await json(groupPath(stream, name, "info"), { signal });
     fill(state, facts(group));
+    why.show(group);
     paused.hidden = !isPaused(group);
     pause?.show(isPaused(group));
     consumers.show(group.connections);
@@ -154,7 +184,7 @@ export async function groupView({ main, signal, args }) {
 
   const { config } = await look();
   fill(main, h("div", { class: "title" }, h("h1", null, h("span", { class: "dim" }, "Group "), name, " ", h("span", { class: "dim of" }, "on ", streamLink(stream))),
-    paused, pause?.element, h("a", { class: "button", href: "#/groups" }, "All groups")),
+    paused, pause?.element, h("a", { class: "button", href: "#/groups" }, "All groups")), why.element,
   h("div", { class: "node" }, h("section", { class: "card" }, h("h2", null, "Progress"), state), trend.element),
   consumers.element, inFlight.element, parked?.element, isAdmin && [seekCard(stream, name, look), settingsCard(stream, name, config)], consumeCard(stream, name));
   keepLooking(signal, async () => {

@@ -3,9 +3,11 @@
 import { address } from "./address.js";
 import { isIn, json } from "./api.js";
 import { fill, h, snippet, streamLink } from "./dom.js";
+import { backlog, causes } from "./stuck.js";
 import { table } from "./table.js";
 
 const EVERY_MS = 2000;
+const MOST_ASKED = 8; // groups, for their oldest message
 
 /**
  * @typedef {object} Group as /subscriptions has it
@@ -18,7 +20,11 @@ const EVERY_MS = 2000;
  * @property {number} retryBufferCount
  * @property {number} parkedMessageCount
  * @property {number} totalItemsProcessed
- * @property {number} [connectionCount] in lists only
+ * @property {number} averageItemsPerSecond
+ * @property {number} [connectionCount] in lists only, which lack the next three
+ * @property {import("./consumers.js").Connection[]} [connections]
+ * @property {import("./consumers.js").Message} [oldestInFlight]
+ * @property {Record<string, any>} [config]
  * @property {number} [unansweredMessageCount] older nodes do not count them
  */
 
@@ -36,18 +42,28 @@ export function reason(error) {
   }
 }
 
-/** All messages that are not acknowledged or parked yet, delivered or not. @param {Group} group */
-export const backlog = (group) => group.unansweredMessageCount ?? Math.max(0, group.lastKnownEventNumber - group.lastProcessedEventNumber);
-
-/** @param {Group} group */
-export const isPaused = (group) => group.status === "Paused";
+/**
+ * The list does not say how long a message has been in flight, so the slowest groups that have one are asked.
+ * @param {(path: string) => Promise<any>} read @returns {Promise<Group[]>}
+ */
+export async function readGroups(read) {
+  /** @type {Group[]} */
+  const groups = await read("/subscriptions");
+  const asked = groups.filter((g) => g.totalInFlightMessages > 0).sort((a, b) => a.averageItemsPerSecond - b.averageItemsPerSecond).slice(0, MOST_ASKED);
+  const details = (/** @type {Group} */ g) => read(groupPath(g.eventStreamId, g.groupName, "info")).then((info) => ({ ...g, ...info }), () => g);
+  return Promise.all(groups.map((g) => (asked.includes(g) ? details(g) : g)));
+}
 
 /** @param {string} title @param {(group: Group) => number} of @param {(group: Group, text: string) => any} [show] */
 const count = (title, of, show = (_, text) => text) => ({ title, kind: "right number", by: of, cell: (/** @type {Group} */ g) => show(g, of(g).toLocaleString()) });
 
+/** Parked messages have a column of their own. @param {Group} group */
+const marks = (group) => causes(group).filter(({ part }) => part !== "parked")
+  .map(({ word, isUrgent }) => [" ", h("span", { class: isUrgent ? "tag warn" : "tag idle" }, word)]);
+
 /** @type {import("./table.js").Column<Group>[]} */
 const COLUMNS = [
-  { title: "Group", by: (g) => g.groupName, cell: (g) => [h("a", { href: address(["groups", g.eventStreamId, g.groupName]) }, g.groupName), isPaused(g) && [" ", h("span", { class: "tag warn" }, "Paused")]] },
+  { title: "Group", by: (g) => g.groupName, cell: (g) => [h("a", { href: address(["groups", g.eventStreamId, g.groupName]) }, g.groupName), marks(g)] },
   { title: "Stream", by: (g) => g.eventStreamId, cell: (g) => streamLink(g.eventStreamId) },
   count("Consumers", (g) => g.connectionCount ?? 0),
   count("Backlog", backlog),
@@ -81,11 +97,11 @@ export async function groupsView({ main, signal }) {
   let before = "";
 
   async function look() {
-    /** @type {Group[]} */
-    const groups = await json("/subscriptions", { signal });
+    const groups = await readGroups((path) => json(path, { signal }));
+    const text = JSON.stringify([groups, groups.map((g) => causes(g).map((cause) => [cause.word, cause.isUrgent]))]);
     // What is the same need not take the focus away from a link.
-    if (JSON.stringify(groups) === before) return;
-    before = JSON.stringify(groups);
+    if (text === before) return;
+    before = text;
     shown.show(groups);
     shown.element.hidden = groups.length === 0;
     fill(none, groups.length === 0 ? first() : null);

@@ -1,9 +1,10 @@
 // What operators have the node's agent do: scavenge, purge, back up.
 
 import { json, send } from "./api.js";
-import { confirmed, fill, h, notify, when } from "./dom.js";
+import { confirmed, fill, h, notify } from "./dom.js";
 import { purgePanel } from "./purge.js";
 import { bytes } from "./size.js";
+import { when } from "./time.js";
 
 async function scavenge() {
   if (!(await confirmed("Scavenge the store?", "Deleted events, and those hidden by $maxCount, $maxAge or $tb, are permanently removed from the disk. Appends continue while it runs.", "Scavenge"))) return;

@@ -20,21 +20,25 @@ export const roleOf = (state) => ROLES.get(state.toLowerCase()) ?? state.toLower
 export const addressOf = ({ externalHttpIp: host, externalHttpPort: port }) => `${host.includes(":") ? `[${host}]` : host}:${port}`;
 
 /** The member that serves this page. @param {Gossip} gossip */
-const own = ({ members, serverIp, serverPort }) => members.find((m) => m.externalHttpIp === serverIp && m.externalHttpPort === serverPort)
+export const own = ({ members, serverIp, serverPort }) => members.find((m) => m.externalHttpIp === serverIp && m.externalHttpPort === serverPort)
   ?? members.find((m) => addressOf(m) === location.host) ?? members[0];
+
+/** Gossip does not tell the scheme or the path; members are taken to be set up alike. @param {string} name its address @param {string} hash */
+export const memberPage = (name, hash) => `${location.protocol}//${name}${BASE}/web/${hash}`;
+
+/** @param {Member} member */
+export const eventsOf = (member) => Number(member.lastCommitPosition) - Number(member.skippedPositions ?? 0);
 
 /** Events that another member has and this one lacks. @param {Gossip} gossip @param {Member} [member] */
 export function lagOf(gossip, member = own(gossip)) {
-  const events = (/** @type {Member} */ m) => Number(m.lastCommitPosition) - Number(m.skippedPositions ?? 0);
-  return Math.max(...gossip.members.map(events)) - events(member);
+  return Math.max(...gossip.members.map(eventsOf)) - eventsOf(member);
 }
 
 /** A row is updated in place, so its link and its chart keep the focus. @param {string} name @param {boolean} isOwn */
 function row(name, isOwn) {
   const role = h("span"), position = h("td", { class: "right number" }), lag = h("td", { class: "right number" });
   const history = chart(`Lag of ${name}`, (value) => `${value.toLocaleString()} events`);
-  // Gossip does not tell the scheme or the path; members are taken to be set up alike.
-  const href = isOwn ? "#/node" : `${location.protocol}//${name}${BASE}/web/#/node`;
+  const href = isOwn ? "#/node" : memberPage(name, "#/node");
   const element = h("tr", null, h("td", { class: "name" }, h("a", { href }, name), isOwn ? [" ", h("small", { class: "dim" }, "this node")] : null),
     h("td", null, role), position, lag, h("td", { class: "lag" }, history.element));
   /** @type {import("./chart.js").Point[]} */

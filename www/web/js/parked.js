@@ -1,11 +1,13 @@
 // A group's parked messages, a page at a time: read, replay or discard each of them, or all.
 
 import { command, feed, streamPath } from "./api.js";
-import { confirmed, eventLink, fill, h, notify, several, when } from "./dom.js";
+import { shown, stored } from "./bytes.js";
+import { confirmed, eventLink, fill, h, notify, several } from "./dom.js";
 import { groupPath, reason } from "./groups.js";
 import { pager } from "./pager.js";
 import { opener } from "./rows.js";
-import { glance, viewer } from "./viewer.js";
+import { when } from "./time.js";
+import { glance } from "./viewer.js";
 
 const MOST_REASON = 300; // characters
 
@@ -24,8 +26,9 @@ const MOST_REASON = 300; // characters
 /** @param {Parked} message */
 async function contents({ streamId, eventNumber }) {
   const { entries: [event] } = await feed(streamPath(streamId, eventNumber, "forward", 1));
-  if (event?.data === undefined) return h("p", { class: "dim" }, "The data is not JSON. ", eventLink(streamId, eventNumber, "Open the event"), " to see it.");
-  return [h("h3", null, "Data"), viewer(event.data), event.metaData ? [h("h3", { class: "next" }, "Metadata"), viewer(event.metaData)] : null];
+  if (event === undefined) throw new Error("The event is gone.");
+  const { data, metadata } = await stored(streamId, eventNumber, event);
+  return [h("h3", null, "Data"), shown(data), metadata.length > 0 ? [h("h3", { class: "next" }, "Metadata"), shown(metadata)] : null];
 }
 
 /** @param {Parked} message @param {Act} act */

@@ -1,7 +1,8 @@
 // The purge, after which erased and scavenged data is in no file of any node.
 
 import { command, json } from "./api.js";
-import { confirmed, fill, h, notify, when } from "./dom.js";
+import { confirmed, fill, h, notify } from "./dom.js";
+import { when } from "./time.js";
 
 /** @typedef {{ requested: string | null, isComplete: boolean, nodes: { url: string, state: string }[] }} Purge */
 

@@ -2,8 +2,9 @@
 // that caused it.
 
 import { feed, streamPath } from "./api.js";
-import { eventLink, h, streamLink, when } from "./dom.js";
+import { eventLink, h, streamLink } from "./dom.js";
 import { numberOf, streamOf } from "./rows.js";
+import { when } from "./time.js";
 
 const MOST = 200;
 

@@ -15,9 +15,9 @@ export async function past(path, signal) {
   return samples.map((values) => Object.fromEntries(columns.map((name, i) => [name, values[i]])));
 }
 
-/** @returns {Promise<{ sample: Sample, get: (name: string) => number }>} */
-export async function present() {
-  const { get } = await metrics();
+/** @param {AbortSignal} [signal] @returns {Promise<{ sample: Sample, get: (name: string) => number }>} */
+export async function present(signal) {
+  const { get } = await metrics(signal);
   return { get, sample: {
     time: Date.now() / 1000,
     requests: get("requests_total"), failures: get("requests_total{5xx}"),

@@ -61,7 +61,7 @@ const exists = (name) => send(streamPath(name, "head", "backward", 1), { headers
  */
 async function destination(name, signal) {
   const [isStream, found] = await Promise.all([exists(name), suggest(name, signal)]);
-  return isStream ? address(["streams", name]) : found.find((each) => each.name === name)?.href ?? address([], { prefix: name });
+  return isStream ? address(["streams", name]) : found.find((each) => each.name === name)?.href ?? address(["streams"], { prefix: name });
 }
 
 /** @param {HTMLFormElement} form */

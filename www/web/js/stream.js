@@ -2,13 +2,13 @@
 // head, what comes in is shown as it comes.
 
 import { address } from "./address.js";
-import { ApiError, feed, send, streamPath } from "./api.js";
+import { ApiError, feed, send, streamPath, user } from "./api.js";
 import { arrivals } from "./arrivals.js";
 import { confirmed, fill, h, notify, several } from "./dom.js";
 import { saveAll, savePage } from "./download.js";
 import { eraseButton } from "./erase.js";
-import { narrowing, queryOf, readFilter } from "./narrowing.js";
-import { entryOf, row } from "./rows.js";
+import { isNarrowed, narrowing, queryOf, readFilter } from "./narrowing.js";
+import { entryOf, isIndex, row } from "./rows.js";
 import { scan } from "./scan.js";
 
 const PAGE = 50;
@@ -18,18 +18,14 @@ const SMALL_PAGE = 10;
 
 /**
  * @typedef {import("./rows.js").Entry} Entry
- * @typedef {{ entries: Entry[], link: Record<string, string> }} Page
+ * @typedef {{ entries: Entry[], link: Record<string, string>, isDropped?: boolean }} Page isDropped: new events have taken its place
  * @typedef {import("./narrowing.js").Filter} Filter
  */
 
-/** What the server makes of many streams. @param {string} name */
-const isIndex = (name) => /^(\$(ce|et|bc|tag|category)-.|\$streams$)/.test(name);
-
-/** A feed's link as an address of this page. @param {string} path */
-function placeOf(path) {
-  const [where, query] = path.split("?");
-  const parts = where.split("/").slice(2).map(decodeURIComponent);
-  return address(["streams", ...parts], readFilter(new URLSearchParams(query)));
+/** A feed's link as an address of this page. @param {string} path @param {Filter} filter */
+function placeOf(path, filter) {
+  const parts = path.split("?")[0].split("/").slice(2).map(decodeURIComponent);
+  return address(["streams", ...parts], filter);
 }
 
 /** A page, or a smaller one if its events are too large. @param {string} link @param {AbortSignal} signal @returns {Promise<Page>} */
@@ -56,11 +52,12 @@ function filling(page, path, add) {
   const total = offsetOf(page.link.previous ?? path);
   let found = page.entries.length, reached = page.link[onward];
   return {
-    isDone: () => found >= PAGE || page.link[onward] === undefined,
+    isDone: () => page.isDropped || found >= PAGE || page.link[onward] === undefined,
     progress: () => (isForward ? `Searched ${several(offsetOf(reached) - offsetOf(path), "event")}`
       : `Searched ${(total - (page.link.next ? offsetOf(page.link.next) : 0)).toLocaleString()} of ${several(total, "event")}`),
     async step(signal) {
       const { entries, link } = await read(page.link[onward], signal);
+      if (page.isDropped) return;
       if (link[onward] === undefined || offsetOf(link[onward]) === offsetOf(reached)) delete page.link[onward];
       else reached = page.link[onward] = link[onward];
       found += entries.length;
@@ -69,10 +66,10 @@ function filling(page, path, add) {
   };
 }
 
-/** @param {Page} page @param {boolean} isHead */
-function pager(page, isHead) {
+/** @param {Page} page @param {boolean} isHead @param {Filter} filter */
+function pager(page, isHead, filter) {
   /** @param {string | undefined} to @param {string} text @param {string} relation */
-  const link = (to, text, relation) => (to ? h("a", { class: "button", href: placeOf(to), rel: relation }, text) : null);
+  const link = (to, text, relation) => (to ? h("a", { class: "button", href: placeOf(to, filter), rel: relation }, text) : null);
   return h("nav", { class: "pager", "aria-label": "Pages" },
     isHead ? null : [link(page.link.self, "Newest", "first"), link(page.link.previous, "‹ Newer", "prev")],
     link(page.link.next, "Older ›", "next"), page.link.next ? link(page.link.last, "Oldest", "last") : null);
@@ -83,7 +80,7 @@ async function deleteStream(name, headers) {
   try {
     await send(streamPath(name), { method: "DELETE", headers });
     notify(`Deleted ${name}.`);
-    location.hash = "#/";
+    location.hash = "#/streams";
   } catch (error) {
     notify(/** @type {Error} */ (error).message, "fault");
   }
@@ -121,7 +118,7 @@ function head(name, path, query, exists) {
   const category = /^\$ce-(.*)/.exec(name)?.[1], type = /^\$et-(.*)/.exec(name)?.[1], tag = /^\$tag-(.+)/.exec(name)?.[1];
   return h("div", { class: "title" }, h("h1", null, h("span", { class: "dim" }, name === "$all" ? "All events " : isOwn ? "Stream " : "Index "), name),
     isOwn && exists ? h("a", { class: "button primary", href: address(["append", name]) }, "Append") : null,
-    category || type ? h("a", { class: "button", href: address([], category ? { prefix: `${category}-` } : { type }) }, "Streams") : null,
+    category || type ? h("a", { class: "button", href: address(["streams"], category ? { prefix: `${category}-` } : { type }) }, "Streams") : null,
     h("a", { class: "button", href: address(["streams", name, "metadata"]) }, "Metadata and access"),
     exists && menu("Download…", item("This page", () => savePage(name, path + (query && `?${query}`))),
       item(query === "" ? "All events" : "All matching events", () => saveAll(name, streamPath(name), query))),
@@ -129,30 +126,59 @@ function head(name, path, query, exists) {
     isOwn && exists ? menu("Delete…", item("Delete", () => remove(name)), item("Delete permanently", () => removeForGood(name), "danger")) : null);
 }
 
-/** A page's link to newer events begins behind its newest one. @param {string | undefined} link */
-function newestOf(link) {
-  return link === undefined || offsetOf(link) === 0 ? "" : String(offsetOf(link) - 1);
+/**
+ * The place after which the live feed begins.  A page's link to newer events begins behind its
+ * newest one; that of an empty page of $all does not, but nothing matches down to its other link.
+ * @param {string} name @param {Page} page
+ */
+function newestOf(name, { entries, link }) {
+  const from = name === "$all" && entries.length === 0 ? link.next : link.previous;
+  return from === undefined || offsetOf(from) === 0 ? "" : String(offsetOf(from) - 1);
 }
 
-/** @param {string} name @param {boolean} isFiltered @param {boolean} exists */
-function nothing(name, isFiltered, exists) {
-  if (isFiltered) return "No events match these filters.";
+/** @param {string} name @param {Filter} filter @param {boolean} exists */
+function nothing(name, filter, exists) {
+  if (isNarrowed(filter)) return "No events match these filters.";
+  if (name === "$all" && filter.system === "") return "No events, apart from system events.";
   if (exists || name === "$all" || isIndex(name)) return "No events.";
   return ["This stream does not exist. ", h("a", { href: address(["append", name]) }, "Append an event"), " to create it. New events appear here as they are written."];
+}
+
+/** The first page to show, and the query that it took. @param {string} name @param {string} path @param {Filter} filter @param {AbortSignal} signal */
+function open(name, path, filter, signal) {
+  const ask = async (/** @type {string} */ asked) => ({ asked, page: await read(path + (asked && `?${asked}`), signal) });
+  const whole = queryOf(name, filter), readable = queryOf(name, filter, false);
+  return ask(whole).catch((error) => {
+    if (error.status !== 401 || readable === whole || user() === null) throw error;
+    return ask(readable);
+  });
+}
+
+/**
+ * Keep only the newest rows, all of which came by the live feed.
+ * @param {HTMLTableSectionElement} body
+ * @returns {number | null} the place of the oldest that is left; null: none had to go
+ */
+function trim(body) {
+  const rows = [...body.querySelectorAll("tr:not(.opened)")];
+  if (rows.length <= MOST_LIVE) return null;
+  const last = /** @type {HTMLElement} */ (rows.slice(0, MOST_LIVE).filter((r) => r.hasAttribute("data-place")).at(-1));
+  while (last.nextElementSibling) last.nextElementSibling.remove();
+  return Number(last.dataset.place);
 }
 
 /** @param {{ main: Element, signal: AbortSignal, args: string[], query: URLSearchParams }} view */
 export async function streamView({ main, signal, args, query }) {
   const [name, from, direction, count] = args;
   const isHead = from === undefined || from === "head", withStream = name === "$all" || isIndex(name);
-  const filter = readFilter(query), asked = queryOf(filter);
+  const filter = readFilter(query);
   const path = streamPath(name, ...(isHead ? ["head", "backward", PAGE] : [from, direction, count]));
   document.title = `${name} · Rill`;
   let exists = true;
-  const page = await read(path + (asked && `?${asked}`), signal).catch((error) => {
+  const { page, asked } = await open(name, path, filter, signal).catch((error) => {
     if (!(error instanceof ApiError) || error.status !== 404 || !isHead) throw error;
     exists = false;
-    return /** @type {Page} */ ({ entries: [], link: {} });
+    return { page: /** @type {Page} */ ({ entries: [], link: {} }), asked: queryOf(name, filter) };
   });
   if (page.entries.length === 0 && direction === "forward" && !page.link.previous) {
     location.replace(address(["streams", name], filter));
@@ -162,10 +188,10 @@ export async function streamView({ main, signal, args, query }) {
   const table = h("table", { class: withStream ? "events many" : "events" },
     h("thead", null, h("tr", null, h("th", { scope: "col", class: "right" }, "No."), withStream ? h("th", { scope: "col" }, "Stream") : null,
       h("th", { scope: "col" }, "Type"), h("th", { scope: "col" }, "Data"), h("th", { scope: "col", class: "right" }, "Written"))), body);
-  const none = h("p", { class: "empty" }, nothing(name, asked !== "", exists));
+  const none = h("p", { class: "empty" }, nothing(name, filter, exists));
   const title = head(name, path, asked, exists);
-  const live = isHead ? arrivals({ path: streamPath(name), query: asked, after: newestOf(page.link.previous), signal, most: MOST_LIVE, show }) : null;
-  const search = asked === "" ? null : filling(page, path, add), pages = h("div", null, pager(page, isHead));
+  const live = isHead ? arrivals({ path: streamPath(name), query: asked, after: newestOf(name, page), signal, most: MOST_LIVE + 1, show }) : null;
+  const search = asked === "" ? null : filling(page, path, add), pages = h("div", null, pager(page, isHead, filter));
   fill(main, title, h("section", { class: "card" }, h("div", { class: "above" }, narrowing(name, filter, withStream), live),
     search && !search.isDone() ? scan(search, signal) : null, h("div", { class: "scroll" }, table), none), pages);
   look();
@@ -178,18 +204,30 @@ export async function streamView({ main, signal, args, query }) {
   /** @param {Entry[]} entries */
   function add(entries) {
     body[direction === "forward" ? "prepend" : "append"](...entries.map((entry) => row(entry, name, withStream)));
-    fill(pages, pager(page, isHead));
+    fill(pages, pager(page, isHead, filter));
     look();
   }
 
-  /** The newest stand above. @param {import("./live.js").Message[]} events */
+  /** The newest stand above.  One more than fit tells that older ones are left out. @param {import("./live.js").Message[]} events */
   function show(events) {
-    const rows = events.slice(-MOST_LIVE).map(({ data }) => row(entryOf(data, name), name, withStream)).reverse();
-    rows.forEach((r) => r.classList.add("new"));
-    body.prepend(...rows);
-    if (!exists && rows.length > 0) title.replaceWith(head(name, path, asked, true));
-    exists ||= rows.length > 0;
-    while (body.rows.length > MOST_LIVE) body.lastElementChild?.remove();
+    for (const { id, data } of events.slice(-MOST_LIVE - 1)) {
+      const added = row(entryOf(data), name, withStream);
+      added.classList.add("new");
+      added.dataset.place = id;
+      body.prepend(added);
+    }
+    if (!exists && events.length > 0) title.replaceWith(head(name, path, asked, true));
+    exists ||= events.length > 0;
+    const oldest = events.length > 0 ? trim(body) : null;
+    if (oldest !== null) goOnBefore(oldest);
     look();
+  }
+
+  /** A page backward includes its number, but not its position in $all. @param {number} place */
+  function goOnBefore(place) {
+    page.isDropped = true;
+    page.link.next = streamPath(name, name === "$all" ? place : place - 1, "backward", PAGE);
+    page.link.last ??= streamPath(name, 0, "forward", PAGE);
+    fill(pages, pager(page, isHead, filter));
   }
 }

@@ -1,9 +1,9 @@
 // All streams that one may read: the last written to first, or by name.
 
 import { address, rename } from "./address.js";
-import { isIn, json, pathOf, user } from "./api.js";
-import { concernList, concerns } from "./attention.js";
-import { fill, h, notify, snippet, streamLink, when } from "./dom.js";
+import { json, pathOf, user } from "./api.js";
+import { fill, h, notify, snippet, streamLink } from "./dom.js";
+import { when } from "./time.js";
 
 const PAGE = 50;
 // A page may pass over many streams, and have few or none: then the next ones are asked for.
@@ -44,7 +44,7 @@ function row({ streamId, currentVersion, updated }) {
     h("td", { class: "right" }, updated ? when(updated) : h("span", { class: "dim" }, "—")));
 }
 
-function first() {
+export function firstStream() {
   const text = `curl -L ${location.origin}/streams/order-42 \\
   -H 'Content-Type: application/json' -H 'ES-EventType: order-placed' \\
   -d '{"total": 19.90}'`;
@@ -55,7 +55,7 @@ function first() {
 
 /** @param {Asked} asked */
 function nothing({ prefix, type }) {
-  if (prefix === "" && type === "") return first();
+  if (prefix === "" && type === "") return firstStream();
   return h("p", { class: "empty" }, type === "" ? ["No stream name starts with ", h("strong", null, prefix), ". "] : "No stream has events of this type. ",
     type === "" && !prefix.startsWith("$") ? h("a", { href: address(["append", prefix]) }, "Create this stream") : null);
 }
@@ -170,12 +170,6 @@ function controls(asked, changed) {
     h("label", { class: "switch", for: "system" }, system, "System streams")) };
 }
 
-/** What cannot wait until somebody looks at the node. @param {Element} place */
-async function warn(place) {
-  const urgent = (await concerns()).filter((c) => c.isUrgent);
-  if (urgent.length > 0) fill(place, concernList(urgent));
-}
-
 /** @param {{ main: Element, signal: AbortSignal, query: URLSearchParams }} view */
 export async function streamsView({ main, signal, query }) {
   const order = query.get("order");
@@ -183,21 +177,19 @@ export async function streamsView({ main, signal, query }) {
   const asked = { prefix: query.get("prefix") ?? "", type: query.get("type") ?? "", system: query.has("system"),
     order: order === "name" || order === "recent" ? order : "" };
   const streams = list(signal);
-  const warning = h("div", { role: "alert" });
   document.title = "Streams · Rill";
   const chips = h("div", { class: "later" });
   const filters = controls(asked, () => {
     if (signal.aborted) return;
-    rename(address([], { ...asked, system: asked.system ? "yes" : "" }));
+    rename(address(["streams"], { ...asked, system: asked.system ? "yes" : "" }));
     streams.show(asked).catch((error) => signal.aborted || notify(error.message, "fault"));
   });
   fill(main, h("div", { class: "title" }, h("h1", null, "Streams"),
-    h("a", { class: "button", href: address(["streams", "$all"], isIn("$admins") ? {} : { stream: "*" }) }, "All events"),
-    h("a", { class: "button primary", href: "#/append" }, "Append an event")), warning,
+    h("a", { class: "button", href: address(["streams", "$all"]) }, "All events"),
+    h("a", { class: "button primary", href: "#/append" }, "Append an event")),
   h("section", { class: "card" }, filters.element, chips, streams.element),
   user() ? null : h("p", { class: "dim center" }, "Only public streams are shown. ", h("a", { href: "#/sign-in" }, "Sign in"), " to see the others."));
   await streams.show(asked);
   // The rest comes when the streams are there.
   categories(filters.choose, signal).then((found) => fill(chips, found)).catch(() => {});
-  if (user()) warn(warning).catch(() => {});
 }
