@@ -154,6 +154,7 @@ prepare_machines() {
     echo "127.0.0.1 localhost machine $(hostname)" >"$machine/root/etc/hosts"
     with_root systemctl disable --quiet apache2 lighttpd 2>/dev/null
     add_site
+    mkdir -p "$machine/root/var/lib/rill/lost+found" # as on a disk of its own
     if [[ -n $build ]]; then install_build; else compile; fi
 }
 
