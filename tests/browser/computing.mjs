@@ -30,7 +30,7 @@ export const computing = {
     const name = fresh("types"), type = fresh("made");
     await write(fresh("any"), [type, "{}"]);
     await v.enter();
-    await v.page.getByRole("link", { name: "Projections", exact: true }).click();
+    await v.open("Projections");
     const hasEditor = () => v.page.evaluate(() => performance.getEntriesByType("resource").some((file) => file.name.includes("codemirror")));
     assert.equal(await hasEditor(), false, "it is only loaded where it is needed");
     await v.page.getByRole("link", { name: "Start from an example" }).click();

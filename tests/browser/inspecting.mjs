@@ -48,7 +48,7 @@ export const inspecting = {
     await rows(v, name).nth(1).waitFor();
     await writeLines(noise, [{ data: {} }]);
     await write(name, ["latest", "{}"]);
-    await rows(v, "latest").waitFor();
+    await rows(v, name).getByText("latest").waitFor();
     assert.deepEqual(await rows(v, name).locator(".number").allTextContents(), ["2", "1", "0"]);
     assert.equal(await rows(v, noise).count(), 0);
   },

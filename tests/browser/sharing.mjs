@@ -27,7 +27,7 @@ export const sharing = {
     const name = fresh("shared");
     await fill(name, 5);
     await v.enter();
-    await v.page.getByRole("link", { name: "Groups" }).click();
+    await v.open("Groups");
     await v.page.getByRole("link", { name: "New group" }).click();
     await v.page.getByLabel("Stream", { exact: true }).fill(name);
     await v.page.getByLabel("Name", { exact: true }).fill("billing");
@@ -56,7 +56,7 @@ export const sharing = {
     const { config } = await (await http("GET", `/subscriptions/${name}/billing/info`)).json();
     assert.deepEqual([config.messageTimeoutMilliseconds, config.maxRetryCount, config.bufferSize], [60000, 0, 500]);
     await v.go("#/groups");
-    await v.page.getByRole("row", { name: new RegExp(`^billing ${name} `) }).waitFor();
+    await v.page.getByRole("row", { name: new RegExp(`^billing .*${name} `) }).waitFor();
     await v.shot("groups");
   },
 

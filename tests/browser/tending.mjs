@@ -44,6 +44,7 @@ export const tending = {
     await change(v, /\/forward\/1\?/, inJson((d) => { d.entries[0].updated = daysAgo(30); }));
     await v.enter();
     await v.go("#/node");
+    await v.page.getByRole("heading", { name: "Node", exact: true }).waitFor();
     await concerns(v).getByText("This node was last backed up 9 days ago").waitFor();
     const found = await concerns(v).allTextContents();
     assert.equal(found.length, 3);

@@ -345,7 +345,7 @@ const scenarios = {
 
   async "the node tells its role and how fast it goes"(v) {
     await v.enter();
-    await v.page.getByRole("link", { name: "Node" }).click();
+    await v.open("Node");
     await v.page.locator(".facts").getByText("master").waitFor();
     await v.page.locator("table").getByText("master").waitFor();
     await fill(fresh("rate"), 20);

@@ -91,6 +91,11 @@ export class Visit {
     await this.page.locator("#who").getByText(who.login, { exact: true }).waitFor();
   }
 
+  // By the bar: the first page has links of the same names.
+  open(name) {
+    return this.page.getByRole("navigation", { name: "Main" }).getByRole("link", { name }).click();
+  }
+
   sees(text) {
     return this.page.locator("#content").getByText(text).first().waitFor();
   }

@@ -1,6 +1,6 @@
 // The first page: whether all is well, and where to look if it is not.
 
-import { json, user } from "./api.js";
+import { isIn, json, user } from "./api.js";
 import { concernList, housekeeping } from "./attention.js";
 import { fill, h, onChange } from "./dom.js";
 import { keepLooking } from "./groups.js";
@@ -53,7 +53,7 @@ function verdict(found, hasConcerns) {
   if (named("unknown") !== "") return [`Could not be checked: ${named("unknown")}.`, "urgent"];
   if (named("watch") !== "") return [`Worth watching: ${named("watch")}.`, "watch"];
   if (hasConcerns) return ["Running normally, but see below.", "watch"];
-  return [named("refused") === "" && user() !== null ? "All is well." : "All is well in what you can see.", "well"];
+  return [named("refused") === "" && isIn("$admins") ? "All is well." : "All is well in what you can see.", "well"];
 }
 
 /** @param {{ main: Element, signal: AbortSignal }} view */

@@ -86,7 +86,7 @@ export function activityPanel() {
 /** @param {Standing} member */
 function memberItem({ name, isOwn, role, lag }) {
   const kind = role === "master" ? "good" : lag === null || role === "unknown" ? "warn" : "";
-  return item([h("a", { href: isOwn ? "#/node" : memberPage(name, "#/node") }, name), " ", h("span", { class: `tag ${kind}` }, role)],
+  return item([h("a", { href: isOwn || lag === null ? "#/node" : memberPage(name, "#/node") }, name), " ", h("span", { class: `tag ${kind}` }, role)],
     lag !== null && role !== "master" && h("span", { class: lag > MOST_LAG ? "fault" : "dim" }, `lag ${lag.toLocaleString()}`));
 }
 
