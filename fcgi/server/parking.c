@@ -22,7 +22,7 @@
  * The requests of one kind.  It has a list of those that are due; those that
  * wait are known to the lookout, or to whoever calls parking_call().
  */
-struct lot {
+struct zone {
 	struct parking *parking;
 	struct parking_rules rules;
 	struct mutex mutex;
@@ -41,103 +41,103 @@ struct lot {
 struct parking {
 	struct server *server;
 	struct lookout *lookout;
-	struct lot lots[PARKING_KINDS];
+	struct zone zones[PARKING_KINDS];
 };
 
 static void
-count_places(struct lot *lot, int64_t by)
+count_places(struct zone *zone, int64_t by)
 {
-	if (lot->rules.gauge != TALLY_GAUGES)
-		tally_move(store_tally(lot->parking->server->store),
-		    lot->rules.gauge, by);
+	if (zone->rules.gauge != TALLY_GAUGES)
+		tally_move(store_tally(zone->parking->server->store),
+		    zone->rules.gauge, by);
 }
 
-static struct lot *
-lot_of(const struct request *r)
+static struct zone *
+zone_of(const struct request *r)
 {
-	return &r->server->parking->lots[r->wait.kind];
+	return &r->server->parking->zones[r->wait.kind];
 }
 
 static bool
-take_place(struct lot *lot, struct request *r)
+take_place(struct zone *zone, struct request *r)
 {
-	assert(mutex_is_held(&lot->mutex));
+	assert(mutex_is_held(&zone->mutex));
 	r->wait.is_signed_in = identity_is_signed_in(r->who);
 	r->wait.has_place =
 	    r->wait.is_signed_in
-		? lot->signed_in < lot->rules.places &&
-		      lot->taken < lot->rules.places + lot->rules.reserve
-		: lot->taken < lot->rules.places;
-	lot->taken += r->wait.has_place;
-	lot->signed_in += r->wait.has_place && r->wait.is_signed_in;
+		? zone->signed_in < zone->rules.places &&
+		      zone->taken < zone->rules.places + zone->rules.reserve
+		: zone->taken < zone->rules.places;
+	zone->taken += r->wait.has_place;
+	zone->signed_in += r->wait.has_place && r->wait.is_signed_in;
 	return r->wait.has_place;
 }
 
 bool
 parking_take_place(struct request *r, enum parking_kind kind)
 {
-	struct lot *lot;
+	struct zone *zone;
 
 	assert(!r->wait.has_place);
 	r->wait.kind = kind;
-	lot = lot_of(r);
-	mutex_lock(&lot->mutex);
-	take_place(lot, r);
-	mutex_unlock(&lot->mutex);
+	zone = zone_of(r);
+	mutex_lock(&zone->mutex);
+	take_place(zone, r);
+	mutex_unlock(&zone->mutex);
 	if (r->wait.has_place)
-		count_places(lot, 1);
+		count_places(zone, 1);
 	return r->wait.has_place;
 }
 
 void
 parking_leave_place(struct request *r)
 {
-	struct lot *lot;
+	struct zone *zone;
 
 	if (!r->wait.has_place)
 		return;
 	r->wait.has_place = false;
-	lot = lot_of(r);
-	count_places(lot, -1);
-	mutex_lock(&lot->mutex);
-	lot->signed_in -= r->wait.is_signed_in;
-	if (--lot->taken == 0 && lot->closing)
-		pthread_cond_broadcast(&lot->due);
-	mutex_unlock(&lot->mutex);
+	zone = zone_of(r);
+	count_places(zone, -1);
+	mutex_lock(&zone->mutex);
+	zone->signed_in -= r->wait.is_signed_in;
+	if (--zone->taken == 0 && zone->closing)
+		pthread_cond_broadcast(&zone->due);
+	mutex_unlock(&zone->mutex);
 }
 
 bool
 parking_has_place(struct parking *p, enum parking_kind kind)
 {
-	struct lot *lot = &p->lots[kind];
+	struct zone *zone = &p->zones[kind];
 	bool has;
 
-	mutex_lock(&lot->mutex);
-	has = lot->taken < lot->rules.places;
-	mutex_unlock(&lot->mutex);
+	mutex_lock(&zone->mutex);
+	has = zone->taken < zone->rules.places;
+	mutex_unlock(&zone->mutex);
 	return has;
 }
 
 bool
 parking_is_crowded(const struct request *r)
 {
-	return atomic_load(&lot_of(r)->idle) == 0;
+	return atomic_load(&zone_of(r)->idle) == 0;
 }
 
 /*
  * Keep an empty request for the next parking_swap(), unless there are enough.
  */
 static void
-put_by(struct lot *lot, struct request *r)
+put_by(struct zone *zone, struct request *r)
 {
-	mutex_lock(&lot->mutex);
-	if (lot->nspares < lot->rules.spares) {
-		r->next = lot->spares;
-		lot->spares = r;
-		lot->nspares++;
+	mutex_lock(&zone->mutex);
+	if (zone->nspares < zone->rules.spares) {
+		r->next = zone->spares;
+		zone->spares = r;
+		zone->nspares++;
 		r = NULL;
 	}
-	mutex_unlock(&lot->mutex);
+	mutex_unlock(&zone->mutex);
 	request_free(&r);
 }
 
@@ -150,7 +150,7 @@ parking_may_wait(const struct request *r)
 
 /* The requests are linked by next. */
 static void
-add_all_due(struct lot *lot, struct request *first, enum due why)
+add_all_due(struct zone *zone, struct request *first, enum due why)
 {
 	struct request *r, **last = NULL;
 
@@ -159,18 +159,18 @@ add_all_due(struct lot *lot, struct request *first, enum due why)
 		request_step(r, REQUEST_DUE);
 		last = &r->next;
 	}
-	mutex_lock(&lot->mutex);
-	*lot->last = first;
-	lot->last = last;
-	pthread_cond_signal(&lot->due);
-	mutex_unlock(&lot->mutex);
+	mutex_lock(&zone->mutex);
+	*zone->last = first;
+	zone->last = last;
+	pthread_cond_signal(&zone->due);
+	mutex_unlock(&zone->mutex);
 }
 
 static void
-add_due(struct lot *lot, struct request *r, enum due why)
+add_due(struct zone *zone, struct request *r, enum due why)
 {
 	r->next = NULL;
-	add_all_due(lot, r, why);
+	add_all_due(zone, r, why);
 }
 
 /* Whether the web server has closed the connection, and so nobody reads on. */
@@ -195,7 +195,7 @@ parking_park(struct request *r)
 	streaming_rest(r);
 	request_step(r, REQUEST_PARKED);
 	if (r->wait.gives_way && !streaming_has_backlog(r))
-		add_due(lot_of(r), r, DUE_TURN);
+		add_due(zone_of(r), r, DUE_TURN);
 	else
 		lookout_add(r->server->parking->lookout, r);
 }
@@ -204,39 +204,39 @@ struct request *
 parking_swap(struct request *r, enum parking_kind kind)
 {
 	struct request *spare = NULL;
-	struct lot *lot;
+	struct zone *zone;
 
 	r->wait.kind = kind;
-	lot = lot_of(r);
-	mutex_lock(&lot->mutex);
-	if (take_place(lot, r) && (spare = lot->spares) != NULL) {
-		lot->spares = spare->next;
-		lot->nspares--;
+	zone = zone_of(r);
+	mutex_lock(&zone->mutex);
+	if (take_place(zone, r) && (spare = zone->spares) != NULL) {
+		zone->spares = spare->next;
+		zone->nspares--;
 	}
-	mutex_unlock(&lot->mutex);
+	mutex_unlock(&zone->mutex);
 	if (!r->wait.has_place)
 		return NULL;
-	count_places(lot, 1);
+	count_places(zone, 1);
 	return spare != NULL ? spare : request_make(r->server);
 }
 
 void
 parking_call(struct request *r, enum parking_kind kind)
 {
-	add_all_due(&r->server->parking->lots[kind], r, DUE_CALLED);
+	add_all_due(&r->server->parking->zones[kind], r, DUE_CALLED);
 }
 
 void
 parking_abandon(struct request *r)
 {
-	add_due(lot_of(r), r, DUE_LOST);
+	add_due(zone_of(r), r, DUE_LOST);
 }
 
 static void
 on_found(struct request *r, enum due why)
 {
 	r->wait.patience = store_deadline(r->server->store);
-	add_due(lot_of(r), r, why);
+	add_due(zone_of(r), r, why);
 }
 
 /*
@@ -244,48 +244,48 @@ on_found(struct request *r, enum due why)
  * NULL: there will be none any more.
  */
 static struct request *
-take_due(struct lot *lot)
+take_due(struct zone *zone)
 {
 	struct request *r;
 
-	mutex_lock(&lot->mutex);
-	atomic_fetch_add(&lot->idle, 1);
-	while (lot->first == NULL && !(lot->closing && lot->taken == 0))
-		mutex_wait(&lot->mutex, &lot->due);
-	atomic_fetch_sub(&lot->idle, 1);
-	if ((r = lot->first) != NULL) {
-		lot->first = lot->rules.threads == 1 ? NULL : r->next;
-		if (lot->first == NULL)
-			lot->last = &lot->first;
+	mutex_lock(&zone->mutex);
+	atomic_fetch_add(&zone->idle, 1);
+	while (zone->first == NULL && !(zone->closing && zone->taken == 0))
+		mutex_wait(&zone->mutex, &zone->due);
+	atomic_fetch_sub(&zone->idle, 1);
+	if ((r = zone->first) != NULL) {
+		zone->first = zone->rules.threads == 1 ? NULL : r->next;
+		if (zone->first == NULL)
+			zone->last = &zone->first;
 		else
 			r->next = NULL;
 	}
-	mutex_unlock(&lot->mutex);
+	mutex_unlock(&zone->mutex);
 	return r;
 }
 
 static void
-serve_request(struct lot *lot, struct request *r)
+serve_request(struct zone *zone, struct request *r)
 {
 	if (r->wait.due == DUE_STALL)
 		streaming_cut_off(r);
 	if (r->streaming.has_ended && r->wait.due != DUE_GONE)
 		request_end(r);
 	else if (r->wait.due != DUE_GONE && streaming_resume(r))
-		lot->rules.run(r);
+		zone->rules.run(r);
 	if (r->wait.due == DUE_LOST)
 		return;
 	if (r->state == REQUEST_WAITING)
 		parking_park(r);
 	else if (r->state == REQUEST_EMPTY)
-		put_by(lot, r);
+		put_by(zone, r);
 	else
 		request_free(&r); /* nobody reads the answer */
 }
 
 /* Their answers on a multiplexed connection are written together. */
 static void
-serve_in_a_row(struct lot *lot, struct request *r)
+serve_in_a_row(struct zone *zone, struct request *r)
 {
 	bool has_calls = false;
 	struct request *next;
@@ -294,75 +294,75 @@ serve_in_a_row(struct lot *lot, struct request *r)
 		next = r->next;
 		has_calls = has_calls || r->mux_call != NULL;
 		r->wait.is_followed = next != NULL;
-		serve_request(lot, r);
+		serve_request(zone, r);
 	}
 	if (has_calls)
 		muxes_flush(
-		    connections_muxes(lot->parking->server->connections));
+		    connections_muxes(zone->parking->server->connections));
 }
 
 static void *
 serve_due(void *arg)
 {
-	struct lot *lot = arg;
+	struct zone *zone = arg;
 	struct request *r;
 
-	while ((r = take_due(lot)) != NULL)
-		serve_in_a_row(lot, r);
+	while ((r = take_due(zone)) != NULL)
+		serve_in_a_row(zone, r);
 	return NULL;
 }
 
 static void
-lot_init(struct parking *p, enum parking_kind kind,
+zone_init(struct parking *p, enum parking_kind kind,
     const struct parking_rules *rules)
 {
-	struct lot *lot = &p->lots[kind];
+	struct zone *zone = &p->zones[kind];
 
-	*lot = (struct lot){.parking = p, .rules = *rules};
-	lot->last = &lot->first;
-	lot->threads = xcalloc(rules->threads, sizeof(*lot->threads));
-	mutex_init(&lot->mutex);
-	pthread_cond_init(&lot->due, NULL);
+	*zone = (struct zone){.parking = p, .rules = *rules};
+	zone->last = &zone->first;
+	zone->threads = xcalloc(rules->threads, sizeof(*zone->threads));
+	mutex_init(&zone->mutex);
+	pthread_cond_init(&zone->due, NULL);
 }
 
 static void
-lot_fini(struct lot *lot)
+zone_fini(struct zone *zone)
 {
 	struct request *r;
 
-	while ((r = lot->spares) != NULL) {
-		lot->spares = r->next;
+	while ((r = zone->spares) != NULL) {
+		zone->spares = r->next;
 		request_free(&r);
 	}
-	pthread_cond_destroy(&lot->due);
-	mutex_fini(&lot->mutex);
-	free(lot->threads);
+	pthread_cond_destroy(&zone->due);
+	mutex_fini(&zone->mutex);
+	free(zone->threads);
 }
 
 /* Returns 0, or an errno. */
 static int
-start_threads(struct lot *lot)
+start_threads(struct zone *zone)
 {
 	int r = 0;
 
-	while (r == 0 && lot->nthreads < lot->rules.threads) {
+	while (r == 0 && zone->nthreads < zone->rules.threads) {
 		r = pthread_create(
-		    &lot->threads[lot->nthreads], NULL, serve_due, lot);
-		lot->nthreads += r == 0;
+		    &zone->threads[zone->nthreads], NULL, serve_due, zone);
+		zone->nthreads += r == 0;
 	}
 	return r;
 }
 
 /* End the threads of a kind, after its last request has been answered. */
 static void
-end_threads(struct lot *lot)
+end_threads(struct zone *zone)
 {
-	mutex_lock(&lot->mutex);
-	lot->closing = true;
-	pthread_cond_broadcast(&lot->due);
-	mutex_unlock(&lot->mutex);
-	while (lot->nthreads > 0)
-		pthread_join(lot->threads[--lot->nthreads], NULL);
+	mutex_lock(&zone->mutex);
+	zone->closing = true;
+	pthread_cond_broadcast(&zone->due);
+	mutex_unlock(&zone->mutex);
+	while (zone->nthreads > 0)
+		pthread_join(zone->threads[--zone->nthreads], NULL);
 }
 
 enum err
@@ -376,7 +376,7 @@ parking_new(struct parking **out, struct server *server,
 
 	p->server = server;
 	for (k = 0; k < PARKING_KINDS; k++) {
-		lot_init(p, k, &rules[k]);
+		zone_init(p, k, &rules[k]);
 		places += rules[k].places + rules[k].reserve;
 	}
 	if (lookout_new(&p->lookout, server, places, on_found) != ERR_OK) {
@@ -384,7 +384,7 @@ parking_new(struct parking **out, struct server *server,
 		return ERR_IO;
 	}
 	for (k = 0; r == 0 && k < PARKING_KINDS; k++)
-		r = start_threads(&p->lots[k]);
+		r = start_threads(&p->zones[k]);
 	if (r != 0) {
 		log_error("parking", "starting a thread: %s", strerror(r));
 		parking_free(&p);
@@ -403,10 +403,10 @@ parking_free(struct parking **pp)
 	if (p == NULL)
 		return;
 	for (k = 0; k < PARKING_KINDS; k++)
-		end_threads(&p->lots[k]);
+		end_threads(&p->zones[k]);
 	lookout_free(&p->lookout);
 	for (k = 0; k < PARKING_KINDS; k++)
-		lot_fini(&p->lots[k]);
+		zone_fini(&p->zones[k]);
 	free(p);
 	*pp = NULL;
 }
