@@ -40,6 +40,8 @@ int ctl_groups_pause(struct ctl_remote *);
 int ctl_groups_resume(struct ctl_remote *);
 int ctl_groups_seek(struct ctl_remote *);
 int ctl_groups_in_flight(struct ctl_remote *);
+int ctl_groups_release(struct ctl_remote *);
+int ctl_groups_park(struct ctl_remote *);
 
 /*
  * Until --count or a signal.  What it could not print goes back to the group.

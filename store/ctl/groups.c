@@ -315,6 +315,62 @@ ctl_groups_in_flight(struct ctl_remote *r)
 	return print_pages(r, &table, "in-flight", get_in_flight);
 }
 
+/* Reject a message in its consumer's place.  query: what becomes of it. */
+static int
+reject_message(struct ctl_remote *r, const char *number, const char *query)
+{
+	char page[PATH_SIZE], *id, *path;
+	const json_t *message;
+	int status;
+
+	snprintf(
+	    page, sizeof(page), GROUP "/in-flight?from=%s&count=1", number);
+	if ((status = ctl_remote_get(r, page)) != EX_OK)
+		return status;
+	message = json_array_get(json_object_get(r->document, "inFlight"), 0);
+	if (message == NULL ||
+	    ctl_text_number(message, "number") != strtoll(number, NULL, 10))
+		return ctl_text_fail(EX_NOINPUT,
+		    "%s has no message %s in flight", r->args->subject, number);
+	id = ctl_http_escape(slice_str(ctl_text_of(message, "messageId")));
+	path = xasprintf(GROUP "/nack/%s?%s", id, query);
+	status = ctl_remote_post(r, path);
+	free(path);
+	free(id);
+	return status;
+}
+
+/* It stops at the first one that fails. */
+static int
+reject_messages(struct ctl_remote *r, const char *query)
+{
+	const struct ctl_args *args = r->args;
+	int status = EX_OK;
+	size_t i;
+
+	for (i = 2; i < args->nwords; i++)
+		if (!is_number(args->words[i]))
+			return ctl_text_fail(EX_DATAERR,
+			    "\"%s\" is not the number of a message in flight",
+			    args->words[i]);
+	for (i = 2; i < args->nwords && status == EX_OK; i++)
+		status = reject_message(r, args->words[i], query);
+	return status;
+}
+
+/* With a delay, even of 0, it does not count as a retry. */
+int
+ctl_groups_release(struct ctl_remote *r)
+{
+	return reject_messages(r, "action=retry&after=0");
+}
+
+int
+ctl_groups_park(struct ctl_remote *r)
+{
+	return reject_messages(r, "action=park&reason=Parked+with+rillctl");
+}
+
 /* A get_rows_f. */
 static const json_t *
 get_parked(struct ctl_remote *r)

@@ -64,6 +64,10 @@ const struct ctl_command ctl_syntax_commands[] = {
     {"groups", "in-flight", "STREAM GROUP",
 	"list the messages that consumers hold",
 	REMOTE | TAKES_COUNT | TAKES_FROM, NULL, ctl_groups_in_flight},
+    {"groups", "release", "STREAM GROUP NUMBER...",
+	"redeliver these messages in flight", REMOTE, NULL, ctl_groups_release},
+    {"groups", "park", "STREAM GROUP NUMBER...", "park them instead", REMOTE,
+	NULL, ctl_groups_park},
     {"groups", "consume", "STREAM GROUP", "print and acknowledge messages",
 	REMOTE | TAKES_COUNT, NULL, ctl_groups_consume},
 

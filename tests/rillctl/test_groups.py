@@ -113,6 +113,27 @@ def test_a_message_in_flight_is_listed_with_its_consumer(node, stream):
     assert row[2:6] == [stream, "0", "tested", "0"] and row[6].startswith("http")
 
 
+def test_a_released_message_is_delivered_again_although_it_has_no_retry_left(node, stream):
+    receive(node, stream)
+    groups(node, "release", stream, 0, 2)
+    assert numbers(receive(node, stream)) == [0, 2]
+
+
+def test_a_message_in_flight_can_be_parked(node, stream):
+    receive(node, stream)
+    groups(node, "park", stream, 1)
+    (parked,) = documents(node, "parked", "list", stream, "g")
+    assert parked["eventNumber"] == 1 and parked["reason"].endswith("Parked with rillctl")
+
+
+def test_a_message_that_is_not_in_flight_is_not_mistaken_for_the_next(node, stream):
+    receive(node, stream)
+    groups(node, "park", stream, 1)
+    refused = admin(node, "groups", "park", stream, "g", 1)
+    assert refused.returncode == 66 and "has no message 1 in flight" in refused.stderr
+    assert numbers(documents(node, "groups", "in-flight", stream, "g")) == [0, 2]
+
+
 def test_consume_prints_as_read_does(node, stream):
     assert groups(node, "consume", stream, "-n", 3) == said(rillctl(node, "read", stream))
 
