@@ -87,15 +87,14 @@ check_removal(
 	const Pb__Cluster *c = survey_self(s)->cluster;
 	const Pb__ClusterMember *m = survey_member_at(c, o->removed);
 
-	if (o->is_forget &&
-	    ((m == NULL && !o->has_found_member) ||
-		conf_cluster_find(node->conf->cluster, o->removed) != NULL))
-		return REFUSE(o->call, ERR_INVALID,
-		    "Only a node that the \"cluster\" command shows as "
-		    "unlisted can be removed.");
 	if (m == NULL && !o->has_found_member)
 		return REFUSE(o->call, ERR_INVALID,
 		    "%s is not a member of the cluster.", o->removed);
+	if (o->is_forget &&
+	    conf_cluster_find(node->conf->cluster, o->removed) != NULL)
+		return REFUSE(o->call, ERR_INVALID,
+		    "\"forget\" removes only a node that \"cluster\" shows as "
+		    "unlisted; use \"remove-node\" for others.");
 	o->has_found_member = true;
 	if (m != NULL && !survey_has_majority(s, c, m->id))
 		return REFUSE(o->call, ERR_INVALID,

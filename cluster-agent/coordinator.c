@@ -162,9 +162,10 @@ explain_wait(const struct coordinator *c, const Pb__NodeStatus *leader)
 		    dir, leader->listen, dir, dir);
 	else if (c->step == FOUNDING_NOT_ADMITTED)
 		log_info("cluster",
-		    "waiting to be admitted; run `rillctl add-node %s` on a "
-		    "member, such as the one at %s",
-		    c->joining.listen, leader->listen);
+		    "waiting to be admitted; on a member such as %s, run "
+		    "`rillctl add-node %s`, or `rillctl replace-node OLD %s` "
+		    "if this node replaces one",
+		    leader->listen, c->joining.listen, c->joining.listen);
 	else if (c->step == FOUNDING_NO_LEADER)
 		log_info("cluster",
 		    "waiting for the cluster to elect a master; if most of its "

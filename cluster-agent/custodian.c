@@ -354,8 +354,8 @@ custodian_run(const struct conf *conf)
 		if (e == ERR_RECOVERY)
 			advise(conf);
 		else
-			log_error(
-			    "agent", "cannot open the store: %s", err_text(e));
+			log_error("agent", "cannot start: %s",
+			    e == ERR_IO ? "see the error above" : err_text(e));
 		return EX_UNAVAILABLE;
 	}
 	return watch_workers(c) ? retire(c) : begin_anew(c);

@@ -6,12 +6,14 @@
 
 #include <jansson.h>
 #include <stdio.h>
+#include <string.h>
 #include <sysexits.h>
 
 #include "store/base/conf.h"
 #include "store/ctl/args.h"
 #include "store/ctl/commands.h"
 #include "store/ctl/report.h"
+#include "store/ctl/table.h"
 #include "store/ctl/text.h"
 #include "store/node/control.h"
 
@@ -60,15 +62,50 @@ print_result(json_t *document)
 	json_decref(document);
 }
 
+/* A voter that is down for good costs the cluster its tolerance of a failure.
+ */
+static void
+warn_of_lost_votes(const json_t *members)
+{
+	const char *role, *listen;
+	const json_t *m;
+	size_t i;
+
+	json_array_foreach(members, i, m) {
+		role = ctl_text_of(m, "role");
+		listen = ctl_text_of(m, "listen");
+		if (json_is_true(json_object_get(m, "isVoter")) &&
+		    (role[0] == '\0' || strcmp(role, "unlisted") == 0) &&
+		    ctl_text_is_plain(slice_str(listen)))
+			ctl_text_fail(0,
+			    "%s is down, and still counts toward the majority; "
+			    "if it is gone for good, run: rillctl remove-node "
+			    "%s",
+			    listen, listen);
+	}
+}
+
+/* The caller frees call->result.  False: the user has been told why not. */
+static bool
+ask_for_members(const struct ctl_args *args, struct control_call *call)
+{
+	*call = (struct control_call){.patience_ms = LIST_PATIENCE_MS};
+	return ask_agent(args, call,
+		   json_pack("{s:s}", "command", "cluster")) == EX_OK;
+}
+
 int
 ctl_cluster(const struct ctl_args *args)
 {
-	struct control_call call = {.patience_ms = LIST_PATIENCE_MS};
+	struct control_call call;
+	json_t *members;
 
-	if (ask_agent(args, &call, json_pack("{s:s}", "command", "cluster")) !=
-	    EX_OK)
+	if (!ask_for_members(args, &call))
 		return EX_UNAVAILABLE;
-	ctl_report_cluster(json_object_get(call.result, "members"), args->json);
+	members = json_object_get(call.result, "members");
+	if (!args->json && ctl_table_is_aligned())
+		warn_of_lost_votes(members);
+	ctl_report_cluster(members, args->json);
 	json_decref(call.result);
 	return EX_OK;
 }
@@ -108,6 +145,7 @@ ctl_add_node(const struct ctl_args *args)
 	int status = ask_for_change(
 	    args, json_pack("{s:s, s:s, s:b}", "command", "add", "address",
 		      address, "votes", !args->no_vote));
+	struct control_call call;
 
 	if (status != EX_OK)
 		return status;
@@ -118,6 +156,10 @@ ctl_add_node(const struct ctl_args *args)
 		printf("%s is a member, and %s\n", address,
 		    args->no_vote ? "does not vote"
 				  : "votes once it has caught up");
+	if (ask_for_members(args, &call)) {
+		warn_of_lost_votes(json_object_get(call.result, "members"));
+		json_decref(call.result);
+	}
 	return EX_OK;
 }
 

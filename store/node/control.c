@@ -260,7 +260,9 @@ refuse_connection(struct control_call *c, int error)
 	if (error == ENOENT || error == ECONNREFUSED)
 		return fail_call(c, ERR_UNAVAILABLE, "No agent is running.");
 	snprintf(c->why, sizeof(c->why),
-	    "The agent's socket cannot be opened: %s.", strerror(error));
+	    "The agent's socket cannot be opened: %s.%s", strerror(error),
+	    error == EACCES ? " Use sudo, or run this as the node's user."
+			    : "");
 	return ERR_UNAVAILABLE;
 }
 

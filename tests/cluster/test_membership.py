@@ -166,11 +166,22 @@ def test_only_a_member_that_is_no_longer_listed_is_forgotten(make_lab):
                                  command(two[0], "cluster"), re.M),
                START_SECONDS, "it is shown as unlisted")
     assert [each["isAlive"] for each in gossip(two[0]).values()] == [True, True, False]
-    for wrong in (address(two[1]), NOWHERE):
-        assert "unlisted" in refusal(two[0], "forget", wrong)
+    assert "unlisted" in refusal(two[0], "forget", address(two[1]))
+    assert "is not a member" in refusal(two[0], "forget", NOWHERE)
     command(two[0], "forget", address(dead))
     await_cluster(two)
     assert list(gossip(two[0])) == [node.base for node in two]
+
+
+def test_adding_a_node_warns_of_a_voter_that_is_down(make_lab):
+    *three, new = make_lab(count=4).nodes
+    master = form(three)
+    dead = next(node for node in three if node is not master)
+    launch_newcomer(new, three)
+    dead.crash()
+    wait_until(lambda: "role" not in listed(master)[address(dead)], START_SECONDS, "it is silent")
+    said = command(master, "add-node", address(new))
+    assert re.findall(r"rillctl remove-node (\S+)", said) == [address(dead)]
 
 
 def test_a_change_that_makes_no_sense_is_refused_and_changes_nothing(make_lab):
