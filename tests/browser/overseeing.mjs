@@ -114,6 +114,23 @@ export const overseeing = {
     await causes(v).getByText("The message timeout is 0").waitFor();
   },
 
+  async "an administrator releases a message that a consumer holds, and then parks it"(v) {
+    const name = await withGroup(v, { maxRetryCount: 0 });
+    const [held] = await take(name, "billing", 1);
+    await v.enter();
+    await v.go(`#/groups/${name}/billing`);
+    await v.page.getByRole("button", { name: "Release", exact: true }).click();
+    await v.page.getByText("Released.").waitFor();
+    assert.equal((await take(name, "billing", 1))[0].ack, held.ack);
+    await v.page.getByRole("button", { name: "Park", exact: true }).click();
+    await v.page.getByRole("row").getByText("Parked in the web UI").waitFor();
+  },
+
+  async "a group that started after all events says so"(v) {
+    await v.go(`#/groups/${await withGroup(v, { startFrom: -1 })}/billing`);
+    await causes(v).getByText("The group was created for new events only").waitFor();
+  },
+
   async "the first page leads to the reason of a parked message"(v) {
     const name = await withGroup(v, { maxRetryCount: 0 });
     await http("POST", (await take(name, "billing", 1))[0].nack);

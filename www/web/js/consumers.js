@@ -1,6 +1,7 @@
 // A group's connected consumers, and the messages in flight with each consumer.
 
-import { eventLink, fill, h, onChange } from "./dom.js";
+import { command, isIn } from "./api.js";
+import { eventLink, fill, h, notify, onChange } from "./dom.js";
 import { number } from "./graph.js";
 import { groupPath, reason } from "./groups.js";
 import { pager } from "./pager.js";
@@ -16,6 +17,7 @@ const PROTOCOLS = { http: "HTTP", grpc: "gRPC", tcp: "TCP" };
  * @typedef {object} Message as .../in-flight has it
  * @property {number} number
  * @property {number} retryCount
+ * @property {string} [messageId]
  * @property {string} [streamId] absent, like the next two, if the event is gone or cannot be read
  * @property {number} [eventNumber]
  * @property {string} [eventType]
@@ -76,13 +78,24 @@ export function consumersCard() {
 /** @param {Message} [m] */
 const describeOldest = (m) => m && [h("strong", null, "Oldest: "), which(m), m.since && [", delivered ", when(m.since)], m.consumer && [" · ", who(m.consumer)]];
 
+/** Buttons that reject a message in its consumer's place. @param {string} stream @param {string} group @param {string} id */
+function rejecting(stream, group, id) {
+  /** @param {string} title @param {string} query @param {string} done */
+  const button = (title, query, done) => h("button", { type: "button", onclick: () => command("POST", `${groupPath(stream, group, "nack", encodeURIComponent(id))}?${query}`)
+    .then(() => notify(done), (error) => notify(reason(error), "fault")) }, title);
+  // With a delay, even of 0, it does not count as a retry.
+  return h("span", { class: "acts" }, " ", button("Release", "action=retry&after=0", "Released. The message will be delivered again."),
+    " ", button("Park", "action=park&reason=Parked+in+the+web+UI", "Parked the message."));
+}
+
 /** @param {string} stream @param {string} group @param {AbortSignal} signal */
 export function inFlightCard(stream, group, signal) {
   const shown = table("Messages in flight", MESSAGES, 0), count = h("span", { class: "dim" }), note = h("p", { class: "note" }), fault = h("p", { class: "fault" });
   const heading = h("h2", { tabindex: "-1" }, "Messages in flight ", count);
   const pages = pager(groupPath(stream, group, "in-flight"), "inFlight", { signal, heading, show: onChange(shown.show) });
   const element = h("section", { class: "card in-flight" }, h("div", { class: "title small" }, heading), note, fault, shown.element, pages.element);
-  const showOldest = onChange((/** @type {Message | undefined} */ message) => fill(note, describeOldest(message)));
+  const showOldest = onChange((/** @type {Message | undefined} */ message) =>
+    fill(note, describeOldest(message), message?.messageId !== undefined && isIn("$admins") && rejecting(stream, group, message.messageId)));
   return {
     element,
     /** @param {number} total how many there are @param {Message} [oldest] */

@@ -40,11 +40,11 @@ function held(group) {
   const { connectionName, from } = oldest?.consumer ?? {};
   const which = oldest?.streamId === undefined ? "a message" : eventLink(oldest.streamId, oldest.eventNumber ?? 0);
   const timeout = group.config?.messageTimeoutMilliseconds === 0 ? " The message timeout is 0, so it is never redelivered." : "";
-  const order = group.config?.namedConsumerStrategy.startsWith("Pinned") ? " Messages that must follow it wait for it." : "";
+  const order = group.config?.namedConsumerStrategy.startsWith("Pinned") ? " Later messages of the same stream or correlation are blocked." : "";
   return { word: "Unacknowledged", isUrgent: isOld || isRetried, part: "inFlight",
     what: [connectionName || from ? `Consumer ${connectionName || from}` : "A consumer", " has not acknowledged ", which,
       oldest?.since && [", delivered ", when(oldest.since)], isRetried && ` after ${oldest.retryCount} retries`, "."],
-    todo: `Check that consumer's log.${timeout}${order}` };
+    todo: `Check that consumer's log. An administrator can release or park the message.${timeout}${order}` };
 }
 
 /** @param {Group} group @returns {Cause | null} */
@@ -67,6 +67,13 @@ function behind(group) {
     todo: "If the backlog does not shrink, add consumers or make them faster." };
 }
 
+/** Such a group looks healthy while its owner waits for old events. @param {Group} group @returns {Cause | null} */
+function startedAtEnd(group) {
+  if (group.config?.startFrom !== -1 || group.totalItemsProcessed > 0 || backlog(group) > 0) return null;
+  return { word: "New events only", isUrgent: false, part: "", what: ["The group was created for new events only, and none is waiting."],
+    todo: "To deliver the earlier events too, an administrator can rewind it below." };
+}
+
 /** @param {Group} group @returns {Cause} */
 const paused = (group) => ({ word: "Paused", isUrgent: false, part: "", what: [`The group is paused, and ${messagesAre(waiting(group))} waiting.`],
   todo: "It delivers nothing until an administrator resumes it." });
@@ -80,6 +87,6 @@ function parked({ parkedMessageCount: count }) {
 
 /** None: all is well.  A group from a list tells less than one from its own document. @param {Group} group @returns {Cause[]} */
 export function causes(group) {
-  const found = [isPaused(group) ? paused(group) : held(group) ?? idle(group) ?? behind(group), parked(group)];
+  const found = [isPaused(group) ? paused(group) : held(group) ?? idle(group) ?? behind(group) ?? startedAtEnd(group), parked(group)];
   return found.flatMap((cause) => cause ?? []);
 }
