@@ -188,7 +188,7 @@ export class Runner {
       await this.#writing;
       await this.#write(NOTHING, { fault: error.message });
       await this.#writing;
-      say(`${this.#name} stopped: ${error.message}`);
+      say(`projection ${JSON.stringify(this.#name)} stopped: ${error.message}`);
     }
   }
 

@@ -214,7 +214,8 @@ odd_metadata_adapt(struct event_line *l, struct buf *memory)
 	if (status == LENIENT_JSON_INVALID &&
 	    (is_metadata ? ignore_metadata(&l->event)
 			 : ignore_defaults(l, memory)))
-		note = "has no effect, since the source could not read it";
+		note = "has no effect: it is invalid, and the source ignored "
+		       "it too";
 	if (status == LENIENT_JSON_OK &&
 	    (d.has_dropped || !is_valid_in_rill(l->stream, &l->event)) &&
 	    rewrite_data(l, &d.json, memory))

@@ -354,9 +354,9 @@ def test_a_rehearsal_says_what_would_stay_behind(node, old):
     refused(old)
     before = here(node)
     said = migrate(node, old, "--dry-run", status=65)
-    for words in ('event 0 of "a\\x0ab" was not copied', "1 to 1000 bytes",
-                  'of "large" was not copied', "max_event_bytes",
-                  'of "typed" was not copied',
+    for words in ('event 0 of "a\\x0ab" would not be copied', "1 to 1000 bytes",
+                  'of "large" would not be copied', "max_event_bytes",
+                  'of "typed" would not be copied',
                   'of "$$listed" gets an access list that allows only $admins',
                   "events would be written", "4 events could not be copied"):
         assert words in said

@@ -168,7 +168,7 @@ def test_a_checkpoint_at_a_skipped_event_acknowledges_nothing(node, log, move):
     log.configure("$all", filter=PAID)
     for place in f"C:{paid[2]['commit']}/P:0", paid[0], f"C:{paid[1]['commit']}/P:0", log.add("x"):
         log.checkpoint("$all", place)
-    assert "may have passed unacknowledged messages" in move()
+    assert "may skip unacknowledged messages" in move()
     assert Group(node, "$all").titles() == ["1@pay", "2@pay"]
 
 

@@ -7,6 +7,7 @@ import contextlib
 import json
 import os
 import random
+import re
 import signal
 import subprocess
 import sys
@@ -18,7 +19,7 @@ import pytest
 import chunks
 from calls import Client
 from events import started
-from migration import command
+from migration import command, migrate
 from node import BUILD, SOURCE, Node, rillctl
 from recorded import data_of
 from skips import machine_cannot
@@ -189,3 +190,15 @@ def test_an_export_of_the_moved_store_has_the_same_groups(tmp_path, sample_folde
             assert status == 0, output
         groups = [[line for line in contents(node) if "group" in line] for node in (first, second)]
     assert groups[0] == groups[1] and len(groups[0]) == 16
+
+
+@pytest.mark.parametrize("option, verdict", [
+    ("--dry-run", "can be copied"), ("--verify", "is copied and verified")])
+def test_a_folders_summary_adds_up_and_ends_with_a_verdict(node, sample_folder, option, verdict):
+    said = migrate(node, types.SimpleNamespace(url=sample_folder), option, "--closed", status=65)
+    assert "use --closed" not in said
+    skipped, listed = re.search(r"(\d+) events skipped.*\nleft out:\n((?:  .*\n)+)", said).groups()
+    assert sum(int(line.split()[0]) for line in listed.splitlines()) == int(skipped)
+    assert said.count("tab\\x09here-1") == 1
+    assert said.endswith(
+        f"everything {verdict}, except for 4 items listed above (exit status 65)\n")

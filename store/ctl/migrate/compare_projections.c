@@ -169,7 +169,7 @@ ctl_moved_projections_compare(const struct ctl_context *c, uint64_t *differ)
 		ctl_text_fail(0, "the store cannot be read: %s", err_text(e));
 	else if (all.compared > 0)
 		printf("%" PRIu64 " of %" PRIu64
-		       " projections have the source's states and places\n",
+		       " projections match the source in state and position\n",
 		    all.compared - all.differ, all.compared);
 	*differ += all.differ;
 	return e;

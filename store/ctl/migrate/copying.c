@@ -52,10 +52,15 @@ refuse_event(struct migration *m, const struct event_line *l, const char *why)
 	char quoted[LOG_QUOTE_SIZE];
 
 	m->refused++;
-	ctl_ledger_add(&m->omitted, why, l->stream);
+	/* A folder does not change, so the preflight's list is enough. */
+	if (m->context.folder != NULL &&
+	    ctl_ledger_has(&m->preflight.misfits, why, l->stream))
+		return;
+	ctl_ledger_add(&m->misfits, why, l->stream);
 	if (may_tell(m))
-		ctl_text_fail(0, "event %" PRId64 " of %s was not copied: %s",
-		    l->event.number, log_quote(quoted, l->stream), why);
+		ctl_text_fail(0, "event %" PRId64 " of %s %s copied: %s",
+		    l->event.number, log_quote(quoted, l->stream),
+		    m->context.store == NULL ? "would not be" : "was not", why);
 }
 
 static void
@@ -278,7 +283,7 @@ take_event(struct migration *m, struct ctl_part_event *ev)
 	}
 	if (ctl_choice_looks_internal(l.stream))
 		ctl_ledger_add(
-		    &m->lookalikes, "not written by the server", l.stream);
+		    &m->lookalikes, "written by an application", l.stream);
 	l.has_position = ev->at.commit > 0 && !l.is_next;
 	l.event.position = ev->at.commit - l.has_position;
 	m->hidden += ev->lacks_data;
@@ -438,6 +443,18 @@ take_indexes(struct migration *m, const struct ctl_part *page)
 }
 
 static enum err
+sift_groups(struct migration *m, struct ctl_part *page)
+{
+	uint64_t n = 0;
+	enum err e = ctl_moved_groups_sift(&m->context, page, &n);
+
+	for (m->left += n; n > 0; n--)
+		ctl_ledger_add(&m->omitted,
+		    "messages of groups that are in use here", slice_str(""));
+	return e;
+}
+
+static enum err
 take_page(struct migration *m, struct ctl_part *page)
 {
 	enum err e;
@@ -446,7 +463,7 @@ take_page(struct migration *m, struct ctl_part *page)
 	if (m->context.store == NULL)
 		ctl_preflight_note(&m->preflight, &m->choice, page);
 	if ((e = ctl_source_fill(m->source)) == ERR_OK)
-		e = ctl_moved_groups_sift(&m->context, page, &m->left);
+		e = sift_groups(m, page);
 	if (e == ERR_OK)
 		e = take_events(m, page);
 	if (e == ERR_OK && copies_indexes(m))
@@ -494,7 +511,10 @@ look_back(struct migration *m)
 static void
 tell_if_open(struct migration *m)
 {
-	if (!m->is_open_told && m->args->conf->sign_in != CONF_SIGN_IN_REQUIRED)
+	const bool would_close = m->args->closed && m->context.store == NULL;
+
+	if (!m->is_open_told && !would_close &&
+	    m->args->conf->sign_in != CONF_SIGN_IN_REQUIRED)
 		ctl_closing_tell(m->context.http, m->context.store);
 	m->is_open_told = true;
 }

@@ -369,8 +369,8 @@ place_in_all(struct search *s)
 	if (s->ignored > 0)
 		snprintf(g->note, sizeof(g->note),
 		    "its last checkpoint on the source, C:%" PRIu64
-		    ", may have passed unacknowledged messages, so some before "
-		    "it may come again",
+		    ", may skip unacknowledged messages, so it resumes "
+		    "earlier and may deliver some twice",
 		    s->ignored);
 	else if (!g->wanted.has_progress && s->readers.http != NULL)
 		set_note(g, "the server shows no checkpoint for it, so all its "

@@ -67,6 +67,17 @@ ctl_ledger_add(struct ctl_ledger *l, const char *reason, struct slice stream)
 	l->newest->events++;
 }
 
+bool
+ctl_ledger_has(
+    const struct ctl_ledger *l, const char *reason, struct slice stream)
+{
+	struct ledger_line key = {.reason = reason, .stream = stream};
+
+	if (stream.n > NAME_MOST)
+		key.stream.n = NAME_MOST;
+	return tfind(&key, &l->lines, compare_lines) != NULL;
+}
+
 static void
 print_node(const void *node, VISIT visit, int depth)
 {

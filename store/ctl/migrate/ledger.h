@@ -4,6 +4,7 @@
 #ifndef STORE_CTL_MIGRATE_LEDGER_H
 #define STORE_CTL_MIGRATE_LEDGER_H
 
+#include <stdbool.h>
 #include <stdint.h>
 
 #include "store/base/slice.h"
@@ -22,6 +23,10 @@ void ctl_ledger_fini(struct ctl_ledger *);
 /* Count an event.  reason must outlive the ledger; stream may be empty. */
 void ctl_ledger_add(
     struct ctl_ledger *, const char *reason, struct slice stream);
+
+/* Whether a line names this stream with this reason. */
+bool ctl_ledger_has(
+    const struct ctl_ledger *, const char *reason, struct slice stream);
 
 /* Print the heading and the counts, unless there are none. */
 void ctl_ledger_print(const struct ctl_ledger *, const char *heading);

@@ -43,20 +43,23 @@ print_counts(const struct migration *m)
 {
 	uint64_t end;
 
+	if (m->context.store == NULL && m->context.folder != NULL)
+		ctl_ledger_print(&m->preflight.misfits, "will not fit:");
 	printf("%" PRIu64 " events %s, %" PRIu64 " already present\n",
 	    m->counts.written,
 	    m->context.store == NULL ? "would be written" : "written",
 	    m->counts.skipped);
 	print_count(m->left,
 	    "events skipped: internal to the source server, or not selected");
+	ctl_ledger_print(&m->omitted, "left out:");
 	print_count(m->counts.missing,
 	    "event numbers are missing here, as they are on the source");
 	print_count(m->hidden, "events were copied without their data, which "
 			       "is hidden or gone on the source");
 	print_count(m->refused, "events could not be copied: see above");
-	ctl_ledger_print(&m->omitted, "left out:");
+	ctl_ledger_print(&m->misfits, "events that do not fit:");
 	ctl_ledger_print(
-	    &m->lookalikes, "copied, although named like internal streams:");
+	    &m->lookalikes, "copied, although these names look internal:");
 	if (m->context.is_preserving && m->counts.displaced == 0 &&
 	    m->counts.written > 0)
 		puts("positions in $all and numbers in indexes are the "
@@ -254,6 +257,24 @@ choose_patience(const struct migration *m)
 	return m->args->follow ? -1 : RESTART_MS;
 }
 
+/* Why a run that has reached its end fails all the same. */
+static void
+print_verdict(const struct migration *m, enum err e)
+{
+	if (!m->is_complete || m->is_cut || m->args->json)
+		return;
+	if (m->differ > 0)
+		ctl_text_fail(0, "the copy differs from the source; see above");
+	else if (e == ERR_OK && m->refused > 0)
+		ctl_text_fail(0,
+		    "%s, except for %" PRIu64 " item%s listed above (exit "
+		    "status %d)",
+		    m->args->dry_run  ? "everything can be copied"
+		    : m->args->verify ? "everything is copied and verified"
+				      : "everything is copied",
+		    m->refused, m->refused == 1 ? "" : "s", EX_DATAERR);
+}
+
 static int
 run_migration(struct migration *m)
 {
@@ -270,6 +291,7 @@ run_migration(struct migration *m)
 	ctl_moved_free(&m->moved);
 	if (m->context.store != NULL)
 		store_close(&m->context.store);
+	print_verdict(m, e);
 	if (m->is_cut || (e == ERR_UNAVAILABLE && ctl_progress_is_to_stop()))
 		return ctl_text_fail(EX_TEMPFAIL,
 		    "interrupted; the next run will resume from here");
@@ -368,6 +390,7 @@ ctl_migrate(const struct ctl_args *args)
 	}
 	ctl_ledger_fini(&m.preflight.misfits);
 	ctl_ledger_fini(&m.omitted);
+	ctl_ledger_fini(&m.misfits);
 	ctl_ledger_fini(&m.lookalikes);
 	free(m.mark.stream);
 	ctl_address_fini(&m.address);

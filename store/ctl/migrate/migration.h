@@ -56,7 +56,7 @@ struct migration {
 	uint64_t refused; /* did not come */
 	uint64_t differ;  /* streams, found by --verify */
 	int64_t number;   /* found by --reader */
-	struct ctl_ledger omitted, lookalikes;
+	struct ctl_ledger omitted, misfits, lookalikes;
 	uint64_t told;
 	bool is_open_told;
 	bool closes_lists; /* that name everybody: there they had accounts */

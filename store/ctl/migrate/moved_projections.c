@@ -26,7 +26,7 @@ static const struct {
 } lists[LISTS] = {
     [ON_SOURCE] = {"projections on the source", ""},
     [NOT_COPIED] = {"projections not copied", ""},
-    [ENABLED] = {"projections that resume where they were", ""},
+    [ENABLED] = {CTL_MOVED_PROJECTIONS_ENABLED, ""},
     [WAITING] = {"projections copied, but disabled",
 	"Stop them on the source server and migrate once more, then enable "
 	"them here:\nin the web UI, or with POST "

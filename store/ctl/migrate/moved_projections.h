@@ -13,6 +13,9 @@
 #include "store/base/err.h"
 #include "store/base/slice.h"
 
+/* The line that lists them begins so; rill looks for it. */
+#define CTL_MOVED_PROJECTIONS_ENABLED "projections that resume where they were"
+
 struct ctl_context;
 struct event;
 
