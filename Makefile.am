@@ -144,7 +144,7 @@ include launcher/files.am
 launcher_rill_SOURCES = $(launcher_files) store/ctl/migrate/chunk.c \
 	store/ctl/migrate/chunk_cursor.c store/ctl/migrate/folder.c \
 	store/ctl/migrate/log_record.c
-launcher_rill_LDADD = store/librill.a $(JANSSON_LIBS) $(NETTLE_LIBS) $(OPENSSL_LIBS) \
+launcher_rill_LDADD = $(tls_libs) store/librill.a $(JANSSON_LIBS) $(NETTLE_LIBS) \
 	$(SYSTEMD_LIBS) $(UUID_LIBS) $(YAML_LIBS)
 EXTRA_launcher_rill_DEPENDENCIES = launcher/srcdir
 launcher/srcdir: Makefile

@@ -339,6 +339,7 @@ data_folder_prepare(struct plan *p)
 	    access(p->run, W_OK) != 0)
 		refuse_unwritable(p);
 	p->store = real_store(p);
+	p->is_new_store = !holds_store(p->store);
 	p->sockets = strlen(p->run) > MAX_SOCKET_FOLDER
 			 ? temporary_folder_make()
 			 : p->run;

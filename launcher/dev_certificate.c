@@ -134,21 +134,6 @@ is_still_valid(const char *path, const char *host)
 	return is;
 }
 
-static const char *
-public_host(const struct plan *p)
-{
-	const char *url =
-	    json_string_value(json_object_get(p->settings, "url"));
-
-	if (url == NULL || !conf_is_url(url))
-		return p->local;
-	url += strcspn(url, "/") + 2;
-	if (*url == '[')
-		return arena_printf(
-		    "%.*s", (int)strcspn(url + 1, "]"), url + 1);
-	return arena_printf("%.*s", (int)strcspn(url, ":/"), url);
-}
-
 /* With a comma before it; empty if a certificate cannot have it. */
 static const char *
 alternative_name(const char *host)
@@ -168,7 +153,7 @@ dev_certificate_provide(struct plan *p)
 	const char *folder =
 	    arena_printf("%s/" DEV_CERTIFICATE_FOLDER, p->data);
 	const char *path = arena_printf("%s/node.crt", folder),
-		   *host = public_host(p);
+		   *host = plan_public_host(p);
 	char machine[HOST_NAME_MAX + 1] = "";
 
 	gethostname(machine, sizeof(machine) - 1);

@@ -18,6 +18,7 @@
 #include "launcher/plan.h"
 #include "launcher/temporary_folder.h"
 #include "store/base/files.h"
+#include "store/ctl/migrate/moved_projections.h"
 #include "store/node/custody.h"
 
 #define MIB             (1 << 20)
@@ -73,11 +74,12 @@ check_written(const char *path, int error)
 static bool
 write_staging_config(const struct mover *m)
 {
-	json_t *settings = json_pack("{ss si si si sO* ss}", "data", m->staging,
-	    "max_event_bytes", MAX_EVENT_BYTES, "max_body_bytes",
+	json_t *settings = json_pack("{ss si si si sO* ss ss}", "data",
+	    m->staging, "max_event_bytes", MAX_EVENT_BYTES, "max_body_bytes",
 	    MAX_EVENT_BYTES, "scavenge_hours", 0, "cache_mb",
 	    json_object_get(m->plan->settings, "cache_mb"), "sign_in",
-	    "required");
+	    "required", "url",
+	    plan_url(m->plan, m->plan->local, m->plan->port));
 	char *text = json_dumps(settings, 0);
 	const int error =
 	    text == NULL ? ENOMEM : files_write(m->folder, "rill.json", text);
@@ -114,6 +116,21 @@ append_to_report(const struct mover *m, struct slice lines)
 	return check_written(m->report, error);
 }
 
+/* The copy repeats what the dry run says, so that goes only into the report. */
+static void
+log_lines(struct mover *m, struct slice lines)
+{
+	struct slice line;
+
+	while (lines.n > 0) {
+		line = slice_take(&lines, '\n');
+		if (m->step != MOVER_MEASURING || is_progress(line))
+			fprintf(stderr, "%.*s\n", (int)line.n, line.p);
+		if (slice_starts(line, CTL_MOVED_PROJECTIONS_ENABLED))
+			m->has_enabled_projections = true;
+	}
+}
+
 bool
 mover_relay(struct mover *m)
 {
@@ -128,7 +145,7 @@ mover_relay(struct mover *m)
 		if (last == NULL && m->nunsent < sizeof(m->unsent))
 			continue;
 		n = last == NULL ? m->nunsent : (size_t)(last - m->unsent) + 1;
-		fwrite(m->unsent, 1, n, stderr);
+		log_lines(m, slice(m->unsent, n));
 		if (!append_to_report(m, slice(m->unsent, n)))
 			return false;
 		m->nunsent -= n;
@@ -264,7 +281,11 @@ end_rillctl(struct mover *m)
 	bool is_well = check_complete(m, result);
 
 	if (is_well && m->step == MOVER_MEASURING) {
+		unlink(m->report);
 		is_well = check_room(m, result) && open_staging(m);
+	} else if (m->step == MOVER_MEASURING) {
+		if (access(m->report, R_OK) == 0)
+			fputs(arena_read_file(m->report).p, stderr);
 	} else if (is_well) {
 		child_signal(m->agent, SIGTERM);
 		m->step = MOVER_CLOSING;
@@ -284,6 +305,11 @@ end_steps(struct mover *m)
 	}
 	console_say(
 	    "the events are copied; %s lists what was left out", m->report);
+	if (m->has_enabled_projections && !m->plan->wants_projector)
+		console_warn("WARNING: the enabled projections will not run "
+			     "until you start the node %s",
+		    m->plan->as_kurrentdb ? "with --run-projections=All"
+					  : "without --no-projector");
 	return check_written(
 	    m->folder, move_state_set(m->plan->store, MOVE_STAGED, true));
 }

@@ -3,7 +3,8 @@
  *
  * A dry run of `rillctl migrate` measures the log.  If there is room, a lone
  * agent opens the staging store, and rillctl copies the events.  What rillctl
- * says goes to the log and to the report file.
+ * says goes to the log and to the report file; of a dry run that succeeds, only
+ * the progress is kept.
  */
 #ifndef LAUNCHER_MOVER_H
 #define LAUNCHER_MOVER_H
@@ -33,6 +34,7 @@ struct mover {
 	int results, messages; /* pipes from rillctl */
 	char unsent[16384];    /* messages, up to an unfinished line */
 	size_t nunsent;
+	bool has_enabled_projections;
 };
 
 /* Fill in the rest.  Dies if it cannot. */

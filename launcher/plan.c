@@ -6,6 +6,7 @@
 #include "launcher/console.h"
 #include "launcher/network.h"
 #include "launcher/plan.h"
+#include "store/base/conf_text.h"
 
 void
 plan_default(struct plan *p, const char *key, json_t *value)
@@ -52,6 +53,21 @@ plan_url(const struct plan *p, const char *host, int port)
 {
 	return arena_printf("%s://%s", plan_has_tls(p) ? "https" : "http",
 	    network_join(host, port));
+}
+
+const char *
+plan_public_host(const struct plan *p)
+{
+	const char *url =
+	    json_string_value(json_object_get(p->settings, "url"));
+
+	if (url == NULL || !conf_is_url(url))
+		return p->local;
+	url += strcspn(url, "/") + 2;
+	if (*url == '[')
+		return arena_printf(
+		    "%.*s", (int)strcspn(url + 1, "]"), url + 1);
+	return arena_printf("%.*s", (int)strcspn(url, ":/"), url);
 }
 
 const char *

@@ -59,6 +59,7 @@ struct plan {
 	const char *store;        /* that, or one inside it */
 	const char *run;          /* generated files */
 	const char *sockets;      /* the same, unless its path is too long */
+	bool is_new_store;        /* this start creates it */
 	struct plan_move move;
 
 	const char *given_config;   /* a rill.json to start from, or NULL */
@@ -82,6 +83,9 @@ bool plan_says(const struct plan *, const char *key, const char *value);
 
 /* With the node's scheme. */
 const char *plan_url(const struct plan *, const char *host, int port);
+
+/* That of the setting url, or else the local address. */
+const char *plan_public_host(const struct plan *);
 
 /*
  * What the user types to set an option: "rill --port 8080", or "make run

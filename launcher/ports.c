@@ -13,7 +13,8 @@ static void
 refuse_port(
     const struct plan *p, const char *option, const char *address, int port)
 {
-	const char *next = arena_printf("%d", port < 65535 ? port + 1 : 2114);
+	const char *next =
+	    arena_printf("%d", port < 65535 ? port + 1 : port - 1);
 
 	if (p->as_kurrentdb)
 		console_die("port %d of %s is in use", port, address);

@@ -30,10 +30,10 @@ struct json_t; /* jansson's */
 
 /* What is said where it does not answer. */
 #define PROJECTOR_MISSING                                                      \
-	"rill-projector is not running on this node; \"systemctl status "      \
-	"rill-projector\" shows why. If there is no such unit, install the "   \
-	"package rill-projections, or nodejs if you start the node with rill " \
-	"or make run."
+	"rill-projector is not running on this node. With rill or the image, " \
+	"add --run-projections=All; it needs nodejs. With systemd, see "       \
+	"\"systemctl status rill-projector\", or install the package "         \
+	"rill-projections."
 
 /* Whether it runs on this node: folder is the store's. */
 bool projector_is_there(const char *folder);

@@ -117,6 +117,7 @@ def test_a_node_says_whether_it_runs_projections(projecting, node):
 def test_where_the_program_has_ended_it_is_said_how_to_look(node):
     answer = make(node, new_name(), "fromAll()")
     assert b"systemctl status rill-projector" in answer.body
+    assert b"--run-projections=All" in answer.body
 
 
 @pytest.mark.parametrize("given,expected", [

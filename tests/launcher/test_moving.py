@@ -73,7 +73,10 @@ def test_a_real_folder_moves_in(launch, db):
     node = launch("--disable-tls", f"--db={db}")
     assert knows(node, "admin", "Adm1n-s3cret") and knows(node, "ops", "0ps-s3cret")
     assert knows(node, "Anna", "upper-pw") and not knows(node, "admin", "changeit")
-    assert "tab\\x09here-1" in (db / "rill/move-report.txt").read_text()
+    for text in node.output, (db / "rill/move-report.txt").read_text():
+        assert text.count("tab\\x09here-1") == 1 and "would be written" not in text
+    assert "until you start the node with --run-projections=All" in node.output
+    assert "master at http://127.0.0.1:2113\n" not in node.output
 
 
 def test_the_old_passwords_hold(launch, db):
@@ -100,6 +103,8 @@ def test_without_kurrentdbs_settings_anonymous_clients_stay_out(launch, db):
     node = await_ready(launch("--no-projector", db, until="sign-in is required"))
     assert node.request("GET", "/streams/log/0").status == 401
     assert call(node, "GET", "/streams/log/0").status == 200
+    node.await_line("with --dev or a certificate")
+    assert "tls=false" not in node.output and "projections will not run" not in node.output
     for name in files_of(db):
         (db / name).unlink()
     opened = ["--set", "sign_in=optional", db]

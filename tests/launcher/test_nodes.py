@@ -10,6 +10,7 @@ import grpc
 import pytest
 
 import tcp
+from authority import Authority
 from calls import Client, event, events_of
 from events import basic
 from kept import is_alive
@@ -122,9 +123,35 @@ def test_the_printed_dev_certificate_is_trusted_and_lasts(launch, db):
     for command in re.findall(r"^  (curl .*)$", first.output, re.M):
         subprocess.run(command + " --fail", shell=True, check=True, capture_output=True)
     assert first.stop() == 0
-    with Client(f"localhost:{launch(db, '--dev').port}", certificate=authority) as client:
+    again = launch(db, "--dev")
+    assert "admin:PASSWORD" in again.output and "admin:changeit" not in again.output
+    with Client(f"localhost:{again.port}", certificate=authority) as client:
         read = client.read("greetings", headers=[("authorization", "Basic YWRtaW46Y2hhbmdlaXQ=")])
     assert events_of(read) == [b'{"hello": "world"}']
+
+
+@pytest.mark.parametrize("is_self_signed", [True, False])
+def test_the_printed_commands_fit_an_own_certificate(launch, tmp_path, is_self_signed):
+    """Its name is in no DNS.  Without url, it is taken from the certificate."""
+    names = "subjectAltName=DNS:*.other.example,DNS:rill.example"
+    ca, settings = Authority(tmp_path), {"data": "here", "sign_in": "required"}
+    if is_self_signed:
+        ca.own = None
+        pair = ca.issue("node", names)
+        settings |= {"url": "https://a.other.example", "tls": {
+            "certificate_file": str(pair.certificate), "key_file": str(pair.key)}}
+    else:
+        settings["tls"] = ca.section(ca.issue("node", names), ca_file=str(ca.root.parent))
+    (config := tmp_path / "rill.json").write_text(json.dumps(settings))
+    node = launch("--no-projector", "--config", config, until=GREETED)
+    host, folder = ("a.other.example", pair.certificate.parent) if is_self_signed else (
+        "rill.example", ca.root.parent)
+    assert f"admin:changeit@{host}:{node.port}?tls=true&tlsCaFile={folder}/" in node.output
+    assert ("send clients to https://a.other.example (" in node.output) == is_self_signed
+    read = [subprocess.run(command + " --fail --noproxy '*'", shell=True, check=True,
+                           capture_output=True).stdout
+            for command in re.findall(r"^  (curl .*)$", node.output, re.M)]
+    assert b"world" in read[1]
 
 
 def test_sighup_reloads_the_certificate(launch, db):

@@ -144,6 +144,11 @@ def test_a_port_in_use_is_refused_with_a_sentence(tmp_path):
     assert f"port {port} of 127.0.0.1 is in use" in said
 
 
+def test_the_last_port_is_answered_with_the_one_before(tmp_path):
+    with socket.create_server(("127.0.0.1", 65535), reuse_port=True):
+        assert "PORT=65534" in refusal(Node(tmp_path / "node", port=65535))
+
+
 def test_a_data_folder_in_use_is_refused_with_a_sentence(node, tmp_path):
     second = Node(tmp_path / "second", port=free_port())
     second.data.symlink_to(node.data)

@@ -12,6 +12,7 @@ NAME = re.compile(r"(\w+)(?:\s*=\s*(?:\{[^}]*\}|[^,{]+))?(?:,\s*|$)")
 TOLD_OTHERWISE = {
     ("tls/bundle.c", "bundle_read", "bytes"): "read_open_file()",
     ("tls/certificates.c", "certificates_load", "line"): "read_open_file()",
+    ("launcher/own_certificate.c", "read_chain", "line"): "bundle_read_password()",
     ("cluster-agent/cluster_row.c", "cluster_row_read", "packed"): "tbl_cluster_get()",
     ("cluster-agent/consensus.c", "list_entries", "data"): "raft_log_read()",
     ("cluster-agent/peers.c", "peers_announce", "old"): "it is only for a swap",

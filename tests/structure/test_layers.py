@@ -11,7 +11,7 @@ ALLOWED = {
     "cluster-agent": {"cluster-agent", "protocol", "store", "tls"},
     "fcgi": {"fcgi", "protocol", "store"},
     "gateway": {"gateway", "protocol", "store", "tls"},
-    "launcher": {"launcher", "store"},
+    "launcher": {"launcher", "store", "tls"},
     "tls": {"store", "tls"},
 }
 

@@ -81,6 +81,7 @@ APART = {
         "greeting": "only prints",
         "kurrentdb_log": "the only code of rill that reads KurrentDB's records",
         "kurrentdb_network": "the settings for addresses and clusters",
+        "own_certificate": "keeps OpenSSL out of the greeting",
         "programs": "the only code that knows where Rill is installed",
         "setting_table": "a table",
         "yaml_file": "the only code that sees libyaml",
