@@ -21,6 +21,9 @@ from patient import PatientNode
 TAP = os.environ.get("RILL_TAP") == "1"
 SLOW_SECONDS = 5  # who takes longer is told of, since make check is to be quick
 
+# At the default cost, hashing passwords takes a tenth of the suites' time.
+Node.usual_settings = {"password_cost": 1}
+
 
 class TapReport:
     """Prints one TAP line a test, and the plan at the end."""

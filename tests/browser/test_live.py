@@ -3,6 +3,8 @@ small share of what tests/soak/feeds.py does."""
 
 import sys
 
+import pytest
+
 from installed import chromium, nodejs
 from node import SOURCE
 
@@ -10,6 +12,7 @@ sys.path.append(str(SOURCE / "tests/soak"))
 import feeds  # noqa: E402
 
 
+@pytest.mark.fault_run
 def test_each_event_comes_once_whatever_is_killed(tmp_path):
     nodejs("playwright-core")
     chromium()

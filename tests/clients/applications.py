@@ -47,8 +47,8 @@ def go():
 def java():
     folder = INSTALLED / "java"
     needs(folder / "Application.java", HERE / "java/Application.java")
-    return [program("java"), "-XX:TieredStopAtLevel=1", "-cp", f"{folder}:{folder}/*",
-            "Application"]
+    return [program("java"), "-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-cp",
+            f"{folder}:{folder}/*", "Application"]
 
 
 def rust():

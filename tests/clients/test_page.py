@@ -44,7 +44,7 @@ def go(folder, text):
 def java(folder, text):
     needs(INSTALLED / "java/Application.java")
     (folder / "Booking.java").write_text(text)
-    return [program("java"), "-cp", f"{INSTALLED}/java/*", "Booking.java"]
+    return [program("java"), "-XX:TieredStopAtLevel=1", "-cp", f"{INSTALLED}/java/*", "Booking.java"]
 
 
 def rust(folder, text):

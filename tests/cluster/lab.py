@@ -98,7 +98,8 @@ class ClusterNode(PatientNode):
         for folder in ("run", "store"):
             (self.data / folder).mkdir(parents=True, exist_ok=True)
         text = {"data": str(self.store), "url": self.base, "cache_mb": 16,
-                "backup_folder": str(self.data / "backup"), **settings}
+                "backup_folder": str(self.data / "backup"), **self.usual_settings,
+                **settings}
         if members:
             text["cluster"] = {"listen": self.member["listen"],
                                "nodes": members, **self.lab.cluster}

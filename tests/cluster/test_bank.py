@@ -3,6 +3,8 @@
 There is a partition and a death, or all faults for RILL_CLUSTER_SECONDS.
 """
 
+import pytest
+
 import bank
 from faults import Nemesis
 from recorder import ANSWER_SECONDS, Client, Load
@@ -28,6 +30,7 @@ class Customers(Load):
         self.clients = [Customer(n, self) for n in range(CUSTOMERS)]
 
 
+@pytest.mark.fault_run
 def test_faults_neither_make_money_nor_lose_it(make_lab, capsys):
     lab = make_lab(workers=2)
     lab.start()

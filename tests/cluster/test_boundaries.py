@@ -4,6 +4,8 @@ Masters step down, nodes crash and the cluster is split; or there are all faults
 for RILL_CLUSTER_SECONDS.  RILL_SEED repeats the choices of a run.
 """
 
+import pytest
+
 import deciders
 from events import await_accounts
 from faults import Nemesis
@@ -35,6 +37,7 @@ class Deciders(Load):
         self.clients = [Decider(n, self) for n in range(deciders.WRITERS)]
 
 
+@pytest.mark.fault_run
 def test_conditions_hold_under_failovers(make_lab, capsys):
     lab = make_lab(workers=2)
     lab.start()

@@ -187,6 +187,7 @@ def test_with_strict_leader_a_replica_refuses_what_kurrentdbs_would(strict_lab):
             assert query(leader, "led")
 
 
+@pytest.mark.fault_run
 def test_the_next_master_reports_an_interrupted_scavenge(lab):
     with connected(lab.master) as leader, connected(lab.followers[0]) as replica:
         fill(lab.master, "hidden", 100000)

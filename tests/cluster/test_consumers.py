@@ -4,6 +4,8 @@ There is a partition, a death and a failover, or all faults for
 RILL_CLUSTER_SECONDS.
 """
 
+import pytest
+
 import consumers
 from consumers import CATEGORY
 from faults import Nemesis
@@ -34,6 +36,7 @@ class Consumers(Load):
                         for n in range(CONSUMERS)]
 
 
+@pytest.mark.fault_run
 def test_no_fault_loses_a_message_or_its_answer(make_lab, capsys):
     lab = make_lab(workers=2)
     lab.start()

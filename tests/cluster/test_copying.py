@@ -58,6 +58,7 @@ def test_a_node_that_was_away_briefly_copies_nothing(lab):
         assert not file.was_replaced
 
 
+@pytest.mark.fault_run
 def test_a_node_that_was_away_too_long_copies_the_store_however_often_it_is_killed(
         lab, tmp_path):
     faults = start_with_faults(lab, tmp_path)
@@ -80,6 +81,7 @@ def test_a_node_that_was_away_too_long_copies_the_store_however_often_it_is_kill
 
 
 @pytest.mark.parametrize("death", ["agent", "machine"])
+@pytest.mark.fault_run
 def test_a_copy_that_meets_a_new_master_ends_in_a_sound_store(lab, tmp_path, death):
     """Clients append all the while, enough for a checkpoint."""
     faults = start_with_faults(lab, tmp_path)
@@ -101,6 +103,7 @@ def test_a_copy_that_meets_a_new_master_ends_in_a_sound_store(lab, tmp_path, dea
     assert_serves(node, ids)
 
 
+@pytest.mark.fault_run
 def test_a_copy_whose_source_dies_is_made_again(lab, tmp_path):
     faults = start_with_faults(lab, tmp_path)
     node, *others = *lab.followers, lab.master

@@ -108,6 +108,7 @@ def test_a_master_whose_disk_hangs_is_replaced(make_lab, tmp_path):
                    "another node is master")
 
 
+@pytest.mark.fault_run
 def test_a_replica_whose_store_hangs_begins_anew(make_lab, tmp_path):
     """It would elect nobody, should the master be lost."""
     lab = make_lab()

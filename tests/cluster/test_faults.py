@@ -8,6 +8,8 @@ how many nodes there are, and RILL_SEED repeats the choices of an earlier run.
 import os
 import random
 
+import pytest
+
 import fault_runs
 
 SECONDS = int(os.environ.get("RILL_CLUSTER_SECONDS", "0"))
@@ -26,6 +28,7 @@ def tell(capsys, lines):
             print("# " + line, flush=True)
 
 
+@pytest.mark.fault_run
 def test_a_history_under_faults(client_namespace, tmp_path, capsys):
     tell(capsys, [f"RILL_SEED={SEED} RILL_CLUSTER_SECONDS={SECONDS} "
                   f"RILL_CLUSTER_NODES={NODES}"])
@@ -39,6 +42,7 @@ def test_a_history_under_faults(client_namespace, tmp_path, capsys):
     assert totals.appends.total() > 0
 
 
+@pytest.mark.fault_run
 def test_the_setting_replica_durability_loses_nothing_in_a_power_cut(
         client_namespace, tmp_path):
     plan = fault_runs.Plan(SEED, faults=3, kinds=["power_cut_of_majority"],

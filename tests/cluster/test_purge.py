@@ -131,6 +131,7 @@ def kill_nodes(lab, dice, count):
 
 
 @pytest.mark.parametrize("kills", [0, KILLS])
+@pytest.mark.fault_run
 def test_no_byte_is_left_on_any_node_or_in_a_new_backup(healed, tmp_path, kills):
     print(f"RILL_SEED={SEED}")
     dice = random.Random(SEED + kills)
@@ -156,6 +157,7 @@ def test_no_byte_is_left_on_any_node_or_in_a_new_backup(healed, tmp_path, kills)
         customers.check(node)
 
 
+@pytest.mark.fault_run
 def test_a_node_that_was_away_purges_when_it_returns(healed):
     master, away = healed.master, healed.followers[0]
     write(master, "visitor", [marked_event(random.Random(SEED))])

@@ -166,6 +166,7 @@ def fill_keys(node):
             for n in steps for key in range(KEYS)])
 
 
+@pytest.mark.fault_run
 def test_no_kill_breaks_the_order_or_repeats_an_acknowledged_message(three, capsys):
     fill_keys(three.master)
     for source, strategy in PINNED.items():

@@ -240,6 +240,7 @@ def test_a_folder_with_something_else_is_left_alone(kept, tmp_path):
     assert (tmp_path / "store-1/note").read_text() == "mine"
 
 
+@pytest.mark.fault_run
 def test_once_the_log_has_moved_on_it_is_a_full_one(kept, tmp_path):
     folder = tmp_path / "backup"
     backup(kept, folder)

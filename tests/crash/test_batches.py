@@ -11,6 +11,7 @@ import signal
 import threading
 
 import grpc
+import pytest
 
 from batches import Batch, part
 from calls import Client, event, events_of
@@ -78,6 +79,7 @@ def await_progress(writers):
                SECONDS, "appends are answered")
 
 
+@pytest.mark.fault_run
 def test_each_append_is_there_once_and_in_order(parts):
     parts.start()
     address = f"{parts.host}:{parts.port}"

@@ -5,6 +5,8 @@ RILL_KILLS sets how many are, and RILL_SEED repeats the choices of a run.
 
 import os
 
+import pytest
+
 import deciders
 from clients import PATIENCE_SECONDS, Client, Load
 from events import await_accounts
@@ -32,6 +34,7 @@ class Deciders(Load):
         self.clients = self.writers
 
 
+@pytest.mark.fault_run
 def test_conditions_hold_under_kills(parts, capsys):
     parts.start()
     await_accounts(parts)

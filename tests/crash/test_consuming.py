@@ -112,6 +112,7 @@ class Consumers(Load):
 
 @pytest.mark.parametrize("work, strategy", [
     (CATEGORY, "Pinned"), (STREAM, "RoundRobin")], ids=["pinned", "stream"])
+@pytest.mark.fault_run
 def test_no_kill_loses_a_message_or_its_answer(parts, capsys, work, strategy):
     parts.start()
     consumers.begin(parts, work, EVENTS, namedConsumerStrategy=strategy,
@@ -213,6 +214,7 @@ def taken(folder):
         assert node.stop() == 0, node.output[-4000:]
 
 
+@pytest.mark.fault_run
 def test_what_is_answered_for_stays_so_when_the_power_fails(tmp_path):
     print(f"RILL_SEED={SEED}")
     dice = random.Random(SEED)

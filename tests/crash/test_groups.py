@@ -56,6 +56,7 @@ def test_what_is_wrong_with_messages_is_found(readings, lost, fault):
 @pytest.mark.parametrize("work, strategy", [
     (CATEGORY, "RoundRobin"), (CATEGORY, "Pinned"), (STREAM, "RoundRobin")],
     ids=["category", "pinned", "stream"])
+@pytest.mark.fault_run
 def test_no_kill_loses_a_message_or_its_answer(parts, capsys, work, strategy):
     parts.start()
     consumers.begin(parts, work, EVENTS, namedConsumerStrategy=strategy)

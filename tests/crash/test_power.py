@@ -13,6 +13,8 @@ import random
 import signal
 import threading
 
+import pytest
+
 from clients import BATCH_JSON, Connection
 from fault import Fault, started_with
 from node import START_SECONDS, Node, rillctl, wait_until
@@ -128,6 +130,7 @@ def choose_moments(records, dice):
                    *dice.sample(answers, FAILURES - 1)])
 
 
+@pytest.mark.fault_run
 def test_what_was_acknowledged_survives_a_power_failure(tmp_path):
     print("RILL_SEED=" + SEED)
     dice = random.Random(SEED)

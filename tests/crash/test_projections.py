@@ -177,6 +177,7 @@ def check_deletions(node, turns):
         assert state.json() == {"n": n, "deletions": list(range(1, n + 1))}
 
 
+@pytest.mark.fault_run
 def test_each_event_counts_once_whatever_is_killed(node):
     choice = random.Random(SEED)
     total = KILLS * EVENTS

@@ -11,6 +11,8 @@ import subprocess
 import time
 import uuid
 
+import pytest
+
 from clients import ADMIN, ATOM_JSON, BATCH_JSON
 from node import BUILD, START_SECONDS, wait_until
 from parts import Parts
@@ -102,6 +104,7 @@ def kill_one(node, dice):
     wait_until(try_to_kill, START_SECONDS, "there is somebody to kill")
 
 
+@pytest.mark.fault_run
 def test_scavenging_survives_kills(parts, capsys):
     with capsys.disabled():
         print(f"# RILL_SEED={SEED} RILL_KILLS={KILLS}", flush=True)

@@ -81,6 +81,7 @@ def back_up_under_load(node, folder):
     return before
 
 
+@pytest.mark.fault_run
 def test_full_backups_under_load_are_whole(slow, tmp_path):
     node = None
     for i in range(BACKUPS):

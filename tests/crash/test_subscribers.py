@@ -6,6 +6,7 @@ import signal
 
 import grpc
 import grpc.aio
+import pytest
 
 from calls import STREAMS, Client, event, pb, read_request
 from node import wait_until
@@ -90,6 +91,7 @@ async def follow_all(node, address):
     return followers
 
 
+@pytest.mark.fault_run
 def test_each_subscriber_has_each_event_once(node):
     followers = asyncio.run(follow_all(node, f"{node.host}:{node.port}"))
     wrong = {each.number: each.seen for each in followers

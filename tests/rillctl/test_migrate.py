@@ -166,6 +166,7 @@ def test_a_server_that_follows_links_is_not_read(node, old):
         migrate(node, old, status=69)
 
 
+@pytest.mark.fault_run
 def test_it_is_killed_at_any_moment_and_goes_on(node, old):
     old.most = 5
     for n in range(8):

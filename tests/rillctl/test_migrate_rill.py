@@ -84,6 +84,7 @@ def test_all_comes_over_as_it_was(node, former):
     assert rillctl(node.data / "run/rill.json", "verify")[0] == 0
 
 
+@pytest.mark.fault_run
 def test_it_is_killed_twenty_times_and_goes_on(node, former):
     """Each run has something new to write, and is killed when some of it is here."""
     chance = random.Random(1)

@@ -60,15 +60,15 @@ def wait_until(claim, seconds, what):
 def children(pid):
     """The pids of a process's living children."""
     found = []
-    # Not glob(), which raises ProcessLookupError if a process exits meanwhile.
+    # Tests poll this, so it does without pathlib, which would take most of its time.
     for name in filter(str.isdigit, os.listdir("/proc")):
-        status = pathlib.Path("/proc", name, "stat")
         try:
-            fields = status.read_text().rpartition(")")[2].split()
+            with open(f"/proc/{name}/stat", "rb", buffering=0) as status:
+                fields = status.read(256).rpartition(b")")[2].split(maxsplit=2)
         except OSError:
             continue
-        if fields[0] != "Z" and int(fields[1]) == pid:
-            found.append(int(status.parent.name))
+        if fields and fields[0] != b"Z" and int(fields[1]) == pid:
+            found.append(int(name))
     return found
 
 
@@ -112,6 +112,7 @@ class Node:
     """
 
     host = "127.0.0.1"
+    usual_settings = {}  # of this build's nodes, unless a node has its own
 
     def __init__(self, data, port=None, workers=1, log=None, build=BUILD,
                  projector=False, tcp=False, **settings):
@@ -140,7 +141,8 @@ class Node:
             command += ["--tcp", str(self.tcp_port or "off")]
         if self.build == BUILD and not self.projector:
             command += ["--no-projector"]
-        for key, value in self.settings.items():
+        usual = self.usual_settings if self.build == BUILD else {}
+        for key, value in {**usual, **self.settings}.items():
             command += ["--set", f"{key}={json.dumps(value)}"]
         return command + [str(self.data)]
 
