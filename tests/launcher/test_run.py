@@ -107,6 +107,7 @@ def test_when_one_dies_the_others_are_stopped_too(node_factory, program):
 
 
 @pytest.mark.parametrize("workers", [1, 2])
+@pytest.mark.fault_run
 def test_a_worker_sh_that_is_killed_is_replaced(node_factory, workers):
     node = node_factory(workers=workers)
     for _ in range(3):
