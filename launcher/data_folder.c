@@ -328,7 +328,7 @@ data_folder_prepare(struct plan *p)
 {
 	become_owner(p);
 	if (p->is_temporary)
-		p->data = p->store = temporary_folder_make();
+		p->data = p->store = temporary_folder_make(PATH_MAX);
 	if (!make_path(p->data))
 		console_die("cannot create the data folder %s as user %u: %m; "
 			    "choose another: %s",
@@ -341,6 +341,6 @@ data_folder_prepare(struct plan *p)
 	p->store = real_store(p);
 	p->is_new_store = !holds_store(p->store);
 	p->sockets = strlen(p->run) > MAX_SOCKET_FOLDER
-			 ? temporary_folder_make()
+			 ? temporary_folder_make(MAX_SOCKET_FOLDER)
 			 : p->run;
 }

@@ -5,6 +5,7 @@
 #include <glob.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -67,14 +68,15 @@ remove_abandoned(const char *parent)
 }
 
 const char *
-temporary_folder_make(void)
+temporary_folder_make(size_t longest)
 {
 	const char *const parents[] = {getenv("TMPDIR"), "/tmp", "/dev/shm"};
 	char *folder;
 	size_t i;
 
 	for (i = 0; i < sizeof(parents) / sizeof(parents[0]); i++) {
-		if (parents[i] == NULL || *parents[i] != '/')
+		if (parents[i] == NULL || *parents[i] != '/' ||
+		    strlen(parents[i]) + strlen(PREFIX "XXXXXX") > longest)
 			continue;
 		remove_abandoned(parents[i]);
 		folder =

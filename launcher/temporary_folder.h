@@ -4,11 +4,14 @@
 #ifndef LAUNCHER_TEMPORARY_FOLDER_H
 #define LAUNCHER_TEMPORARY_FOLDER_H
 
+#include <stddef.h>
+
 /*
  * In $TMPDIR or /tmp; with a read-only root, in /dev/shm.  First removes the
  * stores that this user's killed nodes have left there.  Dies if it cannot.
+ * A place is passed over if the path would have more than longest bytes there.
  */
-const char *temporary_folder_make(void);
+const char *temporary_folder_make(size_t longest);
 
 /*
  * Remove a folder of working files now, if it exists.  It is renamed first, so

@@ -170,6 +170,11 @@ def test_a_store_in_memory_is_gone_at_the_stop(launch, db, tmp_path):
     assert not list(temporary.iterdir()) and not (tmp_path / "db").exists()
 
 
+def test_a_tmpdir_that_is_too_long_for_sockets_does_no_harm(launch, tmp_path):
+    (temporary := tmp_path / ("t" * 100)).mkdir()
+    assert launch("--insecure", "--mem-db", TMPDIR=temporary).append("s", {}).status == 201
+
+
 def test_the_next_start_removes_only_a_killed_nodes_store(launch, tmp_path):
     living, killed = (launch("--insecure", "--mem-db", TMPDIR=tmp_path) for _ in range(2))
     folders = [re.search(r"data in (\S+);", node.output)[1] for node in (living, killed)]
