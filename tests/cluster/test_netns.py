@@ -22,10 +22,13 @@ def processes_in(spaces):
     return found
 
 
-def test_closed_machines_leave_no_process_and_no_interface(client_namespace):
+def test_closed_machines_leave_no_process_and_no_interface(client_namespace, request):
     before = interfaces()
     networks = Networks(2)
     spaces = {m.space for m in networks.machines}
+    # Kept open, or a test in another process could get the same numbers meanwhile.
+    for machine in networks.machines:
+        request.addfinalizer(open(f"/proc/{machine.holder.pid}/ns/net", "rb").close)
     started = subprocess.Popen(networks.machines[0].enter("sleep", "1000"))
     try:
         assert len(interfaces()) == len(before) + 8

@@ -109,6 +109,7 @@ class Space:
             f"link set {network} {more} up"], self.enter())
 
     def release(self):
+        self.space = None  # the kernel gives its number to the next, maybe another test's
         self.holder.kill()
         self.holder.wait()
         self.holder.stdin.close()
