@@ -194,7 +194,9 @@ def test_an_export_of_the_moved_store_has_the_same_groups(tmp_path, sample_folde
 
 @pytest.mark.parametrize("option, verdict", [
     ("--dry-run", "can be copied"), ("--verify", "is copied and verified")])
-def test_a_folders_summary_adds_up_and_ends_with_a_verdict(node, sample_folder, option, verdict):
+def test_a_folders_summary_adds_up_and_ends_with_a_verdict(node_factory, sample_folder, option,
+                                                           verdict):
+    node = node_factory()  # not the shared one: the move brings its own accounts and ACLs
     said = migrate(node, types.SimpleNamespace(url=sample_folder), option, "--closed", status=65)
     assert "use --closed" not in said
     skipped, listed = re.search(r"(\d+) events skipped.*\nleft out:\n((?:  .*\n)+)", said).groups()
