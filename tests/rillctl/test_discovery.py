@@ -23,6 +23,8 @@ while True:
 class Machine:
     def __init__(self, folder, stack):
         self.folder, self.stack, self.inside = folder, stack, []
+        # In the build folder, rillctl would default to the node of an earlier make run.
+        self.program = shutil.copy(RILLCTL, folder / "rillctl")
         holder = self.start("unshare", "--user", "--map-root-user", "--net", "sh", "-c",
                             "ip link set lo up && echo && exec cat")
         if not holder.stdout.readline():
@@ -47,8 +49,8 @@ class Machine:
         assert process.poll() is None, log.read_text()
         return process
 
-    def rillctl(self, *words, program=RILLCTL, **variables):
-        return subprocess.run([*self.inside, program, *words], input="{}", text=True,
+    def rillctl(self, *words, program=None, **variables):
+        return subprocess.run([*self.inside, program or self.program, *words], input="{}", text=True,
                               env={**PATH, **variables}, cwd=self.folder, capture_output=True,
                               start_new_session=True, timeout=SECONDS)
 
