@@ -151,8 +151,8 @@ launcher/srcdir: Makefile
 	$(AM_V_GEN)$(MKDIR_P) $(@D) && printf %s "$$(realpath $(top_srcdir))" >$@
 launcher/paths.inc: Makefile
 	$(AM_V_GEN)$(MKDIR_P) $(@D) && printf '#define RILL_%s "%s"\n' \
-	    SBINDIR '$(sbindir)' LIBEXECDIR '$(rillexecdir)' DATADIR '$(pkgdatadir)' \
-	    LIGHTTPD '$(LIGHTTPD)' >$@
+	    BINDIR '$(bindir)' SBINDIR '$(sbindir)' LIBEXECDIR '$(rillexecdir)' \
+	    DATADIR '$(pkgdatadir)' LIGHTTPD '$(LIGHTTPD)' >$@
 launcher/programs.$(OBJEXT): launcher/paths.inc
 BUILT_SOURCES += launcher/paths.inc
 CLEANFILES += launcher/srcdir launcher/paths.inc

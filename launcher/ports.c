@@ -17,7 +17,10 @@ refuse_port(
 	    arena_printf("%d", port < 65535 ? port + 1 : port - 1);
 
 	if (p->as_kurrentdb)
-		console_die("port %d of %s is in use", port, address);
+		console_die(
+		    "port %d of %s is in use; is KurrentDB still running, "
+		    "or the service rill-gateway?",
+		    port, address);
 	console_die("port %d of %s is in use; choose another: %s", port,
 	    address, plan_hint(p, option, next));
 }

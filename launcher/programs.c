@@ -57,7 +57,7 @@ programs_find(struct programs *p)
 	    .gateway = RILL_SBINDIR "/rill-gateway",
 	    .worker = RILL_LIBEXECDIR "/rill.fcgi",
 	    .worker_script = RILL_LIBEXECDIR "/worker.sh",
-	    .rillctl = "rillctl",
+	    .rillctl = RILL_BINDIR "/rillctl",
 	    .lighttpd = RILL_LIGHTTPD};
 	if (build != NULL) {
 		share =

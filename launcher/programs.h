@@ -6,6 +6,7 @@
 #ifndef LAUNCHER_PROGRAMS_H
 #define LAUNCHER_PROGRAMS_H
 
+/* Absolute paths: a child is started without searching $PATH. */
 struct programs {
 	const char *agent, *gateway, *worker, *worker_script, *rillctl;
 	const char *lighttpd, *lighttpd_template, *web;
