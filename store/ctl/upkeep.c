@@ -131,6 +131,8 @@ verify_alone(const struct conf *conf, struct custody *c, struct verify *v)
 
 	if ((e = custody_seize(c, GRACE_MS)) != ERR_OK)
 		return e;
+	if (!verify_tables_exist(conf->data, v))
+		return ERR_OK;
 	e = verify_closed(&o, v);
 	return blame_store(v, e,
 	    v->is_recovered

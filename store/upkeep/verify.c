@@ -6,6 +6,7 @@
 #include <stdlib.h>
 
 #include "store/base/alloc.h"
+#include "store/base/files.h"
 #include "store/base/log.h"
 #include "store/bdb/env.h"
 #include "store/bdb/tbl_all.h"
@@ -467,6 +468,29 @@ verify_env(struct env *env, struct verify *v)
 	v->store = NULL;
 	v->env = env;
 	return run_checks(v);
+}
+
+/* A store of the first release has neither of the two tables that came later.
+ */
+bool
+verify_tables_exist(const char *dir, struct verify *v)
+{
+	const bool has_later =
+	    files_have(dir, tables_kind(TABLE_INDEXES)->file) ||
+	    files_have(dir, tables_kind(TABLE_SUBSCRIPTIONS)->file);
+	const struct table_kind *kind;
+	bool has_all = true;
+	enum table t;
+
+	for (t = 0; t < tables_count(); t++) {
+		kind = tables_kind(t);
+		if (files_have(dir, kind->file) ||
+		    (kind->is_later && !has_later))
+			continue;
+		verify_fault(v, "The file %s/%s is missing.", dir, kind->file);
+		has_all = false;
+	}
+	return has_all;
 }
 
 enum err

@@ -56,6 +56,12 @@ enum err verify_store(struct store *, struct verify *);
 /* Check a store that nobody but the caller uses. */
 enum err verify_env(struct env *, struct verify *);
 
+/*
+ * Report each table whose file is missing from dir, and return whether all are
+ * there.  Call it before a recovery, which would create them empty.
+ */
+bool verify_tables_exist(const char *dir, struct verify *);
+
 /* Check the pages of the tables' files in dir, which nobody has open. */
 enum err verify_files(const char *dir, struct verify *);
 
