@@ -1,6 +1,5 @@
 #include "config.h"
 
-#include <libgen.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <unistd.h>
@@ -10,6 +9,8 @@
 #include "launcher/console.h"
 #include "launcher/plan.h"
 #include "store/base/conf.h"
+#include "store/base/conf_cluster.h"
+#include "store/base/conf_tls.h"
 #include "store/base/encoding.h"
 
 /* An image's RILL_CONFIG names this link, so that rillctl finds the node. */
@@ -35,63 +36,88 @@
 	"        \"max-procs\" => %d,\n"           \
 	"        \"kill-signal\" => 15,"
 
-static void
-require_valid(const char *path)
+/* The caller frees it. */
+static struct conf *
+read_or_die(const char *path)
 {
 	char why[CONF_WHY_SIZE];
 	struct conf *conf = NULL;
 
 	if (conf_read(&conf, path, why) != ERR_OK)
 		console_die("%s", why);
-	conf_free(&conf);
+	return conf;
 }
 
 /* A relative path would mean something else in the generated file. */
 static void
-anchor_path(json_t *value, const char *folder)
+anchor_certificates(json_t *settings)
 {
-	const char *path = json_string_value(value);
-
-	if (path != NULL && *path != '/')
-		json_string_set(
-		    value, arena_absolute(arena_printf("%s/%s", folder, path)));
-}
-
-static void
-anchor_certificates(json_t *settings, const char *folder)
-{
-	json_t *tls = json_object_get(settings, "tls");
+	json_t *tls = json_object_get(settings, "tls"), *value;
 	void *i;
 
 	for (i = json_object_iter(tls); i != NULL;
-	     i = json_object_iter_next(tls, i))
-		anchor_path(json_object_iter_value(i), folder);
+	     i = json_object_iter_next(tls, i)) {
+		value = json_object_iter_value(i);
+		if (json_is_string(value))
+			json_string_set(
+			    value, arena_absolute(json_string_value(value)));
+	}
+}
+
+static void
+replace_path(json_t *section, const char *key, const char *path)
+{
+	if (path != NULL &&
+	    json_object_set_new(section, key, json_string(path)) != 0)
+		console_die("the path of \"%s\" is not UTF-8", key);
+}
+
+/* Take the paths as conf_read() has resolved them: absolute, and relocated. */
+static void
+replace_paths(json_t *settings, const struct conf *c)
+{
+	json_t *tls = json_object_get(settings, "tls");
+	json_t *cluster = json_object_get(settings, "cluster");
+
+	replace_path(settings, "data", c->data);
+	replace_path(settings, "backup_folder", c->backup_folder);
+	if (c->tls != NULL) {
+		replace_path(tls, "certificate_file", c->tls->certificate_file);
+		replace_path(tls, "key_file", c->tls->key_file);
+		replace_path(tls, "password_file", c->tls->password_file);
+		replace_path(tls, "ca_file", c->tls->ca_file);
+	}
+	if (c->cluster != NULL) {
+		replace_path(cluster, "secret_file", c->cluster->secret_file);
+		replace_path(
+		    cluster, "certificate_file", c->cluster->certificate_file);
+		replace_path(cluster, "key_file", c->cluster->key_file);
+		replace_path(cluster, "ca_file", c->cluster->ca_file);
+	}
 }
 
 void
 config_files_read(struct plan *p)
 {
-	const char *folder = dirname(arena_printf("%s", p->given_config));
+	struct conf *conf;
 	json_error_t error;
 	json_t *given;
 
 	if (p->named_data != NULL)
 		console_die("%s names the data folder, so leave out %s",
 		    p->given_config, p->named_data);
-	require_valid(p->given_config);
+	conf = read_or_die(p->given_config);
 	given = json_loads(
 	    encoding_without_mark(arena_read_file(p->given_config)).p, 0,
 	    &error);
 	if (given == NULL)
 		console_die(
 		    "%s:%d: %s", p->given_config, error.line, error.text);
-	anchor_path(json_object_get(given, "data"), folder);
-	anchor_path(json_object_get(given, "backup_folder"), folder);
-	anchor_certificates(given, folder);
-	p->named_data = arena_printf(
-	    "%s", json_string_value(json_object_get(given, "data")));
+	replace_paths(given, conf);
+	p->named_data = arena_printf("%s", conf->data);
 	json_object_update_missing(p->settings, given);
 	json_decref(given);
+	conf_free(&conf);
 }
 
 void
@@ -139,7 +165,7 @@ complete_settings(struct plan *p)
 	if (json_object_set_new(p->settings, "data", json_string(p->store)) !=
 	    0)
 		console_die("the path of the data folder is not UTF-8");
-	anchor_certificates(p->settings, ".");
+	anchor_certificates(p->settings);
 	/* A file's list of nodes has this one's URL. */
 	if (p->given_config == NULL || cluster == NULL)
 		plan_default(
@@ -189,6 +215,7 @@ write_lighttpd_config(struct plan *p)
 void
 config_files_write(struct plan *p)
 {
+	struct conf *checked;
 	char *text;
 
 	complete_settings(p);
@@ -196,7 +223,8 @@ config_files_write(struct plan *p)
 		console_die("cannot write rill.json: out of memory");
 	p->config = generate(p, "rill.json", text);
 	free(text);
-	require_valid(p->config);
+	checked = read_or_die(p->config);
+	conf_free(&checked);
 	/* For rillctl: the setting url may not be reachable from here. */
 	generate(p, "url", plan_url(p, p->local, p->port));
 	if (strcmp(conf_path(NULL), CONFIG_LINK) == 0 &&

@@ -17,6 +17,7 @@
 #include "launcher/plan.h"
 #include "launcher/temporary_folder.h"
 #include "store/base/files.h"
+#include "store/base/node_folder.h"
 #include "store/node/log_fingerprint.h"
 
 #define KURRENTDB_FOLDER  "/var/lib/kurrentdb"
@@ -43,21 +44,6 @@ is_subfolder(const char *folder)
 {
 	return strcmp(basename(arena_printf("%s", folder)), MOVE_DATA_FOLDER) ==
 	       0;
-}
-
-static bool
-holds_store(const char *folder)
-{
-	return files_have(folder, "counters.db") &&
-	       files_have(folder, "events.db");
-}
-
-/* A node that is copying its cluster's store may have no tables yet. */
-static bool
-holds_node(const char *folder)
-{
-	return holds_store(folder) || holds_store(below(folder, "store")) ||
-	       files_have(folder, "run/rill.json");
 }
 
 /* The one of a list that has KurrentDB's data, or NULL. */
@@ -105,8 +91,8 @@ find_volume(const struct plan *p)
 	size_t i;
 
 	for (i = 0; folders[i] != NULL; i++) {
-		if (!holds_node(folders[i]) &&
-		    !holds_node(below(folders[i], MOVE_DATA_FOLDER)))
+		if (!node_folder_is_used(folders[i]) &&
+		    !node_folder_is_used(below(folders[i], MOVE_DATA_FOLDER)))
 			continue;
 		if (used != NULL)
 			console_die("there are two stores, in %s and in %s; "
@@ -134,12 +120,13 @@ find_volume(const struct plan *p)
 static const char *
 choose_store(const struct plan *p)
 {
-	const char *inner = below(p->data, "store");
+	const char *inner = below(p->data, NODE_FOLDER_STORE);
 
-	if (!holds_store(inner))
-		return p->is_make_run && !holds_store(p->data) ? inner
-							       : p->data;
-	if (!p->is_make_run && holds_store(p->data))
+	if (!node_folder_has_tables(inner))
+		return p->is_make_run && !node_folder_has_tables(p->data)
+			   ? inner
+			   : p->data;
+	if (!p->is_make_run && node_folder_has_tables(p->data))
 		console_die("there are two stores, in %s and in %s; move one "
 			    "of them to another folder",
 		    p->data, inner);
@@ -158,8 +145,9 @@ choose_folder(const struct plan *p)
 	if (p->db == NULL)
 		return p->named_data != NULL ? p->named_data : find_volume(p);
 	/* Rill 0.3 did not read Db, and may have a store in the other place. */
-	if (own != NULL && holds_node(own) && !holds_node(p->db) &&
-	    !holds_node(below(p->db, MOVE_DATA_FOLDER)))
+	if (own != NULL && node_folder_is_used(own) &&
+	    !node_folder_is_used(p->db) &&
+	    !node_folder_is_used(below(p->db, MOVE_DATA_FOLDER)))
 		console_die("the setting Db names %s, but there is a store in "
 			    "%s; move the store, or remove the setting",
 		    p->db, own);
@@ -175,7 +163,7 @@ is_moved_from(const char *folder)
 		return true;
 	if (!files_have(folder, "writer.chk"))
 		return false;
-	if (!holds_store(below(folder, MOVE_DATA_FOLDER)))
+	if (!node_folder_has_tables(below(folder, MOVE_DATA_FOLDER)))
 		console_die("%s has KurrentDB's writer.chk, but none of its "
 			    "chunks; put them back, or choose an empty folder",
 		    folder);
@@ -195,11 +183,11 @@ data_folder_choose(struct plan *p)
 	is_moved = files_have(folder, MOVE_RECORD) ||
 		   (is_subfolder(folder) &&
 		       log_fingerprint_has_chunks(parent_folder(folder)));
-	if (!is_moved && !holds_node(folder)) {
+	if (!is_moved && !node_folder_is_used(folder)) {
 		is_moved = is_moved_from(folder);
 		if (is_moved || is_kurrentdbs ||
 		    (p->given_config == NULL &&
-			holds_node(below(folder, MOVE_DATA_FOLDER))))
+			node_folder_is_used(below(folder, MOVE_DATA_FOLDER))))
 			p->data = below(folder, MOVE_DATA_FOLDER);
 	}
 	p->move.has_kurrentdbs_data = is_moved;
@@ -258,7 +246,7 @@ find_owner(const struct plan *p, struct stat *st)
 		return false;
 	stat_nearest(folder, st);
 	if ((st->st_mode & S_IWOTH) != 0 &&
-	    (stat(below(folder, "run"), &other) == 0 ||
+	    (stat(below(folder, NODE_FOLDER_RUN), &other) == 0 ||
 		stat_private_key(p, &other)))
 		*st = other;
 	return st->st_uid != 0;
@@ -334,12 +322,12 @@ data_folder_prepare(struct plan *p)
 			    "choose another: %s",
 		    p->data, geteuid(), plan_hint(p, "data", "..."));
 	p->data = real_folder(p->data);
-	p->run = below(p->data, "run");
+	p->run = below(p->data, NODE_FOLDER_RUN);
 	if (!make_path(p->run) || !make_path(p->store) ||
 	    access(p->run, W_OK) != 0)
 		refuse_unwritable(p);
 	p->store = real_store(p);
-	p->is_new_store = !holds_store(p->store);
+	p->is_new_store = !node_folder_has_tables(p->store);
 	p->sockets = strlen(p->run) > MAX_SOCKET_FOLDER
 			 ? temporary_folder_make(MAX_SOCKET_FOLDER)
 			 : p->run;

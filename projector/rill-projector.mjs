@@ -12,6 +12,7 @@ import { readKey } from "./key.mjs";
 import { Node, pause } from "./node.mjs";
 import { Projections } from "./projections.mjs";
 import { answerIn } from "./questions.mjs";
+import { isRelocated } from "./relocation.mjs";
 import { say } from "./say.mjs";
 import { Trust } from "./trust.mjs";
 
@@ -58,6 +59,9 @@ function readOptions() {
 function readConfig(path) {
   try {
     const { data, tls, url = `${tls ? "https" : "http"}://127.0.0.1:2113` } = JSON.parse(readFileSync(path, "utf8"));
+    if (isRelocated(path, resolve(dirname(path), data))) {
+      fail(`${path} was written for the node in ${data}; start rill on the folder where it is now`);
+    }
     return { data: resolve(dirname(path), data), url, trust: tls && new Trust(tls, dirname(path), url) };
   } catch (error) {
     return fail(`the configuration cannot be read: ${/** @type {Error} */ (error).message}`);

@@ -8,6 +8,7 @@
 #include "store/base/alloc.h"
 #include "store/base/conf.h"
 #include "store/base/conf_cluster.h"
+#include "store/base/conf_relocate.h"
 #include "store/base/conf_text.h"
 #include "store/base/conf_tls.h"
 #include "store/base/encoding.h"
@@ -189,6 +190,20 @@ static const struct conf_member members[MEMBERS] = {
     {.name = "tls", .read = read_tls},
     {.name = "cluster", .read = read_cluster},
 };
+
+static const struct conf defaults = {.tcp_port = 1113,
+    .threads = 32,
+    .max_waiting = 1000,
+    .max_feeds = 1000,
+    .max_queued = 1000,
+    .max_unsent_mb = 256,
+    .stall_seconds = 20,
+    .cache_mb = 64,
+    .durability = CONF_DISK,
+    .scavenge_hours = 24,
+    .http_cache_seconds = A_YEAR,
+    .password_cost = 5,
+    .stats_public = true};
 
 /* Where a member stands; NULL: it does not. */
 static const char *
@@ -402,21 +417,7 @@ free_members(struct conf *c)
 enum err
 conf_read(struct conf **conf, const char *path, char why[CONF_WHY_SIZE])
 {
-	struct file f = {.path = path,
-	    .why = why,
-	    .conf = {.tcp_port = 1113,
-		.threads = 32,
-		.max_waiting = 1000,
-		.max_feeds = 1000,
-		.max_queued = 1000,
-		.max_unsent_mb = 256,
-		.stall_seconds = 20,
-		.cache_mb = 64,
-		.durability = CONF_DISK,
-		.scavenge_hours = 24,
-		.http_cache_seconds = A_YEAR,
-		.password_cost = 5,
-		.stats_public = true}};
+	struct file f = {.path = path, .why = why, .conf = defaults};
 	char *bytes = xmalloc(CONF_FILE_MAX + 1);
 	enum err e = read_file(&f, bytes);
 
@@ -425,6 +426,7 @@ conf_read(struct conf **conf, const char *path, char why[CONF_WHY_SIZE])
 	if (e == ERR_OK && f.conf.tls != NULL)
 		e = place_certificates(&f, f.conf.tls);
 	if (e == ERR_OK) {
+		conf_relocate_generated(&f.conf, path);
 		set_url(&f.conf);
 		*conf = xmalloc(sizeof(**conf));
 		**conf = f.conf;
@@ -437,6 +439,18 @@ conf_read(struct conf **conf, const char *path, char why[CONF_WHY_SIZE])
 		    f.fault.why);
 	free(bytes);
 	return e;
+}
+
+struct conf *
+conf_default(const char *data)
+{
+	struct conf *c = xmalloc(sizeof(*c));
+
+	*c = defaults;
+	c->data = xstrdup(data);
+	complete_sizes(c);
+	set_url(c);
+	return c;
 }
 
 void

@@ -104,6 +104,7 @@ struct conf {
 	enum conf_dashboard_metrics dashboard_metrics; /* "kurrentdb" */
 	struct conf_tls *tls;         /* NULL: the gateway does not encrypt */
 	struct conf_cluster *cluster; /* NULL: a lone node */
+	bool is_relocated;            /* not a setting: see conf_relocate.h */
 };
 
 /*
@@ -120,9 +121,14 @@ const char *conf_path(const char *option);
  * file or its folder cannot be read. ERR_TOO_LARGE: the file is longer than
  * CONF_FILE_MAX. ERR_INVALID: not JSON, not an object, a key that is unknown,
  * repeated or missing, or a value of a wrong type or out of range.
+ *
+ * A file that rill(1) generated follows its folder: see conf_relocate.h.
  */
 enum err conf_read(
     struct conf **conf, const char *path, char why[CONF_WHY_SIZE]);
+
+/* All defaults, with this data folder as it is given.  The caller frees it. */
+struct conf *conf_default(const char *data);
 
 /* Clears the pointer; accepts NULL inside. */
 void conf_free(struct conf **);

@@ -238,6 +238,21 @@ files_have(const char *dir, const char *name)
 	return have;
 }
 
+bool
+files_may_exist(const char *path)
+{
+	return access(path, F_OK) == 0 || (errno != ENOENT && errno != ENOTDIR);
+}
+
+bool
+files_share_inode(const char *a, const char *b)
+{
+	struct stat x, y;
+
+	return stat(a, &x) == 0 && stat(b, &y) == 0 && x.st_dev == y.st_dev &&
+	       x.st_ino == y.st_ino;
+}
+
 int
 files_open(const char *dir, const char *name)
 {

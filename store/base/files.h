@@ -61,7 +61,13 @@ enum err files_explain(char *why, size_t size, const char *path, int error);
 /* Whether a folder has a file of this name. */
 bool files_have(const char *dir, const char *name);
 
-/* Open it for reading and writing, or make it.  -1: errno says why. */
+/* False only if the file is certainly missing, and not just out of reach. */
+bool files_may_exist(const char *path);
+
+/* Whether both paths lead to one file or folder, which exists. */
+bool files_share_inode(const char *a, const char *b);
+
+/* Open a file for reading and writing, or make it.  -1: errno says why. */
 int files_open(const char *dir, const char *name);
 
 /* A lock on n bytes from at, for fcntl(2); n 0: on all that follow. */

@@ -21,7 +21,7 @@ const struct ctl_option ctl_args_options[] = {
 	"the node (default: $RILL_URL, http://127.0.0.1:2113, or\n"
 	"the node that you have started with rill)"},
     {"data", "DIR", TEXT(data), TAKES_CONFIG | TAKES_URL,
-	"the node that \"rill DIR\" runs"},
+	"the node, or the copy of one, in this folder"},
     {"user", "LOGIN", TEXT(user), TAKES_URL | TAKES_LOGIN,
 	"sign in as this user (default: $RILL_USER or anonymous)"},
     {"passfile", "FILE", TEXT(passfile), TAKES_URL | TAKES_LOGIN,

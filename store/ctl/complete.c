@@ -194,14 +194,10 @@ offer_nodes(const struct completion *c, bool are_members)
 {
 	json_t *request, *m;
 	struct control_call call = {.patience_ms = PATIENCE_MS};
-	char why[CONF_WHY_SIZE], *path = ctl_local_node_config(&c->args);
 	struct conf *conf = NULL;
 	size_t i;
 
-	if (path != NULL)
-		conf_read(&conf, path, why);
-	free(path);
-	if (conf == NULL)
+	if (ctl_local_node_read(&conf, &c->args, CTL_DATA_SETTINGS) != ERR_OK)
 		return;
 	call.dir = conf->data;
 	call.request = request = json_pack("{s:s}", "command", "cluster");

@@ -13,20 +13,16 @@
 
 #include "store/base/alloc.h"
 #include "store/base/conf.h"
+#include "store/base/files.h"
 #include "store/ctl/args.h"
+#include "store/ctl/data_folder.h"
 #include "store/ctl/local_node.h"
 #include "store/ctl/quoting.h"
 #include "store/ctl/running.h"
+#include "store/ctl/store.h"
 #include "store/ctl/text.h"
-#include "store/node/move_state.h"
 
 #define USUAL_PORT 2113
-
-static bool
-may_exist(const char *path)
-{
-	return access(path, F_OK) == 0 || (errno != ENOENT && errno != ENOTDIR);
-}
 
 static bool
 is_named(const struct ctl_args *args)
@@ -38,7 +34,7 @@ is_named(const struct ctl_args *args)
 bool
 ctl_local_node_is_configured(const struct ctl_args *args)
 {
-	return is_named(args) || may_exist(CONF_DEFAULT_PATH);
+	return is_named(args) || files_may_exist(CONF_DEFAULT_PATH);
 }
 
 /* The caller frees it.  NULL: there is no such file. */
@@ -47,7 +43,7 @@ find_file(const char *folder, const char *name)
 {
 	char *path = xasprintf("%s/%s", folder, name);
 
-	if (may_exist(path))
+	if (files_may_exist(path))
 		return path;
 	free(path);
 	return NULL;
@@ -71,68 +67,21 @@ find_make_run(void)
 	return path;
 }
 
-/* The caller frees it.  NULL: the installed rill.json cannot be read. */
-static char *
-installed_folder(void)
-{
-	char why[CONF_WHY_SIZE], *folder;
-	struct conf *conf = NULL;
-
-	if (conf_read(&conf, CONF_DEFAULT_PATH, why) != ERR_OK)
-		return NULL;
-	folder = xstrdup(conf->data);
-	conf_free(&conf);
-	return folder;
-}
-
 /* `make install` leaves a rill.json also where no service is ever started. */
 static bool
 is_installed_in_use(void)
 {
-	char *folder = installed_folder();
-	char *table = folder == NULL ? NULL : find_file(folder, "events.db");
-	bool is = folder == NULL ? may_exist(CONF_DEFAULT_PATH) : table != NULL;
+	char why[CONF_WHY_SIZE], *table;
+	struct conf *conf = NULL;
+	bool is;
 
+	if (conf_read(&conf, CONF_DEFAULT_PATH, why) != ERR_OK)
+		return files_may_exist(CONF_DEFAULT_PATH);
+	table = find_file(conf->data, "events.db");
+	is = table != NULL;
 	free(table);
-	free(folder);
+	conf_free(&conf);
 	return is;
-}
-
-static bool
-is_installed_folder(const char *folder)
-{
-	char *installed = installed_folder(), *a = realpath(folder, NULL);
-	char *b = installed == NULL ? NULL : realpath(installed, NULL);
-	bool is = a != NULL && b != NULL && strcmp(a, b) == 0;
-
-	free(b);
-	free(a);
-	free(installed);
-	return is;
-}
-
-/* In KurrentDB's folder, rill keeps its files in one of its own. */
-static char *
-find_in_data(const char *folder)
-{
-	char *path;
-
-	if (folder[0] == '\0') {
-		ctl_text_fail(0, "--data is empty");
-		return NULL;
-	}
-	if (is_installed_folder(folder))
-		return xstrdup(CONF_DEFAULT_PATH);
-	if ((path = find_file(folder, "run/rill.json")) != NULL ||
-	    (path = find_file(folder, MOVE_DATA_FOLDER "/run/rill.json")) !=
-		NULL)
-		return path;
-	ctl_text_fail(0,
-	    "%s: %s; --data takes the folder that you gave to rill, and "
-	    "--config the rill.json of any other node",
-	    folder,
-	    may_exist(folder) ? "rill has never run there" : "no such folder");
-	return NULL;
 }
 
 /* Without looking at what runs.  NULL: none; with --data, that is reported. */
@@ -140,7 +89,7 @@ static char *
 find_config(const struct ctl_args *args)
 {
 	if (args->data != NULL)
-		return find_in_data(args->data);
+		return ctl_data_folder_config(args->data);
 	if (ctl_local_node_is_configured(args))
 		return xstrdup(conf_path(args->config));
 	return find_make_run();
@@ -238,13 +187,14 @@ find_node_of(const struct ctl_running *r, const char *config)
 	if (strcmp(config, CONF_DEFAULT_PATH) != 0)
 		return ctl_running_find(r, config);
 	for (i = 0; i < r->n; i++)
-		if (is_installed_folder(r->nodes[i].data))
+		if (ctl_data_folder_is_installed(r->nodes[i].data))
 			return &r->nodes[i];
 	return NULL;
 }
 
-char *
-ctl_local_node_config(const struct ctl_args *args)
+/* The caller frees it.  NULL: none, and the user has been told what to type. */
+static char *
+find_local_config(const struct ctl_args *args)
 {
 	char *config = find_config(args);
 	struct ctl_running r;
@@ -260,6 +210,31 @@ ctl_local_node_config(const struct ctl_args *args)
 	}
 	ctl_running_fini(&r);
 	return config;
+}
+
+enum err
+ctl_local_node_read(
+    struct conf **out, const struct ctl_args *args, enum ctl_data_need need)
+{
+	char why[CONF_WHY_SIZE], *path;
+	enum err e;
+
+	if (args->data != NULL) {
+		*out = ctl_data_folder_read(args->data, need);
+		return *out != NULL ? ERR_OK : ERR_INVALID;
+	}
+	if (args->to != NULL && args->config == NULL) {
+		/* A restore needs no node, but a larger cache speeds it up. */
+		if (conf_read(out, conf_path(NULL), why) != ERR_OK)
+			*out = conf_default(args->to);
+		return ERR_OK;
+	}
+	if ((path = find_local_config(args)) == NULL)
+		return ERR_UNAVAILABLE;
+	if ((e = conf_read(out, path, why)) != ERR_OK)
+		ctl_text_fail(0, "%s", why);
+	free(path);
+	return e == ERR_OK ? ERR_OK : ERR_INVALID;
 }
 
 /* Where a client might connect. */
@@ -400,6 +375,18 @@ find_running(struct search *s, const char *url, const struct conf *conf)
 	return EX_OK;
 }
 
+/*
+ * The address in a copy's settings is the original's.  A volume that is mounted
+ * a second time differs from a copy in that its agent is running.
+ */
+static bool
+is_idle_copy(const struct conf *conf)
+{
+	if (conf == NULL || !conf->is_relocated)
+		return false;
+	return !ctl_store_has_agent(conf);
+}
+
 int
 ctl_local_node_locate(struct ctl_local_node *out, const struct ctl_args *args)
 {
@@ -417,6 +404,9 @@ ctl_local_node_locate(struct ctl_local_node *out, const struct ctl_args *args)
 		status = find_running(&s, url, out->conf);
 	if (status == EX_OK && s.node != NULL)
 		status = read_conf(out, s.node->config, true);
+	if (status == EX_OK && url == NULL && s.node == NULL &&
+	    is_named(args) && is_idle_copy(out->conf))
+		status = EX_UNAVAILABLE;
 	if (status == EX_OK) {
 		out->is_guess = url == NULL && s.node == NULL && !has_option;
 		if (url == NULL && s.node != NULL)

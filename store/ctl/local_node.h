@@ -11,6 +11,10 @@
 
 #include <stdbool.h>
 
+#include "store/base/err.h"
+#include "store/ctl/data_folder.h"
+
+struct conf;
 struct ctl_args;
 
 #define CTL_LOCAL_NODE_URL "http://127.0.0.1:2113"
@@ -19,12 +23,13 @@ struct ctl_args;
 bool ctl_local_node_is_configured(const struct ctl_args *);
 
 /*
- * The rill.json for a command that works on the data folder; the caller frees
- * it.  NULL: there is none, and the user has been told what to type.
+ * The settings for a command that works on the data folder; the caller frees
+ * them.  The need applies to --data.  Both errors have been reported.
+ * ERR_UNAVAILABLE: no node is named, and there is none or several to choose.
+ * ERR_INVALID: the folder or the file cannot be used.
  */
-char *ctl_local_node_config(const struct ctl_args *);
-
-struct conf;
+enum err ctl_local_node_read(
+    struct conf **, const struct ctl_args *, enum ctl_data_need);
 
 struct ctl_local_node {
 	char *url;

@@ -91,29 +91,36 @@ warn_of_other_url(const struct ctl_command *c, const struct conf *conf)
 		    conf->data);
 }
 
+/* A command that writes to a store must follow its node's limits and rules. */
+static enum ctl_data_need
+need_of(const struct ctl_command *c)
+{
+	if (c->run == ctl_restore)
+		return CTL_DATA_NOTHING;
+	if (c->run == ctl_status || c->run == ctl_verify ||
+	    c->run == ctl_backup || c->run == ctl_export)
+		return CTL_DATA_STORE;
+	return CTL_DATA_SETTINGS;
+}
+
 static int
 run_locally(const struct ctl_command *c, struct ctl_args *args)
 {
-	char why[CONF_WHY_SIZE], *found;
 	struct conf *conf = NULL;
 	int status;
+	enum err e;
 
 	args->works_offline = c->run == ctl_verify || c->run == ctl_restore;
-	if ((found = ctl_local_node_config(args)) == NULL)
-		return c->run_remote == NULL || args->data != NULL
-			   ? EX_CONFIG
-			   : ctl_text_fail(EX_CONFIG,
-				 "for a node on another machine, add --url "
+	e = ctl_local_node_read(&conf, args, need_of(c));
+	if (e == ERR_UNAVAILABLE && c->run_remote != NULL)
+		ctl_text_fail(0, "for a node on another machine, add --url "
 				 "http://HOST:PORT");
-	if (conf_read(&conf, found, why) == ERR_OK) {
-		warn_of_other_url(c, conf);
-		args->conf = conf;
-		status = c->run(args);
-	} else {
-		status = ctl_text_fail(EX_CONFIG, "%s", why);
-	}
+	if (e != ERR_OK)
+		return EX_CONFIG;
+	warn_of_other_url(c, conf);
+	args->conf = conf;
+	status = c->run(args);
 	conf_free(&conf);
-	free(found);
 	return status;
 }
 
@@ -147,6 +154,8 @@ run_command(const struct ctl_command *c, struct ctl_args *args)
 	args->nwords -= own;
 	if (!check_usage(c, args))
 		return refuse_usage(c, true);
+	if (args->data != NULL && args->data[0] == '\0')
+		return ctl_text_fail(EX_CONFIG, "--data is empty");
 	args->subject = subject = ctl_syntax_subject(c, args);
 	if (is_remote(c, args))
 		status = run_remotely(c, args);

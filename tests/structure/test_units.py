@@ -95,6 +95,7 @@ APART = {
     },
     "store/ctl": {
         "batch": "sends events, and knows nothing of files",
+        "data_folder": "looks at one folder, and knows nothing of what is running",
         "line_event": "a format of its own",
         "lines": "reads files and pipes, and knows nothing of JSON",
         "http_perform": "how libcurl waits, not what is asked",
