@@ -12,6 +12,7 @@
 #include <unistd.h>
 
 #include "store/base/alloc.h"
+#include "store/base/file_owner.h"
 #include "store/base/files.h"
 
 #define STEP_BYTES ((size_t)1 << 20)
@@ -257,7 +258,7 @@ int
 files_open(const char *dir, const char *name)
 {
 	char *path = xasprintf("%s/%s", dir, name);
-	int fd = open(path, O_RDWR | O_CREAT | O_CLOEXEC, 0600);
+	int fd = file_owner_open(path, O_RDWR | O_CREAT, 0600);
 
 	free(path);
 	return fd;

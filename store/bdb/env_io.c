@@ -13,6 +13,7 @@
 #include <unistd.h>
 
 #include "store/base/alloc.h"
+#include "store/base/file_owner.h"
 #include "store/base/files.h"
 #include "store/base/log.h"
 #include "store/bdb/env.h"
@@ -258,7 +259,7 @@ open_file(const char *path, int flags, ...)
 	if (regions_names_one(path))
 		return regions_open(path, flags, (mode_t)mode);
 	is_new = (flags & O_CREAT) != 0 && env_take_spare_log(path);
-	fd = open(path, flags | O_CLOEXEC, (mode_t)mode);
+	fd = file_owner_open(path, flags, (mode_t)mode);
 	if (!is_new)
 		return fd;
 	/* The spare has its name even if it could not be opened just now. */

@@ -13,6 +13,7 @@
 
 #include "store/base/alloc.h"
 #include "store/base/conf.h"
+#include "store/base/file_owner.h"
 #include "store/base/files.h"
 #include "store/ctl/args.h"
 #include "store/ctl/data_folder.h"
@@ -384,6 +385,7 @@ is_idle_copy(const struct conf *conf)
 {
 	if (conf == NULL || !conf->is_relocated)
 		return false;
+	file_owner_adopt(conf->data);
 	return !ctl_store_has_agent(conf);
 }
 

@@ -10,6 +10,7 @@
 
 #include "store/base/alloc.h"
 #include "store/base/conf.h"
+#include "store/base/file_owner.h"
 #include "store/base/log.h"
 #include "store/ctl/args.h"
 #include "store/ctl/commands.h"
@@ -118,6 +119,7 @@ run_locally(const struct ctl_command *c, struct ctl_args *args)
 	if (e != ERR_OK)
 		return EX_CONFIG;
 	warn_of_other_url(c, conf);
+	file_owner_adopt(args->to != NULL ? args->to : conf->data);
 	args->conf = conf;
 	status = c->run(args);
 	conf_free(&conf);
