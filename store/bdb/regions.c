@@ -10,6 +10,7 @@
 #include <unistd.h>
 
 #include "store/base/alloc.h"
+#include "store/base/file_owner.h"
 #include "store/base/files.h"
 #include "store/bdb/regions.h"
 
@@ -104,16 +105,42 @@ is_link(const char *path)
 	return lstat(path, &st) == 0 && S_ISLNK(st.st_mode);
 }
 
+/* Under `docker exec`, root may not look at another user's descriptors. */
+static int
+follow_link(const char *link)
+{
+	const int fd = open(link, O_PATH | O_CLOEXEC);
+	char target[64] = "";
+
+	if (fd >= 0 || errno != EACCES || geteuid() != 0)
+		return fd;
+	if (readlink(link, target, sizeof(target) - 1) < 0)
+		return -1;
+	return file_owner_open_existing(target, O_PATH);
+}
+
+/*
+ * A link's target is identified before it is opened: it may be a stranger's
+ * pipe or device, which an open would disturb.
+ */
 static int
 open_there(const char *path, int flags)
 {
-	int fd = open(path, flags | O_CLOEXEC);
+	char self[32];
+	int found, fd = -1, error = EXDEV;
 
-	if (fd < 0 || !is_link(path) || is_memory_of(fd, path))
-		return fd;
-	close(fd);
-	errno = EXDEV;
-	return -1;
+	if (!is_link(path))
+		return open(path, flags | O_CLOEXEC | O_NOFOLLOW);
+	if ((found = follow_link(path)) < 0)
+		return -1;
+	if (is_memory_of(found, path)) {
+		snprintf(self, sizeof(self), "/proc/self/fd/%d", found);
+		fd = open(self, flags | O_CLOEXEC);
+		error = errno;
+	}
+	close(found);
+	errno = error;
+	return fd;
 }
 
 static int
@@ -160,7 +187,7 @@ regions_open(const char *path, int flags, mode_t mode)
 	if ((flags & O_CREAT) == 0)
 		return open_there(path, flags);
 	if (!held.is_wanted)
-		return open(path, flags | O_CLOEXEC, mode);
+		return file_owner_open(path, flags | O_NOFOLLOW, mode);
 	if ((flags & O_EXCL) == 0 &&
 	    ((fd = open_there(path, flags & ~O_CREAT)) >= 0 || errno != ENOENT))
 		return fd;
@@ -317,12 +344,17 @@ regions_held(const char *dir)
 	struct stat st;
 	char *path;
 	unsigned int i;
+	int fd;
 
 	for (i = 1; i <= REGIONS_MAX; i++) {
 		path = path_of(dir, i);
-		if (stat(path, &st) == 0)
-			n += (uint64_t)st.st_blocks * 512;
+		fd = open_there(path, O_PATH);
 		free(path);
+		if (fd < 0)
+			continue;
+		if (fstat(fd, &st) == 0)
+			n += (uint64_t)st.st_blocks * 512;
+		close(fd);
 	}
 	return n;
 }

@@ -10,6 +10,10 @@
  * and __db.NNN in the data folder are links to it, by way of /proc.  The memory
  * goes when the last process that uses it ends, however it does.
  *
+ * In a copy of the folder, or in another container, the same link may lead to
+ * another store's memory.  So the memory is named after its folder's inode, and
+ * only this module follows the links.
+ *
  * A process that cannot follow the links, in another container for example,
  * asks for files: then they are made by the next recovery, and all that follow.
  */
@@ -77,7 +81,7 @@ void regions_unmap(const struct regions *);
  */
 uint64_t regions_bytes(size_t cache_bytes);
 
-/* How many bytes on the disk those take that the last environment left. */
+/* How many bytes the regions of dir take now, on the disk or in memory. */
 uint64_t regions_held(const char *dir);
 
 #endif

@@ -14,6 +14,7 @@
 #include "store/base/conf.h"
 #include "store/base/files.h"
 #include "store/bdb/env.h"
+#include "store/bdb/regions.h"
 #include "store/bdb/tbl_counters.h"
 #include "store/ctl/args.h"
 #include "store/ctl/commands.h"
@@ -39,8 +40,6 @@ add_size(void *all, const char *name)
 		kind = "tableBytes";
 	else if (strncmp(name, "log.", 4) == 0)
 		kind = "logBytes";
-	else if (strncmp(name, "__db.", 5) == 0)
-		kind = "sharedBytes";
 	if (kind != NULL && stat(path, &st) == 0)
 		json_object_set_new(all, kind,
 		    json_integer(ctl_text_number(all, kind) +
@@ -180,8 +179,9 @@ ctl_status(const struct ctl_args *args)
 	add_master(all, conf->data);
 	add_members(all, c);
 	custody_close(&c);
-	json_object_update_new(all, json_pack("{s:i, s:i, s:i}", "tableBytes",
-					0, "logBytes", 0, "sharedBytes", 0));
+	json_object_update_new(
+	    all, json_pack("{s:i, s:i, s:I}", "tableBytes", 0, "logBytes", 0,
+		     "sharedBytes", (json_int_t)regions_held(conf->data)));
 	files_each(conf->data, add_size, all);
 	if (alive)
 		e = add_positions(all, conf);

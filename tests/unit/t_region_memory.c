@@ -128,6 +128,30 @@ a_link_to_something_else_is_not_followed(void **state)
 }
 
 static void
+a_copy_does_not_get_the_memory_of_its_original(void **state)
+{
+	struct fixture *f = *state, copy = {0};
+	char *path = path_in(f, "__db.001"), *copied, target[64] = "";
+	int fd;
+
+	assert_true(regions_begin(f->dir));
+	fd = regions_open(path, CREATE, 0600);
+	assert_int_equal(write(fd, "x", 1), 1);
+	close(fd);
+	fixture_make_dir(&copy);
+	copied = path_in(&copy, "__db.001");
+	assert_true(readlink(path, target, sizeof(target) - 1) > 0);
+	assert_int_equal(symlink(target, copied), 0);
+	assert_int_equal(regions_open(copied, O_RDWR, 0), -1);
+	assert_int_equal(errno, EXDEV);
+	assert_int_equal(regions_held(copy.dir), 0);
+	assert_true(regions_held(f->dir) > 0);
+	fixture_remove_dir(&copy);
+	free(copied);
+	free(path);
+}
+
+static void
 who_refuses_gets_files(void **state)
 {
 	struct fixture *f = *state;
@@ -151,6 +175,7 @@ main(void)
 	    cmocka_unit_test(regions_are_told_from_other_files),
 	    IN_DIR(what_one_process_makes_others_reach_until_it_ends),
 	    IN_DIR(a_link_to_something_else_is_not_followed),
+	    IN_DIR(a_copy_does_not_get_the_memory_of_its_original),
 	    IN_DIR(who_refuses_gets_files),
 	};
 
