@@ -6,6 +6,7 @@
 #include <signal.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "store/base/alloc.h"
@@ -22,12 +23,16 @@
 #define BYTE_OFFICE           2
 #define BYTE_READY_IN_CLUSTER 3
 
-/* A slot: mark 4 | pid 4 | since 8 | program 24 | trouble 1 | rests 1 | - */
+/*
+ * A slot: mark 4 | pid 4 | since 8 | program 24 | trouble 1 | rests 1 | - 6 |
+ * pid namespace 8, which versions before 0.5 leave zero | - 8
+ */
 #define SLOT_SIZE       64
 #define SLOT_MARK       0x72696c6cu
 #define SLOT_PROGRAM_AT 16
 #define SLOT_TROUBLE_AT 40
 #define SLOT_RESTS_AT   41
+#define SLOT_PID_NS_AT  48
 
 /* Trouble. */
 #define BROKEN     1 /* all that older versions report */
@@ -174,6 +179,7 @@ slot_read(struct custody *c, int slot, struct custody_member *m)
 	if (be_get32(raw) != SLOT_MARK)
 		return false;
 	m->pid = (pid_t)be_get32(raw + 4);
+	m->pid_namespace = be_get64(raw + SLOT_PID_NS_AT);
 	m->since = (int64_t)be_get64(raw + 8);
 	memcpy(m->program, raw + SLOT_PROGRAM_AT, sizeof(m->program));
 	m->program[sizeof(m->program) - 1] = '\0';
@@ -185,6 +191,15 @@ slot_read(struct custody *c, int slot, struct custody_member *m)
 	return true;
 }
 
+/* 0: unknown. */
+static uint64_t
+own_pid_namespace(void)
+{
+	struct stat st;
+
+	return stat("/proc/self/ns/pid", &st) == 0 ? st.st_ino : 0;
+}
+
 static enum err
 slot_mark(struct custody *c, int slot, const char *program)
 {
@@ -193,6 +208,7 @@ slot_mark(struct custody *c, int slot, const char *program)
 	if (program != NULL) {
 		be_put32(raw, SLOT_MARK);
 		be_put32(raw + 4, (uint32_t)getpid());
+		be_put64(raw + SLOT_PID_NS_AT, own_pid_namespace());
 		be_put64(raw + 8, (uint64_t)clock_now_ticks());
 		memcpy(raw + SLOT_PROGRAM_AT, program,
 		    strnlen(program,
@@ -309,6 +325,15 @@ custody_others_work(struct custody *c)
 	return works;
 }
 
+/* Then the member's pid is that of some unrelated process here. */
+static bool
+is_in_other_container(const struct custody_member *m)
+{
+	const uint64_t own = own_pid_namespace();
+
+	return own != 0 && m->pid_namespace != 0 && m->pid_namespace != own;
+}
+
 static void
 kill_members(struct custody *c, bool spares_who_rests)
 {
@@ -316,10 +341,17 @@ kill_members(struct custody *c, bool spares_who_rests)
 	int slot;
 
 	for (slot = 0; slot < CUSTODY_SLOTS; slot++) {
-		if (!slot_read(c, slot, &m) || !m.alive)
-			continue;
-		if (m.pid <= 1 || m.pid == getpid() ||
+		if (!slot_read(c, slot, &m) || !m.alive ||
 		    (m.rests && spares_who_rests))
+			continue;
+		if (is_in_other_container(&m)) {
+			log_warn("custody",
+			    "%s pid=%ld in another container did not detach "
+			    "from the store; stop it there",
+			    m.program, (long)m.pid);
+			continue;
+		}
+		if (m.pid <= 1 || m.pid == getpid())
 			continue;
 		log_warn("custody",
 		    "pid=%ld did not detach from the store, killing it",

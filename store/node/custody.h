@@ -40,7 +40,8 @@ struct custody;
 
 struct custody_member {
 	pid_t pid;
-	int64_t since; /* ticks */
+	uint64_t pid_namespace; /* where that pid is valid; 0: unknown */
+	int64_t since;          /* ticks */
 	bool alive;
 	bool in_trouble; /* reported by the process itself */
 	bool is_broken;  /* likewise: the environment, see custody_report() */
@@ -75,7 +76,8 @@ bool custody_agent_stands_still(struct custody *);
 /*
  * For the agent: wait until nobody is inside and keep everybody out.
  * Whoever still works inside after grace_ms is killed by its registered pid,
- * who rests after twice that time.  The time counts as for beat_still_ms().
+ * who rests after twice that time.  A process in another container cannot be
+ * killed, and is waited for.  The time counts as for beat_still_ms().
  * Clears the slots of the dead.  ERR_IO: a lock failed.
  */
 enum err custody_seize(struct custody *, int64_t grace_ms);
