@@ -81,19 +81,40 @@ move_state_read(const char *dir, struct move_record *r)
 	return error;
 }
 
+json_t *
+move_state_export(const char *dir)
+{
+	char *path = xasprintf("%s/" MOVE_RECORD, dir);
+	json_t *record = json_load_file(path, 0, NULL);
+
+	if (record == NULL && files_may_exist(path))
+		record = json_object();
+	free(path);
+	return record;
+}
+
+int
+move_state_import(const char *dir, const json_t *record)
+{
+	char *text = json_dumps(record, JSON_INDENT(2) | JSON_SORT_KEYS);
+	const int error =
+	    text == NULL ? ENOMEM : files_write(dir, MOVE_RECORD, text);
+
+	free(text);
+	return error;
+}
+
 int
 move_state_write(const char *dir, const struct move_record *r)
 {
-	char lineage[GUID_TEXT_LEN + 1], *text;
+	char lineage[GUID_TEXT_LEN + 1];
 	json_t *all;
 	int error;
 
 	guid_print(lineage, &r->lineage);
 	all = json_pack("{sI sI ss sO}", "end", (json_int_t)r->end, "epochs",
 	    (json_int_t)r->epochs, "lineage", lineage, "files", r->fingerprint);
-	text = json_dumps(all, JSON_INDENT(2) | JSON_SORT_KEYS);
-	error = text == NULL ? ENOMEM : files_write(dir, MOVE_RECORD, text);
-	free(text);
+	error = move_state_import(dir, all);
 	json_decref(all);
 	return error;
 }

@@ -49,6 +49,14 @@ int move_state_read(const char *dir, struct move_record *);
 int move_state_write(const char *dir, const struct move_record *);
 
 /*
+ * The record as JSON, for a backup; the caller releases it.  NULL: the folder
+ * has none.  An unreadable one gives {}, which still says that there was a
+ * move.
+ */
+json_t *move_state_export(const char *dir);
+int move_state_import(const char *dir, const json_t *record);
+
+/*
  * KurrentDB's folder, which the caller frees.  NULL: it has no chunks, or the
  * data folder was set aside under another name.  Links in dir, an absolute
  * path, are not resolved: the subfolder may be a link to another disk.

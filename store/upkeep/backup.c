@@ -13,6 +13,7 @@
 #include "store/base/files.h"
 #include "store/bdb/env_copy.h"
 #include "store/bdb/tbl_cluster.h"
+#include "store/node/move_state.h"
 #include "store/upkeep/backup.h"
 #include "store/upkeep/manifest.h"
 #include "store/upkeep/restore.h"
@@ -378,6 +379,7 @@ finish_backup(struct work *w)
 	const char *dir = w->b->dir;
 	enum err e;
 
+	w->next.move = move_state_export(w->b->data);
 	if ((e = end_file(w, w->folder, files_give(w->folder))) != ERR_OK ||
 	    (e = end_file(w, w->folder, files_flush_names(w->folder))) !=
 		ERR_OK ||
@@ -581,6 +583,7 @@ copy_since(struct work *w)
 	w->old.applied = w->next.applied;
 	w->next = w->old;
 	w->next.sums = json_copy(w->old.sums);
+	w->next.move = NULL;
 	e = copy_logs(w, w->old.last_log, w->old.last_bytes);
 	if (e == ERR_OK && (e = check_copy(w, w->old.last_log)) == ERR_OK)
 		e = finish_backup(w);

@@ -22,7 +22,8 @@ void
 manifest_fini(struct manifest *m)
 {
 	json_decref(m->sums);
-	m->sums = NULL;
+	json_decref(m->move);
+	m->sums = m->move = NULL;
 }
 
 static void
@@ -95,12 +96,12 @@ manifest_write(const struct manifest *m, const char *dir)
 	clock_print_whole(full_at, m->full_at);
 	clock_print_whole(at, m->at);
 	o = json_pack(
-	    "{s:i, s:s, s:s, s:s, s:s, s:i, s:o, s:I, s:I, s:I, s:O?}",
+	    "{s:i, s:s, s:s, s:s, s:s, s:i, s:o, s:I, s:I, s:I, s:O?, s:O*}",
 	    "format", FORMAT, "rill", PACKAGE_VERSION, "store", m->id, "fullAt",
 	    full_at, "at", at, "folder", (int)m->folder, "tables",
 	    print_tables(m), "firstLog", (json_int_t)m->first_log, "lastLog",
 	    (json_int_t)m->last_log, "lastLogBytes", (json_int_t)m->last_bytes,
-	    "sha256", m->sums);
+	    "sha256", m->sums, "move", m->move);
 	if (m->cluster != 0)
 		json_object_update_new(o,
 		    json_pack("{s:I, s:I}", "cluster", (json_int_t)m->cluster,
@@ -226,6 +227,7 @@ read_all(struct manifest *m, json_t *o, char why[MANIFEST_WHY_SIZE])
 	memcpy(m->id, id, ENV_ID_SIZE);
 	if (json_is_object(sums))
 		m->sums = json_incref(sums);
+	m->move = json_incref(json_object_get(o, "move"));
 	return ERR_OK;
 }
 

@@ -13,6 +13,9 @@
  * It has the SHA-256 of each file, and of itself, in hexadecimal digits as
  * sha256sum prints them.  Those that Rill 0.1.0 made first have none of them.
  * A table that it does not name is one that the store did not have yet.
+ *
+ * It also carries the record of a move from KurrentDB's folder, since that is
+ * how rill(1) knows to require sign-in for the restored store.
  */
 #ifndef STORE_UPKEEP_MANIFEST_H
 #define STORE_UPKEEP_MANIFEST_H
@@ -44,6 +47,7 @@ struct manifest {
 	uint64_t last_bytes;          /* of the last log file */
 	uint64_t tables[TABLES_MOST]; /* bytes of files; 0: not there yet */
 	struct json_t *sums;          /* by the names of files; or NULL */
+	struct json_t *move;          /* the node's move.json; or NULL */
 };
 
 /* Free what the manifest points to. */

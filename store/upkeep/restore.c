@@ -13,6 +13,7 @@
 #include "store/bdb/env.h"
 #include "store/bdb/env_copy.h"
 #include "store/node/custody.h"
+#include "store/node/move_state.h"
 #include "store/upkeep/manifest.h"
 #include "store/upkeep/restore.h"
 #include "store/upkeep/verify.h"
@@ -411,7 +412,9 @@ copy_all(struct restore *r, const struct manifest *m)
 		return FAIL(r, e, "The backup is damaged: %s", b.why);
 	if (e != ERR_OK)
 		return FAIL(r, e, "%s", b.why);
-	if ((error = files_flush_names(r->data)) != 0)
+	if ((m->move != NULL &&
+		(error = move_state_import(r->data, m->move)) != 0) ||
+	    (error = files_flush_names(r->data)) != 0)
 		return fail_file(r, r->data, error);
 	return ERR_OK;
 }
