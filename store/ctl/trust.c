@@ -15,10 +15,23 @@ static const struct conf *local;
 /* The node serves it for a while after the file was replaced. */
 static EVP_PKEY *last_key;
 
+/* Under `docker exec`, rillctl has the variables that the node was given. */
+static const char *
+password_in_environment(void)
+{
+	static const char *const names[] = {"KURRENTDB_CERTIFICATE_PASSWORD",
+	    "EVENTSTORE_CERTIFICATE_PASSWORD", NULL};
+	const char *password = getenv(CONF_TLS_PASSWORD), *const * name;
+
+	for (name = names; password == NULL && *name != NULL; name++)
+		password = getenv(*name);
+	return password;
+}
+
 static bool
 is_in_certificate_file(const EVP_PKEY *key, const struct conf_tls *tls)
 {
-	struct bundle b = {.password = getenv(CONF_TLS_PASSWORD)};
+	struct bundle b = {.password = password_in_environment()};
 	const EVP_PKEY *listed;
 	struct buf line = {0};
 	bool is = false;
