@@ -18,6 +18,7 @@ from netns import PRIVATE, PUBLIC, Networks
 from node import (BUILD, SOURCE, START_SECONDS, STOP_SECONDS, children,
                   rillctl, wait_until)
 from patient import PatientNode
+from releases import version_of
 from wallclock import WallClock
 
 HTTP_PORT, TCP_PORT, AGENT_PORT = 2113, 1113, 7001
@@ -253,7 +254,7 @@ class ClusterNode(PatientNode):
     @property
     def has_copy(self):
         """Up to 0.3 a node says that it is a replica before it has the store."""
-        if self.build != BUILD and self.role == "replica":
+        if version_of(self.build) in ("0.1", "0.2", "0.3") and self.role == "replica":
             return (self.store / "whole").exists()
         return self.role is not None
 

@@ -1,10 +1,18 @@
 """One node after the other is restarted under load, and no client suffers."""
 
+import pytest
+
+from node import BUILD
+from releases import released
 from rolling import Clients, restart_agent, restart_workers
 
 
-def test_a_rolling_restart_fails_no_request(make_lab, capsys):
+@pytest.mark.parametrize("version", ["current", "0.4"])
+def test_a_rolling_restart_fails_no_request(make_lab, capsys, version):
+    build = BUILD if version == "current" else released(version)
     lab = make_lab(workers=2)
+    for node in lab.nodes:
+        node.use(build)
     lab.start()
     with Clients(lab) as clients:
         # The master last, so that it is handed on once.

@@ -4,6 +4,7 @@ RILL_RELEASED names their build folders, with spaces between them, and
 RILL_FIRST_RELEASE that of 0.1.
 """
 
+import functools
 import os
 import pathlib
 import subprocess
@@ -11,6 +12,7 @@ import subprocess
 from skips import machine_cannot
 
 
+@functools.cache
 def version_of(build):
     """Major and minor, such as "0.2"."""
     said = subprocess.run([build / "cluster-agent/rill-agent", "--version"],
