@@ -11,6 +11,7 @@ import pytest
 import compose_file
 import netns
 from deployment import Deployment
+from docker_cli import Docker
 from image import Image
 from node import SOURCE
 from skips import machine_cannot
@@ -50,6 +51,11 @@ def compose(deploy, tmp_path):
     shutil.copytree(COMPOSE, tmp_path, dirs_exist_ok=True)
     return lambda name, **variables: deploy(
         compose_file.read(tmp_path / f"{name}.yaml", variables), tmp_path)
+
+
+@pytest.fixture
+def docker(deploy, tmp_path):
+    return Docker(deploy([], tmp_path))
 
 
 @pytest.fixture

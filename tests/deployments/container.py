@@ -52,9 +52,10 @@ class Container:
         return (self.folder / "log").read_text(errors="replace")
 
     def mount_arguments(self, hosts):
-        mounts = [Mount(path, str(path), "ro") for path in self.image.borrowed]
-        mounts += [Mount(self.folder / f"volume{n}", path, is_volume=True)
-                   for n, path in enumerate(self.image.volumes)]
+        for target, source in self.image.borrowed.items():
+            yield from (source, target, "ro")
+        mounts = [Mount(self.folder / f"volume{n}", path, is_volume=True)
+                  for n, path in enumerate(self.image.volumes)]
         mounts += [Mount(hosts, "/etc/hosts", "ro"), *self.service.mounts]
         for target, mount in sorted({each.target: each for each in mounts}.items()):
             if mount.is_volume:

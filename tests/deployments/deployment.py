@@ -25,7 +25,7 @@ class Deployment:
     def __init__(self, image, services, folder):
         self.image, self.services, self.folder = image, services, folder
         self.containers = {}  # by the name of their service
-        self.ports = []
+        self.ports = {}  # likewise
         self.hosts = folder / "hosts"
         self.hosts.write_text(LOCALHOST)
         fixed = [service.address for service in services if service.address]
@@ -49,7 +49,8 @@ class Deployment:
         netns.ip([f"route add default via {self.gateway}"], container.network.enter())
         with open(self.hosts, "a") as hosts:
             print(address, service.name, *service.aliases, file=hosts)
-        self.ports += [PublishedPort(outer, (address, inner)) for outer, inner in service.ports]
+        self.ports[service.name] = [
+            PublishedPort(outer, (address, inner)) for outer, inner in service.ports]
         container.start(self.hosts)
         return container
 
@@ -69,13 +70,17 @@ class Deployment:
             assert container.process.poll() == 0 or container.stop() == 0
         self.remove_containers()
 
+    def remove(self, name):
+        """As `docker rm --force` does."""
+        for port in self.ports.pop(name, ()):
+            port.close()
+        container = self.containers.pop(name)
+        container.remove()
+        print(f"--- {name}\n{container.output}")
+
     def remove_containers(self):
-        while self.ports:
-            self.ports.pop().close()
-        for name, container in self.containers.items():
-            container.remove()
-            print(f"--- {name}\n{container.output}")
-        self.containers = {}
+        for name in list(self.containers):
+            self.remove(name)
         self.hosts.write_text(LOCALHOST)
 
     def close(self):

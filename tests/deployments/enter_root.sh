@@ -1,6 +1,7 @@
 #!/bin/bash
 # The first process of a container, in its new namespaces: mounts a writable layer over
 # IMAGE at the empty folder LAYER, adds the other mounts, and becomes COMMAND in there.
+# A SOURCE of the form UPPER:LOWER is an overlay of two folders.
 #
 # usage: enter_root.sh IMAGE LAYER HOSTNAME ro|rw [SOURCE TARGET ro|rw]... -- COMMAND...
 set -eu
@@ -20,8 +21,12 @@ cp -a /dev/{null,zero,full,random,urandom,fd,stdin,stdout,stderr} dev
 mount --mkdir -t tmpfs -o size=64m shm dev/shm
 
 while [[ $1 != -- ]]; do
-    [[ -d $1 || -e .$2 ]] || install -D /dev/null ".$2"
-    mount --mkdir --bind -o "$3" "$1" ".$2"
+    if [[ $1 == *:* ]]; then
+        mount -t overlay -o "lowerdir=$1" layers ".$2"
+    else
+        [[ -d $1 || -e .$2 ]] || install -D /dev/null ".$2"
+        mount --mkdir --bind -o "$3" "$1" ".$2"
+    fi
     shift 3
 done
 mount -o "remount,bind,$root_mode" "$layer/root"

@@ -1,8 +1,8 @@
 """The image that containers start from: the Containerfile's settings, and a root.
 
 With RILL_IMAGE_ROOT, which tests/package/container.sh sets, the root is the image's real
-one.  Otherwise it has this machine's /usr, this build's programs, and what
-deploy/image/layout.sh adds.
+one.  Otherwise it has this machine's /usr, what `make install` installs, and what
+deploy/image/layout.sh adds.  Neither has the build folder or the source.
 """
 
 import json
@@ -41,14 +41,15 @@ class Image:
         self.health_check = json.loads(stage["HEALTHCHECK"][0].partition("CMD")[2])
         self.environment = dict(line.split("=", 1) for line in stage["ENV"])
         self.volumes = stage["VOLUME"]
-        self.borrowed = []  # folders of this machine, which containers see read-only
+        self.borrowed = {}  # {a folder in containers, read-only: its source, for enter_root.sh}
         self.root = pathlib.Path(os.environ.get("RILL_IMAGE_ROOT", folder / "root"))
         if "RILL_IMAGE_ROOT" not in os.environ:
             self.make_root()
+            self.install()
             self.add_layout()
 
     def make_root(self):
-        for name in "dev etc opt/build proc run tmp usr var/lib var/log var/tmp".split():
+        for name in "dev etc opt proc run tmp usr var/lib var/log var/tmp".split():
             (self.root / name).mkdir(parents=True)
         for name in "tmp", "var/tmp":
             (self.root / name).chmod(0o1777)
@@ -57,10 +58,15 @@ class Image:
         for name, text in SYSTEM_FILES.items():
             (self.root / name).write_text(text)
         shutil.copy("/etc/ld.so.cache", self.root / "etc")
-        for program in "launcher/rill", "store/rillctl":
-            (self.root / "opt/build" / os.path.basename(program)).symlink_to(BUILD / program)
-        self.environment["PATH"] = "/opt/build:" + self.environment["PATH"]
-        self.borrowed = ["/usr", "/etc/alternatives", "/etc/ssl/certs", SOURCE, BUILD]
+        self.borrowed = {path: path for path in ("/etc/alternatives", "/etc/ssl/certs")}
+
+    def install(self):
+        subprocess.run(["make", "--silent", "-C", BUILD, "install", f"DESTDIR={self.root}"],
+                       env={"PATH": os.environ["PATH"]}, stdout=subprocess.DEVNULL, check=True)
+        rillctl, = (path for path in self.root.rglob("rillctl") if os.access(path, os.X_OK))
+        self.environment["PATH"] = (
+            f"/{rillctl.parent.relative_to(self.root)}:{self.environment['PATH']}")
+        self.borrowed["/usr"] = f"{self.root}/usr:/usr"
 
     def add_layout(self):
         shutil.copytree(SOURCE / "deploy/image", self.root / "tmp/image")

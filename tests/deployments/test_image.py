@@ -4,7 +4,6 @@ import os
 
 import pytest
 
-from chunks import Event, Folder
 from node import SOURCE
 
 PLAIN = "kurrentdb://127.0.0.1:2113?tls=false"
@@ -37,18 +36,6 @@ def test_a_private_volume_of_rill_opens_with_and_without_arguments(compose, tmp_
     deployment.services[0].arguments = []
     deployment.up().assert_serves(PLAIN, earlier=1)
     assert (volume / "events.db").stat().st_uid == deployment["db"].uid == 100
-
-
-@pytest.mark.parametrize("file,owner", [("insecure", 1001), ("version-21", 1000)])
-def test_kurrentdbs_volume_is_moved_in_by_its_owner(compose, tmp_path, file, owner):
-    with Folder(tmp_path / "volumes/data") as volume:
-        volume.append("old", Event(data="from KurrentDB"))
-    for path in volume.path, *volume.path.iterdir():
-        os.chown(path, owner, owner)
-    db = compose(file).up()["db"]
-    export = db.execute("rillctl", "export")
-    assert export.returncode == 0 and "from KurrentDB" in export.stdout, export.stderr
-    assert (volume.path / "rill/events.db").stat().st_uid == owner
 
 
 def test_mem_db_leaves_nothing_behind(compose, tmp_path):

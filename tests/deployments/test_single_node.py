@@ -80,13 +80,24 @@ def test_a_secure_node_refuses_clients_without_its_password(compose, make_certif
     assert "Unauthenticated" in deployment.client(secure(), "count")["count"]
 
 
-def test_a_pkcs12_file_serves_clients(compose, make_certificates):
+@pytest.fixture
+def pkcs12(make_certificates):
     folder = make_certificates("db")
     subprocess.run(["openssl", "pkcs12", "-export", "-in", "db/node.crt", "-inkey",
                     "db/node.key", "-passout", "pass:two words", "-out", "node.p12"],
                    cwd=folder, check=True)
     (folder / "node.p12").chmod(0o644)
+
+
+def test_a_pkcs12_file_serves_clients(compose, pkcs12):
     compose("pkcs12").up().assert_serves(secure())
+
+
+@pytest.mark.parametrize("prefix", ["KURRENTDB", "EVENTSTORE"])
+def test_rillctl_trusts_a_pkcs12_file_without_its_authority(docker, pkcs12, prefix):
+    docker(f"docker run --name db -v ./certs:/certs -e {prefix}_CERTIFICATE_FILE=/certs/node.p12 "
+           f"-e '{prefix}_CERTIFICATE_PASSWORD=two words' -e RILL_PASSWORD=changeit rill")
+    assert "ops" in docker("docker exec db rillctl user list --user admin")
 
 
 def test_dev_mode_serves_clients_that_trust_its_certificate(compose):

@@ -19,11 +19,11 @@ import pytest
 
 import tcp
 from calls import Client, event
-from chunks import Event
+from chunks import Event, Volume
 from node import SOURCE, START_SECONDS, rillctl, wait_until
 from skips import machine_cannot
 from users import call, knows
-from volumes import (MOVING, SERVING, Volume, await_ready, files_of, history_of, is_ready,
+from volumes import (MOVING, SERVING, await_ready, files_of, history_of, is_ready,
                      kill, log_of, pause_at)
 
 LONG = "abcdefghij" * 300

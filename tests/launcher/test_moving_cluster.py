@@ -4,8 +4,9 @@ import json
 
 import pytest
 
+from chunks import Volume
 from node import START_SECONDS, free_port, rillctl, wait_until
-from volumes import MOVING, Volume, await_ready, history_of, is_ready, kill
+from volumes import MOVING, await_ready, history_of, is_ready, kill
 
 TOO_FEW = "a move needs a majority"
 

@@ -1,48 +1,16 @@
-"""KurrentDB's volumes, and what a node on one shows."""
+"""What a node on KurrentDB's volume shows."""
 
 import contextlib
 import hashlib
 import json
 import os
 import signal
-import struct
-import uuid
 
 from calls import Client
-from chunks import TICKS_TO_1970, Event, Folder
 from node import START_SECONDS, children, wait_until
 
 SERVING = "rill: serving"
 MOVING = "moving KurrentDB's data"
-
-
-class Volume(Folder):
-    """A node's folder with real epochs.  Equal histories give equal positions."""
-
-    def __init__(self, path, **formats):
-        self.epochs = []
-        super().__init__(path, **formats)
-
-    def epoch(self):
-        number = len(self.epochs)
-        name = uuid.uuid5(uuid.NAMESPACE_OID, str(number))
-        data = json.dumps({"epochNumber": number, "epochId": str(name)}).encode()
-        self.epochs.append(self.add(lambda position: struct.pack(
-            "<BBqqBBqi", 2, 0, position, TICKS_TO_1970, 1, 2, 0, len(data)) + data))
-
-    def flush(self):
-        super().flush()
-        self.checkpoint("epoch", self.epochs[-1])
-
-    def live(self, history):
-        """Each letter is an event of the stream "log", and "|" an election."""
-        with self:
-            for letter in history:
-                if letter == "|":
-                    self.epoch()
-                else:
-                    self.append("log", Event(data=letter))
-        return self
 
 
 def log_of(node):

@@ -1,10 +1,11 @@
 #!/bin/bash
 # Installs Rill's Debian packages on clean machines of a release, each booted by its
 # own systemd (machine.sh): a first event, from outside by a name, a projection, a
-# reboot, restarts, a cluster, other web servers, a taken port, upgrades from a released package
+# reboot, restarts, a cluster, backup and restore, an erasure, rill in place of the units,
+# other web servers, a taken port, upgrades from a released package
 # with its own web server and with one of its administrator's, removal.  As root; nothing
 # outside FOLDER changes, where what takes long to make is kept for the next time.
-# PACKAGE is in dist/, as make deb left it.  --first ends after the cluster.
+# PACKAGE is in dist/, as make deb left it.  --first ends before the other web servers.
 #
 # usage: clean_root.sh [--first] PACKAGE.deb FOLDER [RELEASE [RELEASED.deb]]
 set -euo pipefail
@@ -32,13 +33,6 @@ new_machine() { # PACKAGE [OTHER...]; its packages are fetched, not installed
     (($# == 1)) || fetch_packages /root/rill.deb "${@:2}"
     [[ $1 == "$package" ]] || fetch_packages /root/next.deb
     start_machine
-}
-
-install_inside() { # PACKAGE|FILE...
-    inside apt-get -q -y install "$@" >"$machine/log" 2>&1 || {
-        tail -n 30 "$machine/log" >&2
-        return 1
-    }
 }
 
 answers() {
@@ -296,12 +290,7 @@ do_as_shown() { # PAGE HEADING
     local commands
     commands=$(sed -n "/^## $2\$/,\$p" "$pages/$1" |
         sed -n '/^```sh$/,/^```$/{ /^```$/q; /^```/!p; }')
-    # shellcheck disable=SC2016 # the inner shell has it
-    inside bash -euc 'sudo() { "$@"; }'"
-$commands" >"$machine/log" 2>&1 || {
-        cat "$machine/log" >&2
-        return 1
-    }
+    type_as_root "$commands"
 }
 
 # What cron would.
@@ -323,12 +312,32 @@ try_backup() {
         "carry_out_job /etc/cron.d/rill | grep 'an incremental backup'"
     do_as_shown operations.md "Restoring a backup"
     claim "the event is there" reads
+    claim "another is written" writes
+    claim "the projection has resumed" within 60 has_counted "$(inside rillctl read first | wc -l)"
+    claim "the old folder can be checked in its new place" \
+        grep -q 'pages of all tables: no faults' <(inside rillctl verify --data /var/lib/rill.old)
     claim "nothing has failed" nothing_failed
+}
+
+try_erasure() {
+    local steps event
+    echo "== erasing a customer, as docs/erasure.md has it"
+    event='"eventId": "'$(</proc/sys/kernel/random/uuid)'", "eventType": "joined",
+        "data": {"mail": "ann@example.com"}, "metadata": {"$tags": ["customer:7"]}'
+    inside curl -s --fail "$base/streams/{customer-7,order-1}" -d "[{$event}]" \
+        -H 'Content-Type: application/vnd.eventstore.events+json' >/dev/null
+    claim "the address is in the files" inside grep -rqa ann@example.com /var/lib/rill
+    steps=$(sed -n '/^## Erasing a customer$/,/^## /p' "$pages/erasure.md" |
+        sed -n '/```sh$/,/```$/{ /```/!p; }')
+    claim "the steps succeed" type_as_root "export RILL_PASSWORD=changeit; $steps"
+    claim "then it is in no file, nor in the shared memory" \
+        not inside grep -Rqas ann@example.com /var/lib/rill
+    claim "other events stay" reads
 }
 
 # The units' store, by rill(1) and then by the units again.
 try_by_hand() {
-    local units=(rill-gateway rill-lighttpd rill-fcgi.socket rill-fcgi rill-agent)
+    local units=(rill-projector rill-gateway rill-lighttpd rill-fcgi.socket rill-fcgi rill-agent)
     echo "== rill in place of the units"
     inside systemctl stop "${units[@]}"
     inside systemd-run -q --unit by-hand rill /var/lib/rill
@@ -491,9 +500,10 @@ try_readiness
 try_socket_unit
 try_gateway_config
 try_cluster
-[[ -z $only_first ]] || exit 0
 try_backup
+try_erasure
 try_by_hand
+[[ -z $only_first ]] || exit 0
 try_other_fronts
 try_removal
 try_taken_port

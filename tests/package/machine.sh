@@ -192,6 +192,23 @@ inside() { # COMMAND...
         LC_ALL=C HOME=/root "$@"
 }
 
+install_inside() { # PACKAGE|FILE...
+    inside apt-get -q -y install "$@" >"$machine/log" 2>&1 || {
+        tail -n 30 "$machine/log" >&2
+        return 1
+    }
+}
+
+# Commands of the manual, on a machine without sudo.
+type_as_root() { # COMMANDS
+    # shellcheck disable=SC2016 # the inner shell has it
+    inside bash -euc 'sudo() { "$@"; }'"
+$1" >"$machine/log" 2>&1 || {
+        cat "$machine/log" >&2
+        return 1
+    }
+}
+
 nothing_failed() {
     local failed
     failed=$(inside systemctl --failed --plain --no-legend)

@@ -279,3 +279,32 @@ class Folder(Log):
         self.events = [e for e in self.events
                        if e.prepare not in drop and e.commit not in drop]
         return super().scavenge(first, last, drop)
+
+
+class Volume(Folder):
+    """A node's folder with real epochs.  Equal histories give equal positions."""
+
+    def __init__(self, path, **formats):
+        self.epochs = []
+        super().__init__(path, **formats)
+
+    def epoch(self):
+        number = len(self.epochs)
+        name = uuid.uuid5(uuid.NAMESPACE_OID, str(number))
+        data = json.dumps({"epochNumber": number, "epochId": str(name)}).encode()
+        self.epochs.append(self.add(lambda position: struct.pack(
+            "<BBqqBBqi", 2, 0, position, TICKS_TO_1970, 1, 2, 0, len(data)) + data))
+
+    def flush(self):
+        super().flush()
+        self.checkpoint("epoch", self.epochs[-1])
+
+    def live(self, history):
+        """Each letter is an event of the stream "log", and "|" an election."""
+        with self:
+            for letter in history:
+                if letter == "|":
+                    self.epoch()
+                else:
+                    self.append("log", Event(data=letter))
+        return self

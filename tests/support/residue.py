@@ -25,7 +25,8 @@ def contents(file):
         return b""
 
 
-def files_with_mark(folder):
-    """Their names.  Links are followed, so that includes the store's shared memory."""
+def files_with_mark(folder, follows_links=True):
+    """Their names.  Links lead to the store's shared memory, unless it is a container's."""
     return sorted(str(file.relative_to(folder)) for file in pathlib.Path(folder).rglob("*")
-                  if file.is_file() and MARK.encode() in contents(file))
+                  if (follows_links or not file.is_symlink())
+                  and file.is_file() and MARK.encode() in contents(file))
