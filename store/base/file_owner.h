@@ -20,8 +20,7 @@
  */
 void file_owner_adopt(const char *folder);
 
-/* As open(2) with O_CLOEXEC.  A new file is the adopted owner's from the start.
- */
+/* As open(2) with O_CLOEXEC.  A new file belongs to the adopted owner. */
 int file_owner_open(const char *path, int flags, mode_t mode);
 
 /*

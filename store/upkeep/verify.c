@@ -470,8 +470,7 @@ verify_env(struct env *env, struct verify *v)
 	return run_checks(v);
 }
 
-/* A store of the first release has neither of the two tables that came later.
- */
+/* A store of the first release has neither of the two later tables. */
 bool
 verify_tables_exist(const char *dir, struct verify *v)
 {
