@@ -3,7 +3,7 @@
 import http from "node:http";
 import https from "node:https";
 
-import { say } from "./say.mjs";
+import { redact, say } from "./say.mjs";
 
 const PAUSE_MS = 250;
 const PATIENCE_MS = 30000;
@@ -81,7 +81,7 @@ export class Node {
         if (!signal?.aborted) this.#complain(error);
         reject(error);
       });
-      request.setTimeout(PATIENCE_MS, () => request.destroy(new Error(`no response to ${method} ${path}`)));
+      request.setTimeout(PATIENCE_MS, () => request.destroy(new Error(`no response to ${method} ${redact(path)}`)));
       if (Array.isArray(body)) for (const piece of body) request.write(piece);
       request.end(Array.isArray(body) ? undefined : body);
     });
@@ -131,7 +131,7 @@ export class Node {
     const answer = await this.insist("GET", `${address(stream)}/head`, { signal,
       headers: { Accept: "application/vnd.eventstore.event+json", "ES-ResolveLinkTos": "False", "ES-RequireMaster": "True" } });
     if (answer.status === 404 || answer.status === 410) return null;
-    if (answer.status !== 200) throw new Error(`reading the newest event of ${stream}: ${answer.status} ${answer.body}`);
+    if (answer.status !== 200) throw new Error(`reading the newest event of ${redact(stream)}: ${answer.status} ${answer.body}`);
     const event = JSON.parse(answer.body.toString());
     return { number: event.eventNumber, data: event.data, metadata: event.metadata };
   }
@@ -156,7 +156,7 @@ export class Node {
     const answer = await this.insist("DELETE", address(stream), { headers: { "ES-ExpectedVersion": String(expected) }, as });
     const isLeft = expected >= 0 && answer.status === 400;
     if (answer.status >= 400 && answer.status !== 410 && !isLeft)
-      throw new Error(`deleting ${stream}: ${answer.status} ${answer.body}`);
+      throw new Error(`deleting a stream: ${answer.status} ${redact(`${stream}: ${answer.body}`)}`);
   }
 
   close() {

@@ -7,7 +7,7 @@ import { randomUUID } from "node:crypto";
 
 import { LINES, address, linesOf } from "./node.mjs";
 import { nextOf } from "./part.mjs";
-import { say } from "./say.mjs";
+import { redact, say } from "./say.mjs";
 
 const TOGETHER = 16; // streams at a time
 const PAGE = 1000;
@@ -17,7 +17,7 @@ const PAGE = 1000;
 /** @param {import("./node.mjs").Node} node @param {string} path @param {AbortSignal} signal */
 async function readPage(node, path, signal) {
   const answer = await node.insist("GET", path, { headers: LINES, signal });
-  if (![200, 404, 410].includes(answer.status)) throw new Error(`reading ${path}: ${answer.status} ${answer.body}`);
+  if (![200, 404, 410].includes(answer.status)) throw new Error(`reading ${redact(path)}: ${answer.status} ${answer.body}`);
   return { events: linesOf(answer), next: nextOf(answer) };
 }
 
@@ -44,7 +44,7 @@ async function truncate(node, stream, first, { as, signal }) {
     as: stream.startsWith("$") ? undefined : as, signal });
   // Somebody has changed the metadata meanwhile, or the node has failed: the runner tries again.
   if ((answer.status === 400 && answer.headers["es-currentversion"] !== undefined) || answer.status >= 500)
-    throw new Error(`truncating ${stream}: ${answer.status} ${answer.body}`);
+    throw new Error(`truncating ${redact(stream)}: ${answer.status} ${answer.body}`);
   return answer.status === 201 ? null : answer.body.toString().trim();
 }
 
@@ -54,7 +54,7 @@ async function hideIn(node, stream, by) {
   if (!newest || by.stamp.writerOf(newest.metadata) === "this") return;
   const why = (await isAllEarlier(node, stream, newest.number, by)) ? await truncate(node, stream, newest.number + 1, by)
     : "others have written to it";
-  if (why !== null) say(`${by.stamp.members.$projection}: ${stream} keeps its events from before the reset: ${why}`);
+  if (why !== null) say(`${by.stamp.members.$projection}: ${redact(stream)} keeps its events from before the reset: ${why}`);
 }
 
 /** @param {import("./node.mjs").Node} node @param {string[]} streams that are about to be written to @param {By} by */

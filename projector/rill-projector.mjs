@@ -13,7 +13,7 @@ import { Node, pause } from "./node.mjs";
 import { Projections } from "./projections.mjs";
 import { answerIn } from "./questions.mjs";
 import { isRelocated } from "./relocation.mjs";
-import { say } from "./say.mjs";
+import { allowEventData, say } from "./say.mjs";
 import { Trust } from "./trust.mjs";
 
 const LOOK_MS = 1000;
@@ -58,7 +58,9 @@ function readOptions() {
 /** @param {string} path @returns {{ data: string, url: string, trust?: Trust }} */
 function readConfig(path) {
   try {
-    const { data, tls, url = `${tls ? "https" : "http"}://127.0.0.1:2113` } = JSON.parse(readFileSync(path, "utf8"));
+    const settings = JSON.parse(readFileSync(path, "utf8"));
+    const { data, tls, url = `${tls ? "https" : "http"}://127.0.0.1:2113` } = settings;
+    allowEventData(settings.log_event_data === true);
     if (isRelocated(path, resolve(dirname(path), data))) {
       fail(`${path} was written for the node in ${data}; start rill on the folder where it is now`);
     }

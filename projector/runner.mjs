@@ -14,7 +14,7 @@ import { MovedOutput } from "./moved/output.mjs";
 import { MovedStates } from "./moved/states.mjs";
 import { pause } from "./node.mjs";
 import { GONE, positionOf } from "./part.mjs";
-import { explain, say } from "./say.mjs";
+import { ProjectionLog, explain, redact, say } from "./say.mjs";
 import { feedOf } from "./source.mjs";
 import { Stamp } from "./stamp.mjs";
 import { Refused, Superseded, Writer } from "./writer.mjs";
@@ -58,6 +58,7 @@ export class Runner {
   #name;
   #number;
   #stored;
+  #log;
   #feedOf;
   #ends;
   #abort = new AbortController();
@@ -100,6 +101,7 @@ export class Runner {
     this.#name = name;
     this.#number = number;
     this.#stored = stored;
+    this.#log = new ProjectionLog(name, stored.query);
     this.#feedOf = feedOf(stored.definition);
     this.#ends = stored.mode !== "Continuous";
     this.ended = stored.mode === "Transient" ? this.#runInTurn(turns) : this.#run();
@@ -145,7 +147,7 @@ export class Runner {
       return;
     }
     // Whoever has changed the definition also has this runner stopped; until then it tries.
-    if (!(error instanceof Superseded)) say(`${this.#name}: ${error.message}`);
+    if (!(error instanceof Superseded)) say(`${this.#name}: ${isEvents || error instanceof SyntaxError ? redact(error.message) : error.message}`);
     await pause(PAUSE_MS);
   }
 
@@ -188,7 +190,7 @@ export class Runner {
       await this.#writing;
       await this.#write(NOTHING, { fault: error.message });
       await this.#writing;
-      say(`projection ${JSON.stringify(this.#name)} stopped: ${error.message}`);
+      say(`projection ${JSON.stringify(this.#name)} stopped, and its status says why: ${redact(error.message)}`);
     }
   }
 
@@ -329,7 +331,7 @@ export class Runner {
 
   /** @param {import("./engine/engine.mjs").Outcome} outcome of all events that were kept */
   async #writeKept(outcome) {
-    for (const text of outcome.logs) say(`${this.#name}: ${text}`);
+    for (const text of outcome.logs) this.#log.write(text);
     const { handled, id, last } = this.#kept;
     this.#kept = NONE_KEPT;
     this.#cached = outcome.cached ?? 0;

@@ -1,7 +1,7 @@
 // Where a projection's writes may go, and what is said of those that may not.  The node judges the same once more, and
 // by the rights of the projection's maker: see multi_append.h.
 
-import { say } from "./say.mjs";
+import { redact, say } from "./say.mjs";
 
 const LONGEST_NAME = 1000; // bytes
 const MOST_LINES = 10; // of the log in this time:
@@ -51,7 +51,7 @@ export class Refusals {
       this.count = (this.count ?? 0) + count;
       if (this.#timer === null) this.#timer = setTimeout(() => this.#rest(), PAUSE_MS).unref();
       if (this.#lines-- <= 0) this.#untold += count;
-      else say(`${this.#projection}: ${events(count)} not written to ${JSON.stringify(stream)?.slice(0, 200)}: ${why}`);
+      else say(`${this.#projection}: ${events(count)} not written to ${redact(`${JSON.stringify(stream)?.slice(0, 200)}: ${why}`)}`);
     }
   }
 

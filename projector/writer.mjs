@@ -7,6 +7,7 @@ import { randomUUID } from "node:crypto";
 
 import { address } from "./node.mjs";
 import { hideEarlierRuns } from "./reset.mjs";
+import { redact } from "./say.mjs";
 import { KEPT, StateReader, printStates } from "./states.mjs";
 import { Refusals, baseOf, faultOf } from "./targets.mjs";
 
@@ -153,7 +154,7 @@ export class Writer {
       if (stream === this.#progress || stream === `$projection-${this.#about.name}`)
         throw new Superseded(`${this.#about.name} was changed, or is running elsewhere`);
       if (refused) left.streams.set(stream, reason);
-      else if (!this.#known.delete(baseOf(stream) ?? stream) || isLast) throw new Error(`cannot write to ${stream}: ${reason}`);
+      else if (!this.#known.delete(baseOf(stream) ?? stream) || isLast) throw new Error(`cannot write to ${redact(`${stream}: ${reason}`)}`);
     }
   }
 

@@ -3,6 +3,7 @@
 import { membersOf } from "../links.mjs";
 import { LINES, address, linesOf } from "../node.mjs";
 import { nextOf } from "../part.mjs";
+import { redact } from "../say.mjs";
 
 /**
  * @typedef {{ $c?: number, $p?: number, $s?: Record<string, number>, $ph?: number, $causedBy?: string }} Tag a place in
@@ -75,7 +76,7 @@ export class History {
   /** @param {string} path @param {{ headers?: Record<string, string>, as?: string | null }} [how] */
   async get(path, how = {}) {
     const answer = await this.#node.insist("GET", path, { headers: LINES, signal: this.#signal, ...how });
-    if (![200, 401, 404, 410].includes(answer.status)) throw new Error(`reading ${path}: ${answer.status} ${answer.body}`);
+    if (![200, 401, 404, 410].includes(answer.status)) throw new Error(`reading ${redact(path)}: ${answer.status} ${answer.body}`);
     return answer;
   }
 

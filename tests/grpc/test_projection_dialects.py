@@ -177,7 +177,7 @@ def test_a_reset_hides_nothing_where_somebody_else_has_written(projecting, clien
     await_numbers(projecting, target, [0, 1, 2])
     command(projecting, name, "reset")
     await_numbers(projecting, target, [0, 1, 2, 3, 4])
-    wait_until(lambda: f"{target} keeps its events" in projecting.output, SECONDS, "it is logged")
+    wait_until(lambda: "keeps its events from before the reset" in projecting.output, SECONDS, "it is logged")
 
 
 def test_a_reset_in_event_store_4s_dialect_hides_nothing(projecting, stream):
