@@ -47,7 +47,7 @@ append() { # STREAM [URL]
 }
 
 writes() {
-    answers && append first | grep -q '^HTTP/1.1 201'
+    answers && grep -q '^HTTP/1.1 201' <(append first)
 }
 
 reads() {
@@ -56,7 +56,7 @@ reads() {
 }
 
 serves_ui() {
-    inside curl -s --fail "$base/web/" | grep -qi '<!doctype html>'
+    grep -qi '<!doctype html>' <(inside curl -s --fail "$base/web/")
 }
 
 # The first call of every client of KurrentDB, with an empty message.
@@ -288,8 +288,7 @@ try_cluster() {
 # The first commands that a page shows under a heading, by root.
 do_as_shown() { # PAGE HEADING
     local commands
-    commands=$(sed -n "/^## $2\$/,\$p" "$pages/$1" |
-        sed -n '/^```sh$/,/^```$/{ /^```$/q; /^```/!p; }')
+    commands=$(sed -n "1,/^## $2\$/d"';/^```sh$/,/^```$/{ /^```$/q; /^```/!p; }' "$pages/$1")
     type_as_root "$commands"
 }
 
