@@ -24,6 +24,7 @@ struct serving {
 static const char *const sources[] = {[ACCESS_BUILT_IN] = "default",
     [ACCESS_OF_KIND] = "$settings",
     [ACCESS_OF_CATEGORY] = "$categoryAcl",
+    [ACCESS_OF_TAG_KEY] = "$tagAcl",
     [ACCESS_OF_STREAM] = "$acl",
     [ACCESS_NOBODY] = "server"};
 

@@ -8,6 +8,8 @@
 #include "store/events/index_name.h"
 #include "store/events/name.h"
 #include "store/events/page.h"
+#include "store/events/tag.h"
+#include "store/events/tag_rule.h"
 #include "store/settings/acl.h"
 #include "store/streams/access.h"
 #include "store/streams/defaults.h"
@@ -27,6 +29,8 @@ struct rule {
 	const char *otherwise;  /* if there is no list: the only role that has
 				   the right */
 	enum access_source source;
+	struct slice
+	    tag; /* if not empty, rule_apply() has yet to find the list */
 };
 
 void
@@ -66,8 +70,8 @@ look_for_index(
 }
 
 /*
- * Everybody may read an index, unless its category is closed to them.  Where
- * nothing else is said here, it is a system stream.
+ * Everybody may read an index, unless its category or its tag is closed to
+ * them. Where nothing else is said here, it is a system stream.
  */
 static enum err
 find_rule_of_index(struct rule *rule, struct txn *tx,
@@ -77,6 +81,8 @@ find_rule_of_index(struct rule *rule, struct txn *tx,
 	enum err e;
 
 	rule->otherwise = EVERYBODY;
+	if (index->kind == INDEX_TAG)
+		rule->tag = index->of;
 	if (index->kind != INDEX_CATEGORY &&
 	    index->kind != INDEX_CATEGORY_STREAMS)
 		return ERR_OK;
@@ -229,6 +235,96 @@ rule_check(const struct rule *rule, struct txn *tx, const struct identity *who)
 	return e == ERR_OK && are_exact ? ERR_DENIED : e;
 }
 
+/* Several lists that must all admit a caller. */
+struct requirements {
+	struct txn *tx;
+	const struct identity *who;
+	const struct defaults *defaults;
+	struct rule
+	    strictest; /* the one that denies, else one that is not public */
+};
+
+static enum err
+require_list(
+    struct requirements *r, struct json_value list, enum access_source source)
+{
+	const struct rule rule = {
+	    .list = list, .otherwise = EVERYBODY, .source = source};
+	enum err e = rule_check(&rule, r->tx, r->who);
+
+	if (e == ERR_DENIED || rule_is_public(&r->strictest))
+		r->strictest = rule;
+	return e;
+}
+
+/* The default for reading the streams of a category; empty: of every one. */
+static enum err
+require_category(struct requirements *r, struct slice category)
+{
+	struct json_value acl, list;
+	struct json_iter it;
+	struct slice name;
+	enum err e = ERR_OK;
+
+	if (defaults_find_of_category(r->defaults,
+		slice(category.p, slice_find(category, '-')), "$r", &list))
+		return require_list(r, list, ACCESS_OF_CATEGORY);
+	if (defaults_find_of_ordinary(r->defaults, "$r", &list))
+		e = require_list(r, list, ACCESS_OF_KIND);
+	json_iter_init(&it, defaults_categories(r->defaults));
+	while (e == ERR_OK && category.n == 0 &&
+	       json_iter_member(&it, &name, &acl))
+		if (acl_find(acl.text, "$r", &list))
+			e = require_list(r, list, ACCESS_OF_CATEGORY);
+	return e;
+}
+
+static enum err
+require_tag_key(struct requirements *r, struct slice key)
+{
+	const struct tag_rules *rules;
+	struct json_value list;
+	size_t i;
+	enum err e;
+
+	if (defaults_find_of_tag_key(r->defaults, key, &list))
+		return require_list(r, list, ACCESS_OF_TAG_KEY);
+	e = defaults_get_tag_rules(r->tx, &rules);
+	if (e == ERR_OK && defaults_find_of_tag_key(r->defaults,
+			       slice_str(DEFAULTS_OTHER_TAGS), &list))
+		e = require_list(r, list, ACCESS_OF_TAG_KEY);
+	for (i = 0; e == ERR_OK && rules != NULL && i < rules->n; i++)
+		if (slice_eq(tag_rules_field(rules, i, TAG_RULE_KEY), key))
+			e = require_category(
+			    r, tag_rules_field(rules, i, TAG_RULE_CATEGORY));
+	return e;
+}
+
+static enum err
+requirements_init(
+    struct requirements *r, struct txn *tx, const struct identity *who)
+{
+	*r = (struct requirements){
+	    .tx = tx, .who = who, .strictest.otherwise = EVERYBODY};
+	return identity_is_barred(who) ? ERR_DENIED
+				       : defaults_get(tx, &r->defaults);
+}
+
+/* Check what rule_init() made.  A tag's rule becomes the one that decided. */
+static enum err
+rule_apply(struct rule *rule, struct txn *tx, const struct identity *who)
+{
+	struct requirements r;
+	enum err e;
+
+	if (rule->tag.n == 0)
+		return rule_check(rule, tx, who);
+	if ((e = requirements_init(&r, tx, who)) == ERR_OK)
+		e = require_tag_key(&r, tag_key(rule->tag));
+	*rule = r.strictest;
+	return e;
+}
+
 enum err
 access_check(struct txn *tx, const struct access_subject *s,
     const struct identity *who, enum access_right right)
@@ -236,7 +332,7 @@ access_check(struct txn *tx, const struct access_subject *s,
 	struct rule rule;
 	enum err e = rule_init(&rule, tx, s, right);
 
-	return e == ERR_OK ? rule_check(&rule, tx, who) : e;
+	return e == ERR_OK ? rule_apply(&rule, tx, who) : e;
 }
 
 static enum err
@@ -248,7 +344,7 @@ explain(struct txn *tx, const struct access_subject *s,
 
 	if ((e = rule_init(&rule, tx, s, reason->right)) != ERR_OK)
 		return e;
-	if ((e = rule_check(&rule, tx, who)) != ERR_OK && e != ERR_DENIED)
+	if ((e = rule_apply(&rule, tx, who)) != ERR_OK && e != ERR_DENIED)
 		return e;
 	reason->source = rule.source;
 	reason->is_granted = e == ERR_OK;
@@ -272,8 +368,9 @@ access_read(struct txn *tx, const struct identity *who, struct stream *s)
 
 	if ((e = rule_init(&rule, tx, &subject, ACCESS_READ)) != ERR_OK)
 		return e;
+	e = rule_apply(&rule, tx, who);
 	s->is_public = rule_is_public(&rule);
-	return rule_check(&rule, tx, who);
+	return e;
 }
 
 enum err
@@ -301,40 +398,14 @@ access_check_alone(
 	return rule_check(&rule, tx, who);
 }
 
-static enum err
-check_categories(
-    struct txn *tx, const struct identity *who, const struct defaults *defaults)
-{
-	struct rule rule = {.otherwise = EVERYBODY};
-	struct json_value acl;
-	struct json_iter it;
-	struct slice name;
-	enum err e = ERR_OK;
-
-	json_iter_init(&it, defaults_categories(defaults));
-	while (e == ERR_OK && json_iter_member(&it, &name, &acl))
-		if (acl_find(acl.text, "$r", &rule.list))
-			e = rule_check(&rule, tx, who);
-	return e;
-}
-
 enum err
 access_check_defaults(
     struct txn *tx, const struct identity *who, struct slice category)
 {
-	struct rule rule = {.otherwise = EVERYBODY};
-	const struct defaults *defaults;
-	enum err e = defaults_get(tx, &defaults);
+	struct requirements r;
+	enum err e = requirements_init(&r, tx, who);
 
-	if (e != ERR_OK)
-		return e;
-	if (!defaults_find_of_category(defaults,
-		slice(category.p, slice_find(category, '-')), "$r", &rule.list))
-		defaults_find_of_ordinary(defaults, "$r", &rule.list);
-	e = rule_check(&rule, tx, who);
-	return e == ERR_OK && category.n == 0
-		   ? check_categories(tx, who, defaults)
-		   : e;
+	return e == ERR_OK ? require_category(&r, category) : e;
 }
 
 enum err

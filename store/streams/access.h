@@ -4,6 +4,9 @@
  * Each right is decided by one list of roles: the one in the stream's $acl,
  * else the one in $settings, else a built-in one.  A question that is asked
  * inside a transaction is answered by what that transaction sees.
+ *
+ * The index of a tag whose key has no list needs several: those of all
+ * categories that the key's rules take tags from.
  */
 #ifndef STORE_STREAMS_ACCESS_H
 #define STORE_STREAMS_ACCESS_H
@@ -90,6 +93,7 @@ enum access_source {
 	ACCESS_BUILT_IN,
 	ACCESS_OF_KIND, /* $userStreamAcl or $systemStreamAcl of $settings */
 	ACCESS_OF_CATEGORY, /* its $categoryAcl */
+	ACCESS_OF_TAG_KEY,  /* its $tagAcl */
 	ACCESS_OF_STREAM,   /* the stream's own $acl */
 	ACCESS_NOBODY       /* nobody has it, whatever lists say; no text */
 };

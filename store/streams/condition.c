@@ -3,7 +3,6 @@
 #include <stdlib.h>
 
 #include "store/base/alloc.h"
-#include "store/base/identity.h"
 #include "store/bdb/tbl_all.h"
 #include "store/events/query.h"
 #include "store/events/tag_rule.h"
@@ -12,6 +11,7 @@
 #include "store/streams/defaults.h"
 #include "store/streams/indexing.h"
 #include "store/streams/link.h"
+#include "store/streams/query_access.h"
 #include "store/streams/query_scan.h"
 #include "store/streams/rows.h"
 #include "store/streams/source.h"
@@ -48,23 +48,6 @@ condition_free(struct condition **c)
 	*c = NULL;
 }
 
-/* ERR_DENIED: the caller may not read the index. */
-static enum err
-check_index_right(const struct trial *t, const struct index_name *index)
-{
-	char raw[sizeof("$tag-") + EVENT_MAX_TYPE];
-	const char *prefix = index_name_prefix(index->kind);
-	struct slice name = slice(raw, strlen(prefix) + index->of.n);
-	struct stream s;
-	enum err e;
-
-	if (identity_is_admin(t->who))
-		return ERR_OK;
-	memcpy(mempcpy(raw, prefix, strlen(prefix)), index->of.p, index->of.n);
-	e = access_lookup(t->rows->tx, t->who, name, &s);
-	return e == ERR_NO_STREAM || e == ERR_DELETED ? ERR_OK : e;
-}
-
 static enum err
 check_all_right(const struct trial *t)
 {
@@ -81,18 +64,16 @@ static enum err
 has_grown(const struct trial *t, const struct index_name *index, bool *has)
 {
 	int64_t newest = -1;
-	enum err e = check_index_right(t, index);
+	enum err e = indexing_newest(t->rows->indexing, index, &newest);
 
-	if (e == ERR_OK)
-		e = indexing_newest(t->rows->indexing, index, &newest);
 	*has = newest > t->condition->after;
 	return e;
 }
 
 /*
- * Check the rights to an item's indexes, and that they are complete.  Most
- * conditions are settled here, by the newest blocks that the writer remembers:
- * an item cannot match unless each of its tags has a new entry.
+ * Check that an item's indexes are complete.  Most conditions are settled here,
+ * by the newest blocks that the writer remembers: an item cannot match unless
+ * each of its tags has a new entry.
  */
 static enum err
 inspect_item(
@@ -200,8 +181,10 @@ try_condition(struct trial *t)
 	    .is_back = true};
 	bool may_match = false;
 	size_t i;
-	enum err e = t->rows->indexing == NULL ? ERR_BEHIND : ERR_OK;
+	enum err e = query_access_check(t->rows->tx, t->who, c->query);
 
+	if (e == ERR_OK && t->rows->indexing == NULL)
+		e = ERR_BEHIND;
 	for (i = 0; i < c->query->n && e == ERR_OK; i++)
 		e = inspect_item(t, &c->query->items[i], &may_match);
 	if (e != ERR_OK || !may_match || c->after >= range.last)

@@ -3,8 +3,7 @@
  * a query.
  *
  * It sees the events that streams show, whoever asks, and those that the same
- * transaction has written.  To state it takes the right to read the index of
- * each tag, and of each type in an item without tags.
+ * transaction has written.  To state it takes the rights of query_access.h.
  */
 #ifndef STORE_STREAMS_CONDITION_H
 #define STORE_STREAMS_CONDITION_H

@@ -25,6 +25,7 @@
 struct lists {
 	struct slice user, system;
 	struct slice categories; /* a list for each */
+	struct slice tag_keys;   /* likewise */
 };
 
 struct defaults {
@@ -111,27 +112,28 @@ find_place(struct lists *lists, struct slice name)
 		return &lists->system;
 	if (json_says(name, slice_str("$categoryAcl")))
 		return &lists->categories;
+	if (json_says(name, slice_str("$tagAcl")))
+		return &lists->tag_keys;
 	return NULL;
 }
 
 /* fault->at counts from the beginning of the value. */
 static bool
-check_categories(struct json_value categories, struct json_fault *fault)
+check_named_acls(
+    struct json_value acls, const char *if_no_object, struct json_fault *fault)
 {
 	struct slice name;
 	struct json_value v;
 	struct json_iter it;
 
-	if (categories.kind != JSON_OBJECT) {
-		*fault = (struct json_fault){
-		    .why = "\"$categoryAcl\" must be an object, such as "
-			   "{\"order\": {\"$w\": \"shop\"}}"};
+	if (acls.kind != JSON_OBJECT) {
+		*fault = (struct json_fault){.why = if_no_object};
 		return false;
 	}
-	json_iter_init(&it, categories);
+	json_iter_init(&it, acls);
 	while (json_iter_member(&it, &name, &v))
 		if (!acl_check(v, fault)) {
-			fault->at += (size_t)(v.text.p - categories.text.p);
+			fault->at += (size_t)(v.text.p - acls.text.p);
 			return false;
 		}
 	return true;
@@ -143,7 +145,15 @@ check_member(const struct lists *lists, const struct slice *place,
     struct json_value v, struct json_fault *fault)
 {
 	if (place == &lists->categories)
-		return check_categories(v, fault);
+		return check_named_acls(v,
+		    "\"$categoryAcl\" must be an object, such as "
+		    "{\"order\": {\"$w\": \"shop\"}}",
+		    fault);
+	if (place == &lists->tag_keys)
+		return check_named_acls(v,
+		    "\"$tagAcl\" must be an object, such as "
+		    "{\"customer\": {\"$r\": \"shop\"}}",
+		    fault);
 	return acl_check(v, fault);
 }
 
@@ -174,7 +184,7 @@ read_document(struct lists *lists, struct slice data, struct json_fault *fault)
 {
 	struct json_value document;
 
-	*lists = (struct lists){{"", 0}, {"", 0}, {"", 0}};
+	*lists = (struct lists){{"", 0}, {"", 0}, {"", 0}, {"", 0}};
 	if (!json_parse(&document, data, fault)) {
 		fault->why = json_cause(data, fault);
 		return false;
@@ -235,10 +245,53 @@ are_categories(struct json_value categories, struct json_fault *fault)
 	return true;
 }
 
+/* What is wrong with a member of $tagAcl; NULL: nothing. */
+static const char *
+check_tag_acl(struct slice raw_key, struct json_value acl)
+{
+	struct buf key = {0};
+	struct json_value list;
+	struct json_iter it;
+	struct slice right;
+	bool is_key;
+
+	json_unescape(&key, slice(raw_key.p - 1, raw_key.n + 2));
+	is_key =
+	    !buf_failed(&key) && key.n > 0 && memchr(key.p, ':', key.n) == NULL;
+	buf_fini(&key);
+	if (!is_key)
+		return "a key is the part of a tag before the first colon, "
+		       "such as \"customer\" in customer:17";
+	for (json_iter_init(&it, acl); json_iter_member(&it, &right, &list);)
+		if (!json_says(right, slice_str("$r")))
+			return "a tag's access list can only have \"$r\"";
+	return NULL;
+}
+
+static bool
+are_tag_acls(struct json_value acls, struct json_fault *fault)
+{
+	struct json_value acl;
+	struct json_iter it;
+	struct slice key;
+	const char *why;
+
+	for (json_iter_init(&it, acls); json_iter_member(&it, &key, &acl);)
+		if ((why = check_tag_acl(key, acl)) != NULL) {
+			*fault = (struct json_fault){
+			    .at = (size_t)(key.p - acls.text.p) - 1,
+			    .why = why};
+			return false;
+		}
+	return true;
+}
+
 /* fault->at counts from the beginning of the value. */
 static bool
 has_effect(struct slice name, struct json_value v, struct json_fault *fault)
 {
+	if (json_says(name, slice_str("$tagAcl")))
+		return are_tag_acls(v, fault);
 	if (json_says(name, slice_str(RETENTION_MEMBER)))
 		return retention_check(v, fault) && are_categories(v, fault);
 	return !json_says(name, slice_str("$categoryAcl")) ||
@@ -253,6 +306,7 @@ defaults_have_effect(
 	    MISSPELT_NAME("$userStreamAcl"),
 	    MISSPELT_NAME("$systemStreamAcl"),
 	    MISSPELT_NAME("$categoryAcl"),
+	    MISSPELT_NAME("$tagAcl"),
 	    MISSPELT_NAME(RETENTION_MEMBER),
 	    MISSPELT_NAME(TAG_RULES_MEMBER),
 	};
@@ -285,8 +339,8 @@ close_all(struct defaults *d)
 	    "{\"$r\":[],\"$w\":[],\"$d\":[],\"$mr\":[],\"$mw\":[]}";
 
 	d->is_closed = true;
-	d->lists =
-	    (struct lists){slice_str(nobody), slice_str(nobody), slice("", 0)};
+	d->lists = (struct lists){
+	    slice_str(nobody), slice_str(nobody), slice("", 0), slice("", 0)};
 }
 
 /*
@@ -476,20 +530,19 @@ defaults_forget_if(struct txn *tx, struct slice stream)
 		forget(tx);
 }
 
-/* The list of a category, as acl_find() takes it: the last one that has its
- * name. */
+/* The last ACL with this name in $categoryAcl or $tagAcl, for acl_find(). */
 static struct slice
-find_category(struct slice categories, struct slice category)
+find_named_acl(struct slice acls, struct slice wanted)
 {
-	struct json_value object = {JSON_OBJECT, categories}, v;
+	struct json_value object = {JSON_OBJECT, acls}, v;
 	struct slice name, found = slice("", 0);
 	struct json_iter it;
 
-	if (categories.n == 0 || category.n == 0)
+	if (acls.n == 0 || wanted.n == 0)
 		return found;
 	json_iter_init(&it, object);
 	while (json_iter_member(&it, &name, &v))
-		if (json_says(name, category))
+		if (json_says(name, wanted))
 			found = v.text;
 	return found;
 }
@@ -502,7 +555,7 @@ defaults_find_of_category(const struct defaults *d, struct slice category,
 		return false;
 	return acl_find(d->is_closed
 			    ? d->lists.user
-			    : find_category(d->lists.categories, category),
+			    : find_named_acl(d->lists.categories, category),
 	    right, list);
 }
 
@@ -511,6 +564,17 @@ defaults_find_of_ordinary(
     const struct defaults *d, const char *right, struct json_value *list)
 {
 	return d != NULL && acl_find(d->lists.user, right, list);
+}
+
+bool
+defaults_find_of_tag_key(
+    const struct defaults *d, struct slice key, struct json_value *list)
+{
+	if (d == NULL)
+		return false;
+	return acl_find(d->is_closed ? d->lists.user
+				     : find_named_acl(d->lists.tag_keys, key),
+	    "$r", list);
 }
 
 struct json_value
@@ -531,7 +595,7 @@ defaults_find(const struct defaults *d, struct slice stream, const char *right,
 	if (d == NULL)
 		return DEFAULTS_NONE;
 	if (!is_system &&
-	    acl_find(find_category(d->lists.categories, name_category(stream)),
+	    acl_find(find_named_acl(d->lists.categories, name_category(stream)),
 		right, list))
 		return DEFAULTS_OF_CATEGORY;
 	return acl_find(

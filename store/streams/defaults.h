@@ -5,7 +5,8 @@
  * They stand in the newest event of $settings:
  *
  *   {"$userStreamAcl": {...}, "$systemStreamAcl": {...},
- *    "$categoryAcl": {"order": {...}, ...}}
+ *    "$categoryAcl": {"order": {...}, ...},
+ *    "$tagAcl": {"customer": {"$r": ...}, ...}}
  *
  * with members as in $acl; the event's type does not matter.  An event that
  * $settings no longer shows sets nothing.  An event that is not such a JSON
@@ -90,6 +91,14 @@ bool defaults_find_of_category(const struct defaults *, struct slice category,
 /* The same for ordinary streams whose category has no such list. */
 bool defaults_find_of_ordinary(
     const struct defaults *, const char *right, struct json_value *list);
+
+/*
+ * Who may read the tags of a key, by its own member of $tagAcl; false: it has
+ * none.  Accepts NULL.
+ */
+#define DEFAULTS_OTHER_TAGS "*" /* as a key: all that have no member */
+bool defaults_find_of_tag_key(
+    const struct defaults *, struct slice key, struct json_value *list);
 
 /* $categoryAcl, a JSON object that may be empty.  Accepts NULL. */
 struct json_value defaults_categories(const struct defaults *);

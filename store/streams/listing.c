@@ -125,13 +125,19 @@ listing_read(struct txn *tx, struct listing *l, struct page *pg)
 
 	l->next = l->next_place = slice("", 0);
 	l->has_more = false;
-	while (e == ERR_OK && !b.is_last && page_count(pg) < l->n &&
+	while (e == ERR_OK && !b.is_last && page_count(pg) <= l->n &&
 	       looks < LISTING_MOST_LOOKS) {
 		e = read_batch(tx, &b);
-		for (i = 0; i < b.n && e == ERR_OK && page_count(pg) < l->n;
+		for (i = 0; i < b.n && e == ERR_OK && page_count(pg) <= l->n;
 		     i++)
 			e = listing_show(tx, l->who, b.names[i], pg);
 		looks += i;
+	}
+	/* One more was read, so that only a readable stream makes a next page.
+	 */
+	if (e == ERR_OK && page_count(pg) > l->n) {
+		page_drop_last(pg, 1);
+		return find_next(tx, l, page_entry(pg, l->n - 1)->stream, pg);
 	}
 	if (e != ERR_OK || (b.is_last && i == b.n))
 		return e;

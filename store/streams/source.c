@@ -10,6 +10,7 @@
 #include "store/streams/content.h"
 #include "store/streams/hidden.h"
 #include "store/streams/link.h"
+#include "store/streams/query_access.h"
 #include "store/streams/source.h"
 #include "store/streams/source_kind.h"
 
@@ -21,10 +22,21 @@ static const struct source_kind *const kinds[] = {
 
 static const struct filter everything;
 
+/*
+ * Otherwise a page's headers would tell whether its filter had matched a stream
+ * that the reader may not read.
+ */
+static bool
+is_never_public(const struct source *s)
+{
+	return s->filter->shows_hidden || s->filter->query != NULL ||
+	       (!s->is_own && filter_chooses(s->filter));
+}
+
 enum err
 source_open(struct txn *tx, struct source *s)
 {
-	enum err found;
+	enum err found, access;
 	size_t i = 0;
 
 	s->was_denied = s->is_deleted = false;
@@ -40,9 +52,13 @@ source_open(struct txn *tx, struct source *s)
 		i++;
 	s->kind = kinds[i];
 	found = s->kind->open(tx, s, found);
-	if (s->filter->shows_hidden)
+	if (is_never_public(s))
 		s->stream.is_public = false;
-	return found;
+	if (found != ERR_OK && found != ERR_NO_STREAM && found != ERR_DELETED &&
+	    found != ERR_BEHIND)
+		return found;
+	access = query_access_check_filter(tx, s->who, s->filter);
+	return access != ERR_OK ? access : found;
 }
 
 struct slice

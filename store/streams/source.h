@@ -47,7 +47,8 @@ struct source {
 	bool is_live;
 	bool is_ordinary; /* of $all: no links, nor what the server has for
 			     itself; a filter that names such has them */
-	bool has_range;   /* of $all: only these positions are shown */
+	bool is_shared; /* by a group: who does not decide if an index exists */
+	bool has_range; /* of $all: only these positions are shown */
 	struct stream_range range;
 
 	const struct source_kind *kind;
@@ -73,8 +74,8 @@ struct source {
 
 /*
  * Look it up.  ERR_NO_STREAM, ERR_DELETED: there are no places, but what the
- * look-up found can be asked for.  ERR_DENIED: the reader may not read it.
- * ERR_BEHIND: it is an index that is not complete.
+ * look-up found can be asked for.  ERR_DENIED: the reader may not read it, or
+ * use its filter.  ERR_BEHIND: it is an index that is not complete.
  */
 enum err source_open(struct txn *, struct source *);
 

@@ -2,6 +2,7 @@
 
 #include "store/base/buf.h"
 #include "store/base/clock.h"
+#include "store/base/identity.h"
 #include "store/base/json.h"
 #include "store/bdb/tbl_all.h"
 #include "store/bdb/tbl_events.h"
@@ -15,6 +16,7 @@
 #include "store/streams/index_entry.h"
 #include "store/streams/index_merge.h"
 #include "store/streams/index_settings.h"
+#include "store/streams/index_visibility.h"
 #include "store/streams/link.h"
 #include "store/streams/source_kind.h"
 #include "store/streams/view.h"
@@ -152,6 +154,8 @@ open_index(struct txn *tx, struct source *s, enum err found)
 {
 	struct stream *st = &s->stream;
 	struct index_key key;
+	bool is_visible = true;
+	int64_t last;
 	enum err e;
 
 	(void)found; /* nobody has written to a stream of that name */
@@ -162,11 +166,22 @@ open_index(struct txn *tx, struct source *s, enum err found)
 	    (e = index_settings_require(tx, &s->index)) != ERR_OK ||
 	    (e = find_last(tx, s)) != ERR_OK)
 		return e;
+	last = st->last;
+	if (last >= 0 && !s->is_shared &&
+	    (e = index_visibility_find(tx, s, &is_visible)) != ERR_OK)
+		return e;
+	if (!is_visible)
+		st->last = EVENT_NUMBER_NONE;
+	if (st->last < 0) /* it may exist for other readers */
+		st->is_public = false;
 	find_limits(st);
 	index_key_make(&key, &s->index);
 	if ((e = hidden_reveal_index(tx, s->filter, st, &key)) != ERR_OK)
 		return e;
-	s->beyond = st->first > st->last ? st->first : st->last + 1;
+	/* A projection keeps its place when its owner loses a right. */
+	if (!identity_is_projection(s->who))
+		last = st->last;
+	s->beyond = st->first > last ? st->first : last + 1;
 	if (st->last < 0 || settings_soft_deleted(&st->settings))
 		return ERR_NO_STREAM;
 	return s->filter->since == 0 ? ERR_OK : find_since(tx, s);

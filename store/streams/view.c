@@ -43,6 +43,37 @@ find_limits(struct view *v, struct view_source *s)
 	return ERR_OK;
 }
 
+/*
+ * Whether the filter takes a stream.  A pattern can be made slow for certain
+ * names only, so it neither fails nor ends a page for one that the reader may
+ * not know: once it has been slow, the right is checked first.
+ */
+static enum err
+match_stream(struct view *v, struct slice name)
+{
+	struct stream unused;
+	size_t cost = 0;
+	bool was_slow = v->has_slow_pattern;
+	enum err access, e = ERR_OK;
+
+	if (!was_slow) {
+		e = filter_takes_stream(v->filter, name, &cost);
+		if (cost == 0 && e != ERR_TOO_COMPLEX)
+			return e;
+		v->has_slow_pattern = true;
+	}
+	if (v->scope != VIEW_ALL || view_needs_right(name)) {
+		access = access_lookup(v->tx, v->who, name, &unused);
+		if (access != ERR_OK && access != ERR_NO_STREAM &&
+		    access != ERR_DELETED)
+			return access == ERR_DENIED ? ERR_NO_EVENT : access;
+	}
+	if (was_slow)
+		e = filter_takes_stream(v->filter, name, &cost);
+	v->passed += cost;
+	return e;
+}
+
 static enum err
 look_at(struct view *v, struct view_source *s)
 {
@@ -53,7 +84,7 @@ look_at(struct view *v, struct view_source *s)
 	s->is_shown = false;
 	if (e != ERR_OK)
 		return e;
-	e = filter_takes_stream(v->filter, slice(raw, n), &v->passed);
+	e = match_stream(v, slice(raw, n));
 	if (e != ERR_OK)
 		return e == ERR_NO_EVENT ? ERR_OK : e;
 	if ((e = page_copy(v->page, slice(raw, n), &s->name)) != ERR_OK)

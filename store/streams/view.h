@@ -45,8 +45,9 @@ struct view {
 	enum view_scope scope;
 	struct page *page;
 	struct read_ahead ahead;
-	bool not_for_all; /* out: others may be shown something else */
-	size_t passed;    /* out: see source.h */
+	bool has_slow_pattern; /* private */
+	bool not_for_all;      /* out: others may be shown something else */
+	size_t passed;         /* out: see source.h */
 	struct view_source sources[VIEW_SOURCES];
 };
 

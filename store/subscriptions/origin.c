@@ -42,6 +42,7 @@ origin_open(struct origin *o, struct txn *tx, bool with_right)
 	*s = (struct source){.name = o->name,
 	    .who = with_right ? identity_server() : o->who,
 	    .filter = o->filter,
+	    .is_shared = true,
 	    .is_ordinary = true};
 	if (o->filter == NULL && o->as_kurrentdb && slice_is(o->name, "$all"))
 		s->filter = &everything;

@@ -77,6 +77,7 @@ static const struct setting of_defaults[MAX_SETTINGS] = {
     {"$systemStreamAcl", is_acl},
     {"$categoryAcl", NULL},
     {"$categoryRetention", NULL},
+    {"$tagAcl", NULL},
 };
 
 static void

@@ -32,6 +32,7 @@ function reason({ from }) {
   const settings = h("a", { href: address(["streams", "$settings"]) }, "$settings");
   if (from === "$acl") return "set on this stream";
   if (from === "$categoryAcl") return ["set for its category in ", settings];
+  if (from === "$tagAcl") return ["set for its tag's key in ", settings];
   if (from === "$settings") return ["set in ", settings];
   return "default";
 }
