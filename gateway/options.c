@@ -41,8 +41,12 @@ const char options_usage[] =
     "                             how long each can take; default 10\n"
     "  --silence-timeout SECONDS  how long a new connection can stay silent;\n"
     "                             default 60\n"
-    "  --ping-timeout SECONDS     when a silent HTTP/2 client is pinged, and\n"
-    "                             how long it has to reply; default 20\n"
+    "  --ping-interval SECONDS    when a silent HTTP/2 client is pinged;\n"
+    "                             default: the ping timeout\n"
+    "  --ping-timeout SECONDS     how long it has to reply; default 20\n"
+    "  --heartbeat-interval SECONDS, --heartbeat-timeout SECONDS\n"
+    "                             the same for TCP clients; default: half\n"
+    "                             of the silence timeout each\n"
     "  --request-timeout SECONDS  how long to wait for more of a request;\n"
     "                             default 120\n"
     "  --stall-timeout SECONDS    how long a TCP client that reads nothing\n"
@@ -61,6 +65,9 @@ enum option_code {
 	OPTION_UNREAD = 'u',
 	OPTION_SILENCE = 's',
 	OPTION_PING = 'g',
+	OPTION_PING_INTERVAL = 'G',
+	OPTION_HEARTBEAT = 'b',
+	OPTION_HEARTBEAT_INTERVAL = 'B',
 	OPTION_REQUEST = 'r',
 	OPTION_STALL = 'a',
 	OPTION_CONFIG = 'f',
@@ -82,6 +89,9 @@ static const struct option known_options[] = {
     {"max-unread", required_argument, NULL, OPTION_UNREAD},
     {"silence-timeout", required_argument, NULL, OPTION_SILENCE},
     {"ping-timeout", required_argument, NULL, OPTION_PING},
+    {"ping-interval", required_argument, NULL, OPTION_PING_INTERVAL},
+    {"heartbeat-timeout", required_argument, NULL, OPTION_HEARTBEAT},
+    {"heartbeat-interval", required_argument, NULL, OPTION_HEARTBEAT_INTERVAL},
     {"request-timeout", required_argument, NULL, OPTION_REQUEST},
     {"stall-timeout", required_argument, NULL, OPTION_STALL},
     {"config", required_argument, NULL, OPTION_CONFIG},
@@ -185,6 +195,20 @@ take_limit(uint32_t *limit, uint32_t unit, const char *text)
 	return true;
 }
 
+/* Seconds, which may have a fraction. */
+static bool
+take_duration(uint32_t *ms, const char *text)
+{
+	char *end;
+	double rounded = strtod(text, &end) * 1000 + 0.5;
+
+	if (text[strspn(text, "0123456789.")] != '\0' || *end != '\0' ||
+	    rounded < 1 || rounded > UINT32_MAX)
+		return complain("not a number, or out of range", text);
+	*ms = (uint32_t)rounded;
+	return true;
+}
+
 static bool
 take_option(struct options *o, int code, char *value)
 {
@@ -211,7 +235,13 @@ take_option(struct options *o, int code, char *value)
 	case OPTION_SILENCE:
 		return take_limit(&o->silence_ms, 1000, value);
 	case OPTION_PING:
-		return take_limit(&o->ping_ms, 1000, value);
+		return take_duration(&o->ping.timeout_ms, value);
+	case OPTION_PING_INTERVAL:
+		return take_duration(&o->ping.interval_ms, value);
+	case OPTION_HEARTBEAT:
+		return take_duration(&o->heartbeat.timeout_ms, value);
+	case OPTION_HEARTBEAT_INTERVAL:
+		return take_duration(&o->heartbeat.interval_ms, value);
 	case OPTION_REQUEST:
 		return take_limit(&o->request_ms, 1000, value);
 	case OPTION_STALL:
@@ -260,9 +290,21 @@ is_limit(int code)
 {
 	return code == OPTION_CONNECTIONS || code == OPTION_CALLS ||
 	       code == OPTION_UNREAD || code == OPTION_SILENCE ||
-	       code == OPTION_PING || code == OPTION_REQUEST ||
-	       code == OPTION_STALL || code == OPTION_HANDSHAKES ||
-	       code == OPTION_HANDSHAKE;
+	       code == OPTION_PING || code == OPTION_PING_INTERVAL ||
+	       code == OPTION_HEARTBEAT || code == OPTION_HEARTBEAT_INTERVAL ||
+	       code == OPTION_REQUEST || code == OPTION_STALL ||
+	       code == OPTION_HANDSHAKES || code == OPTION_HANDSHAKE;
+}
+
+static void
+complete_keep_alive(struct options *o)
+{
+	if (o->ping.interval_ms == 0)
+		o->ping.interval_ms = o->ping.timeout_ms;
+	if (o->heartbeat.interval_ms == 0)
+		o->heartbeat.interval_ms = o->silence_ms / 2;
+	if (o->heartbeat.timeout_ms == 0)
+		o->heartbeat.timeout_ms = o->silence_ms / 2;
 }
 
 enum options_wish
@@ -276,7 +318,7 @@ options_read(struct options *o, int argc, char **argv)
 	    .max_calls = 1000,
 	    .max_unread_mib = 256,
 	    .silence_ms = 60000,
-	    .ping_ms = 20000,
+	    .ping.timeout_ms = 20000,
 	    .request_ms = 120000,
 	    .stall_ms = 20000,
 	    .max_handshakes = 1024,
@@ -298,6 +340,7 @@ options_read(struct options *o, int argc, char **argv)
 			return OPTIONS_WRONG;
 		last = code;
 	}
+	complete_keep_alive(o);
 	return check_options(o) ? OPTIONS_RUN : OPTIONS_WRONG;
 }
 

@@ -9,6 +9,7 @@
 #include <stdint.h>
 
 #include "gateway/endpoint.h"
+#include "gateway/keep_alive.h"
 
 /* Where to listen. */
 struct port {
@@ -35,7 +36,8 @@ struct options {
 	uint32_t max_calls;
 	uint32_t max_unread_mib;
 	uint32_t silence_ms;
-	uint32_t ping_ms;
+	struct keep_alive_limits ping;      /* HTTP/2 */
+	struct keep_alive_limits heartbeat; /* the TCP protocol */
 	uint32_t request_ms;
 	uint32_t stall_ms;
 	uint32_t max_handshakes;

@@ -240,8 +240,7 @@ on_read(uv_stream_t *tcp, ssize_t n, const uv_buf_t *b)
 		transport_notify_close(tcp);
 		close_session(s);
 	} else if (n > 0) {
-		s->alive_ms = (int64_t)uv_now(tcp->loop);
-		s->is_asked = false;
+		keep_alive_reset(&s->keep_alive, (int64_t)uv_now(tcp->loop));
 		take_bytes(s, slice(b->base, (size_t)n));
 		if (!may_read(s))
 			uv_read_stop(tcp);
@@ -297,19 +296,18 @@ static const struct output_events output_events = {
 static void
 ask_if_alive(struct session *s, int64_t now)
 {
-	int64_t most = s->gateway->options->ping_ms;
+	enum keep_alive_action action;
 
 	if (output_buffer_is_draining(&s->output))
-		s->alive_ms = now;
+		s->keep_alive.alive_ms = now;
+	action =
+	    keep_alive_check(&s->keep_alive, &s->gateway->options->ping, now);
 	if (s->has_failed) {
 		close_session(s);
-	} else if (s->is_asked && now - s->asked_ms >= most &&
-		   now - s->alive_ms >= 2 * most) {
+	} else if (action == KEEP_ALIVE_CLOSE) {
 		gateway_note_limit(s->gateway, LIMIT_SILENCE);
 		close_session(s);
-	} else if (!s->is_asked && now - s->alive_ms >= most) {
-		s->is_asked = true;
-		s->asked_ms = now;
+	} else if (action == KEEP_ALIVE_PING) {
 		http2_succeeded(s, 0,
 		    nghttp2_submit_ping(s->h2, NGHTTP2_FLAG_NONE, NULL),
 		    "sending PING");
@@ -370,7 +368,7 @@ http2_session_begin(struct gateway *g, uv_tcp_t *tcp,
 	s->gateway = g;
 	s->tcp = tcp;
 	s->ends = *ends;
-	s->alive_ms = (int64_t)uv_now(&g->loop);
+	keep_alive_reset(&s->keep_alive, (int64_t)uv_now(&g->loop));
 	tcp->data = s;
 	LIST_INIT(&s->calls);
 	TAILQ_INIT(&s->due);

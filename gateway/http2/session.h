@@ -21,10 +21,8 @@ struct session {
 	size_t held;           /* bytes of requests that all its calls hold */
 	struct call *favoured; /* is collected while the others wait, or NULL */
 	struct buf parameters; /* that all its calls have */
-	int64_t alive_ms;      /* when it last spoke, or was seen to read */
-	int64_t asked_ms;      /* when it was last asked if it is there */
+	struct keep_alive keep_alive;
 	unsigned int early_resets; /* of unanswered calls, in this second */
-	bool is_asked;             /* and has said nothing since */
 	bool has_ended;            /* nothing more is said to the client */
 	bool reads_at_length;      /* its last read did not suit a mux */
 	bool has_failed; /* nghttp2 is unusable: close at the next chance */

@@ -231,8 +231,7 @@ read_if_there_is_room(struct tcp_session *s)
 static void
 take_input(struct tcp_session *s, struct slice bytes)
 {
-	s->alive_ms = now_ms(s);
-	s->is_asked = false;
+	keep_alive_reset(&s->keep_alive, now_ms(s));
 	take_bytes(s, bytes);
 	tcp_requests_go_on(&s->requests);
 	/* Not with BadRequest, after which a client never comes back. */
@@ -294,7 +293,7 @@ on_written(void *owner)
 	s->untaken = s->answered = 0;
 	reservations_release(s);
 	if (!s->is_reading)
-		s->alive_ms = now_ms(s);
+		s->keep_alive.alive_ms = now_ms(s);
 }
 
 static const struct output_events output_events = {
@@ -304,19 +303,20 @@ static const struct output_events output_events = {
 static bool
 ask_if_alive(struct tcp_session *s, int64_t now)
 {
-	int64_t silent = now - s->alive_ms,
-		most = s->gateway->options->silence_ms;
+	const struct keep_alive_limits *limits =
+	    &s->gateway->options->heartbeat;
+	enum keep_alive_action action =
+	    keep_alive_check(&s->keep_alive, limits, now);
 	bool is_unheard = !s->is_reading || s->in.n > 0;
 
-	if (silent >= most) {
+	if (action == KEEP_ALIVE_CLOSE) {
 		gateway_note_limit(s->gateway, LIMIT_SILENCE);
 		return false;
 	}
-	if ((silent >= most / 2 && !s->is_asked) ||
-	    (is_unheard && now - s->sent_ms >= QUIET_MS)) {
-		s->is_asked = true;
+	/* Proxies close idle connections, even while a reply is awaited. */
+	if (action == KEEP_ALIVE_PING ||
+	    now - s->sent_ms >= (is_unheard ? QUIET_MS : limits->interval_ms))
 		tcp_send(s, TCP_HEARTBEAT, &nobody, slice("", 0));
-	}
 	return true;
 }
 
@@ -349,16 +349,19 @@ on_check(void *owner, int64_t now)
 {
 	struct tcp_session *s = owner;
 	const struct options *o = s->gateway->options;
+	const int64_t max_silence_ms =
+	    (int64_t)o->heartbeat.interval_ms + o->heartbeat.timeout_ms;
 	bool has_part = s->in.n > 0 && s->is_reading;
 
 	if (output_buffer_is_draining(&s->output))
-		s->alive_ms = now;
+		s->keep_alive.alive_ms = now;
 	tcp_calls_admit(s->gateway);
 	if (s->state == TCP_SESSION_ENDING) {
 		if (now - s->ending_ms >= ENDING_MS)
 			close_session(s);
-	} else if (has_part && (now - s->part_ms >= o->request_ms ||
-				   now - s->alive_ms >= o->silence_ms)) {
+	} else if (has_part &&
+		   (now - s->part_ms >= o->request_ms ||
+		       now - s->keep_alive.alive_ms >= max_silence_ms)) {
 		gateway_note_limit(s->gateway, LIMIT_REQUEST_TIME);
 		end_with(s, &nobody,
 		    slice_str("Timed out waiting for the rest of a package."));
@@ -391,7 +394,8 @@ tcp_session_begin(struct gateway *g, uv_tcp_t *tcp,
 	s->tcp = tcp;
 	s->ends = *ends;
 	s->is_narrow = true;
-	s->alive_ms = s->sent_ms = now_ms(s);
+	s->sent_ms = now_ms(s);
+	keep_alive_reset(&s->keep_alive, s->sent_ms);
 	tcp->data = s;
 	s->connection = (struct connection){.ops = &ops, .owner = s};
 	TAILQ_INSERT_TAIL(&g->connections, &s->connection, link);

@@ -45,10 +45,10 @@ struct tcp_session {
 
 	/* By uv_now(): when it last took or said something, was last sent a
 	 * package, when the part in "in" began, and when it began to end. */
-	int64_t alive_ms, sent_ms, part_ms, ending_ms;
+	struct keep_alive keep_alive;
+	int64_t sent_ms, part_ms, ending_ms;
 	size_t unwritten;   /* bytes of the write that is under way */
 	int64_t stalled_ms; /* since when that has not changed */
-	bool is_asked;      /* if it is there, and has said nothing since */
 	uv_shutdown_t end;
 };
 

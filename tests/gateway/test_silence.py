@@ -81,3 +81,16 @@ def test_a_subscriber_that_replies_to_pings_is_kept(worker, gateway):
         for _ in range(3):
             client.send(frame(PING, ACK, 0, client.await_frame(PING)))
         assert client.await_frame(DATA, 1)
+
+
+def test_pings_come_at_the_interval_however_long_the_timeout_is(make_gateway) -> None:
+    with Client(make_gateway("--ping-interval", "0.5", "--ping-timeout", "3600")) as client:
+        for _ in range(2):
+            client.send(frame(PING, ACK, 0, client.await_frame(PING)))
+
+
+def test_heartbeats_go_on_while_a_client_has_time_to_reply(make_gateway) -> None:
+    gateway = make_gateway("--heartbeat-interval", "0.2", "--heartbeat-timeout", "3600",
+                           "--silence-timeout", "1")
+    with tcp.Connection(gateway.tcp_port) as client:
+        assert [client.receive().command for _ in range(8)] == [tcp.HEARTBEAT] * 8
