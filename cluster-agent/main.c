@@ -41,6 +41,7 @@ run_agent(const char *path)
 		log_error("conf", "%s", why);
 		return EX_CONFIG;
 	}
+	log_allow_event_data(conf->log_event_data);
 	status = supervisor_run(conf);
 	conf_free(&conf);
 	return status;

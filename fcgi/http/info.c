@@ -165,6 +165,8 @@ static const struct option {
     OPTION(purge_hours, NUMBER, "store",
 	"Hours between purges, which overwrite removed and erased data; 0: "
 	"only on request."),
+    OPTION(log_event_data, FLAG, "store",
+	"Whether the log may hold values from events."),
     OPTION(backup_log_mb, NUMBER, "store",
 	"Log kept for incremental backups, in MiB."),
     OPTION(backup_folder, TEXT, "store",

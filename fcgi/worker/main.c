@@ -136,6 +136,8 @@ read_conf(struct conf **conf, const char *path)
 
 	if ((e = conf_read(conf, conf_path(path), why)) != ERR_OK)
 		log_error("conf", "%s", why);
+	else
+		log_allow_event_data((*conf)->log_event_data);
 	return e;
 }
 

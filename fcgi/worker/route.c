@@ -15,6 +15,7 @@
 #include "fcgi/worker/route.h"
 #include "protocol/relay.h"
 #include "store/base/clock.h"
+#include "store/base/conf.h"
 #include "store/base/log.h"
 
 /*
@@ -61,6 +62,14 @@ count_call(struct request *r, const struct grpc_method *m)
 		meter_begin_call(r, TALLY_TIMED);
 }
 
+static const char *
+path_of(const struct route *to)
+{
+	if (to->call != NULL)
+		return to->call->path;
+	return to->resource != NULL ? to->resource->path : "";
+}
+
 struct route
 route_begin(struct request *r)
 {
@@ -76,17 +85,10 @@ route_begin(struct request *r)
 	if (to.resource != NULL)
 		to.method = routes_find_method(
 		    to.resource, request_header(r, HEADER_METHOD));
+	r->http->route = path_of(&to);
 	if (r->protocol->is_rpc)
 		count_call(r, to.call);
 	return to;
-}
-
-static const char *
-path_of(const struct route *to)
-{
-	if (to->call != NULL)
-		return to->call->path;
-	return to->resource != NULL ? to->resource->path : "";
 }
 
 static bool
@@ -159,7 +161,9 @@ log_failure(struct request *r)
 	failure_print(&text, r->failure.title, buf_slice(&r->failure.sentence));
 	told = buf_failed(&text) ? slice("", 0) : buf_slice(&text);
 	log_quote(method, request_header(r, HEADER_METHOD));
-	log_quote(path, slice_take(&uri, '?'));
+	log_quote(path, r->server->conf->log_event_data
+			    ? slice_take(&uri, '?')
+			    : slice_str(r->http->route));
 	if (!may_flood || refusals_admit(r->server->refusals, told))
 		(is_internal ? log_error : log_warn)("request",
 		    "status=%d method=%s path=%s ms=%lld told=\"%.*s\"", status,

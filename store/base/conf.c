@@ -26,7 +26,7 @@
 #define FOLDER \
 	"the path of a folder, of 1 to 1023 bytes without control characters"
 #define ADDRESSES "an array of at most 100 IP addresses, as in [\"127.0.0.1\"]"
-#define MEMBERS   37       /* rows of members[] */
+#define MEMBERS   38       /* rows of members[] */
 #define A_YEAR    31536000 /* seconds */
 
 /* A file while it is read. */
@@ -154,6 +154,7 @@ static const struct conf_member members[MEMBERS] = {
 	.words = {"disk", "os"}},
     NUMBER(scavenge_hours, 0, 8760),
     NUMBER(purge_hours, 0, 8760),
+    {FIELD(log_event_data), .read = conf_read_bool, .must = "true or false"},
     NUMBER(backup_log_mb, 0, 1048576),
     {FIELD(backup_folder), .read = conf_read_text, .must = FOLDER},
     NUMBER(password_cost, 1, 11),

@@ -11,7 +11,8 @@
 static struct {
 	const char *program;
 	enum log_level level;
-} self = {"rill", LOG_LEVEL_INFO};
+	bool has_event_data;
+} self = {"rill", LOG_LEVEL_INFO, false};
 
 static _Thread_local const char *about;
 
@@ -147,4 +148,17 @@ log_quote(char out[LOG_QUOTE_SIZE], struct slice s)
 	out[n++] = '"';
 	out[n] = '\0';
 	return out;
+}
+
+const char *
+log_quote_data(char out[LOG_QUOTE_SIZE], struct slice s)
+{
+	return log_quote(
+	    out, self.has_event_data ? s : slice_str("[redacted]"));
+}
+
+void
+log_allow_event_data(bool is_allowed)
+{
+	self.has_event_data = is_allowed;
 }

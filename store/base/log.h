@@ -73,4 +73,12 @@ void log_burst_settle(struct log_burst *, int64_t now);
 #define LOG_QUOTE_SIZE 256
 const char *log_quote(char out[LOG_QUOTE_SIZE], struct slice s);
 
+/*
+ * The same for what may be a value from an event, such as a tag or the name of
+ * a stream.  No erasure reaches the log, so it becomes "[redacted]" unless that
+ * was allowed, before any thread began, by the setting log_event_data.
+ */
+const char *log_quote_data(char out[LOG_QUOTE_SIZE], struct slice s);
+void log_allow_event_data(bool is_allowed);
+
 #endif

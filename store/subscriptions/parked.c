@@ -133,7 +133,7 @@ write_link(struct handling *h, const struct event *ev)
 	h->task->wakes = true;
 	if (e == ERR_OK && outcome != ERR_OK)
 		log_warn("subscription", "%s: cannot park a message: %s",
-		    log_quote(quoted, name), err_text(outcome));
+		    log_quote_data(quoted, name), err_text(outcome));
 	return e;
 }
 
@@ -198,7 +198,8 @@ park_again(struct handling *h, const struct stream *s, struct event link)
 	log_warn("subscription",
 	    "%s: %s stays parked, because it was not found among the group's "
 	    "messages",
-	    log_quote(quoted[0], s->name), log_quote(quoted[1], link.data));
+	    log_quote_data(quoted[0], s->name),
+	    log_quote_data(quoted[1], link.data));
 	guid_random(&link.id);
 	return write_link(h, &link);
 }

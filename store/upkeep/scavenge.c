@@ -380,7 +380,7 @@ pass_over_damage(struct pass *p, const struct candidate *c, enum err e)
 	if (e != ERR_CORRUPT && e != ERR_NO_STREAM && e != ERR_TOO_LARGE)
 		return e;
 	log_warn("scavenge", "stream=%s skipped: %s",
-	    log_quote(quoted, c->name), err_text(e));
+	    log_quote_data(quoted, c->name), err_text(e));
 	p->s->damaged++;
 	return ERR_OK;
 }
