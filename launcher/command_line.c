@@ -146,6 +146,18 @@ exit_if_asked(const char *word)
 		exit(health_check() ? EXIT_SUCCESS : EXIT_FAILURE);
 }
 
+/* .NET needs no dashes in NodePort=2113, and also takes /NodePort=2113. */
+static bool
+is_dashless_flag(const char *word)
+{
+	const char *start = word + (*word == '/');
+	size_t n = strcspn(start, "=");
+	const char *name = arena_printf("%.*s", (int)n, start);
+
+	return start[n] == '=' &&
+	       setting_table_find(setting_table_strip_root(name)).row != NULL;
+}
+
 /* Returns how many words it has used. */
 static int
 take_argument(struct parser *p, const char *word, const char *next)
@@ -161,7 +173,7 @@ take_argument(struct parser *p, const char *word, const char *next)
 		}
 	if (strcmp(word, "--no-projector") == 0)
 		p->plan->wants_projector = false;
-	else if (*word == '-')
+	else if (*word == '-' || is_dashless_flag(word))
 		return overrides_add_flag(p->overrides, word, next);
 	else if (p->plan->named_data != NULL)
 		console_die("expected one data folder, but got %s and %s",

@@ -6,6 +6,7 @@
 
 #include "launcher/arena.h"
 #include "launcher/console.h"
+#include "launcher/json_file.h"
 #include "launcher/kurrentdb.h"
 #include "launcher/kurrentdb_network.h"
 #include "launcher/network.h"
@@ -225,12 +226,15 @@ is_only_rills_insecure(const struct plan *p, const struct overrides *o)
 void
 kurrentdb_apply(struct plan *p, struct overrides *o)
 {
-	overrides_take_environment(o);
+	overrides_add_environment(o);
 	/* "rill DATA" may well run beside a KurrentDB, whose files those are.
 	 */
 	if ((p->named_data == NULL && p->given_config == NULL) ||
-	    p->default_data != NULL || overrides_get(o, "Config") != NULL)
-		yaml_file_read_all(o);
+	    p->default_data != NULL || overrides_get(o, "Config") != NULL) {
+		yaml_file_read(o);
+		json_file_read_all(o);
+	}
+	overrides_finish(o);
 	p->is_insecure = is_only_rills_insecure(p, o);
 	if (p->is_insecure || overrides_count_known(o) == 0) {
 		overrides_check_strays(o);

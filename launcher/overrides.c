@@ -29,17 +29,43 @@ is_bool_word(const char *text)
 	return strcasecmp(text, "true") == 0 || strcasecmp(text, "false") == 0;
 }
 
+static bool
+is_text(const struct override *o)
+{
+	return is_kind(o, SETTING_TEXT) || is_kind(o, SETTING_OPTIONAL) ||
+	       is_kind(o, SETTING_LIST) || is_kind(o, SETTING_SECRET);
+}
+
+static void
+resolve_reference(struct override *o)
+{
+	const size_t n = strlen(o->value), start = strlen("${env:");
+
+	if (o->match.row == NULL || is_kind(o, SETTING_IGNORED) ||
+	    fnmatch("${env:?*}", o->value, 0) != 0)
+		return;
+	o->variable =
+	    arena_printf("%.*s", (int)(n - start - 1), o->value + start);
+	if ((o->value = getenv(o->variable)) == NULL)
+		console_die("%s refers to the variable %s, which is not set",
+		    o->label, o->variable);
+}
+
 void
 overrides_add(struct overrides *all, struct override o)
 {
-	struct slice trimmed = slice_trim(slice_str(o.value));
+	struct slice trimmed;
 
 	o.match = setting_table_find(o.name);
+	resolve_reference(&o);
+	trimmed = slice_trim(slice_str(o.value));
 	if (!is_kind(&o, SETTING_SECRET))
 		o.value = arena_printf("%.*s", (int)trimmed.n, trimmed.p);
-	if (*o.value == '\0' ||
-	    (is_kind(&o, SETTING_PORT) && strcmp(o.value, "0") == 0))
+	if (*o.value == '\0' && !is_kind(&o, SETTING_OPTIONAL) &&
+	    !is_kind(&o, SETTING_LIST))
 		return;
+	if (is_kind(&o, SETTING_PORT) && strcmp(o.value, "0") == 0)
+		o.value = "";
 	if (all->n == OVERRIDES_MAX)
 		console_die("%s: there are more than %d settings", o.label,
 		    OVERRIDES_MAX);
@@ -75,10 +101,7 @@ overrides_add_flag(struct overrides *all, const char *word, const char *next)
 	    .label = arena_printf("%.*s", (int)n - has_sign, word),
 	    .value = "true"};
 
-	o.name = o.label + strspn(o.label, "-");
-	if (strncasecmp(o.name, "KurrentDB:", 10) == 0 ||
-	    strncasecmp(o.name, "EventStore:", 11) == 0)
-		o.name += strcspn(o.name, ":") + 1;
+	o.name = setting_table_strip_root(o.label + strspn(o.label, "-/"));
 	o.match = setting_table_find(o.name);
 	if (word[n] == '=')
 		o.value = word + n + 1;
@@ -86,7 +109,7 @@ overrides_add_flag(struct overrides *all, const char *word, const char *next)
 		o.value = word[n - 1] == '+' ? "true" : "false";
 	else if (is_value_of(&o, next))
 		o.value = next;
-	else if (is_kind(&o, SETTING_TEXT) || is_kind(&o, SETTING_SECRET))
+	else if (is_text(&o))
 		console_die("%s needs a value", word);
 	overrides_add(all, o);
 	return o.value == next ? 2 : 1;
@@ -103,23 +126,61 @@ add_variable(
 	for (i = 0; service_links[i] != NULL; i++)
 		if (fnmatch(service_links[i], entry, 0) == 0)
 			return;
-	o.name = o.label + strcspn(o.label, "_") + 1;
+	o.name = o.label + strcspn(o.label, "_:") + 1;
 	o.value = entry + n + (entry[n] == '=');
 	overrides_add(all, o);
 }
 
 void
-overrides_take_environment(struct overrides *all)
+overrides_add_environment(struct overrides *all)
 {
-	size_t i, first = all->n;
+	size_t i;
 
 	for (i = 0; environ[i] != NULL; i++)
 		if (strncasecmp(environ[i], "EVENTSTORE_", 11) == 0)
 			add_variable(all, environ[i], FROM_EVENTSTORE);
-		else if (strncasecmp(environ[i], "KURRENTDB_", 10) == 0)
+		else if (fnmatch("KURRENTDB[_:]*", environ[i], FNM_CASEFOLD) ==
+			 0)
 			add_variable(all, environ[i], FROM_KURRENTDB);
-	for (i = first; i < all->n; i++)
-		unsetenv(all->items[i].label);
+}
+
+/* An empty value leaves synonyms alone: they were settings of their own. */
+static bool
+is_removed(const struct overrides *all, const struct override *o)
+{
+	const struct override *e;
+
+	for (e = all->items; e < all->items + all->n; e++)
+		if (*e->value == '\0' && e->match.row == o->match.row &&
+		    e->match.index == o->match.index &&
+		    (e->match.item == 0 || e->match.item == o->match.item) &&
+		    (e == o || e->source > o->source))
+			return true;
+	return false;
+}
+
+void
+overrides_finish(struct overrides *all)
+{
+	bool removed[OVERRIDES_MAX] = {false};
+	size_t i, kept = 0;
+
+	for (i = 0; i < all->n; i++) {
+		const struct override *o = &all->items[i];
+
+		if (o->source == FROM_EVENTSTORE || o->source == FROM_KURRENTDB)
+			unsetenv(o->label);
+		if (o->variable != NULL && is_kind(o, SETTING_SECRET))
+			unsetenv(o->variable);
+		removed[i] = is_removed(all, o);
+		if (removed[i] && *o->value != '\0')
+			console_say("%s is overridden by an empty value or 0",
+			    o->label);
+	}
+	for (i = 0; i < all->n; i++)
+		if (!removed[i])
+			all->items[kept++] = all->items[i];
+	all->n = kept;
 }
 
 size_t
@@ -170,7 +231,7 @@ find_winner(const struct overrides *all, struct setting_match m)
 	bool has_synonyms = m.row->kind < SETTING_IGNORED;
 
 	for (o = all->items; o < all->items + all->n; o++) {
-		if (o->match.row != m.row ||
+		if (o->match.row != m.row || o->match.item != m.item ||
 		    (!has_synonyms && o->match.index != m.index))
 			continue;
 		if (best == NULL || o->source > best->source ||
@@ -181,13 +242,37 @@ find_winner(const struct overrides *all, struct setting_match m)
 	return best;
 }
 
+/* Each item of a list is overridden by itself.  NULL: m was the last. */
+static const struct override *
+next_item(const struct overrides *all, struct setting_match m)
+{
+	const struct override *o, *next = NULL;
+
+	for (o = all->items; o < all->items + all->n; o++)
+		if (o->match.row == m.row && o->match.item > m.item &&
+		    (next == NULL || o->match.item < next->match.item))
+			next = o;
+	return next != NULL ? find_winner(all, next->match) : NULL;
+}
+
+/* As in .NET, a list in one piece wins over items from any source. */
 const struct override *
 overrides_get(const struct overrides *all, const char *name)
 {
 	struct setting_match m = setting_table_find(name);
+	const struct override *whole;
 
 	assert(m.row != NULL);
-	return find_winner(all, m);
+	m.item = 0;
+	whole = find_winner(all, m);
+	return whole != NULL ? whole : next_item(all, m);
+}
+
+/* .NET also takes hexadecimal numbers, but no octal ones. */
+static long long
+parse_number(const char *text, char **end)
+{
+	return strtoll(text, end, strncasecmp(text, "0x", 2) == 0 ? 16 : 10);
 }
 
 static const char *
@@ -202,7 +287,7 @@ find_objection(const struct override *o)
 {
 	const struct setting *row = o->match.row;
 	char *end;
-	long long n = strtoll(o->value, &end, 10);
+	long long n = parse_number(o->value, &end);
 
 	if (!json_utf8_valid(slice_str(o->value)))
 		return "the value is not UTF-8";
@@ -222,10 +307,13 @@ find_objection(const struct override *o)
 static bool
 report_known(const struct overrides *all, const struct override *o)
 {
-	const struct override *winner = find_winner(all, o->match);
-	const char *objection = winner == o ? find_objection(o) : NULL;
+	const struct override *winner = overrides_get(all, o->name);
+	const char *objection;
 
+	if (winner != NULL && winner->match.item > 0)
+		winner = find_winner(all, o->match);
 	assert(winner != NULL);
+	objection = winner == o ? find_objection(o) : NULL;
 	if (objection != NULL)
 		console_warn("%s=%s: %s", o->label, shown_value(o), objection);
 	else if (winner != o)
@@ -312,8 +400,16 @@ overrides_text(
     const struct overrides *all, const char *name, const char *otherwise)
 {
 	const struct override *o = overrides_get(all, name);
+	const char *text = o != NULL ? o->value : otherwise;
 
-	return o != NULL ? o->value : otherwise;
+	while (o != NULL && o->match.item > 0 &&
+	       (o = next_item(all, o->match)) != NULL) {
+		text = arena_printf("%s,%s", text, o->value);
+		if (strlen(text) > OVERRIDES_MAX_TEXT)
+			console_die("%s: the list is longer than %d bytes",
+			    o->label, OVERRIDES_MAX_TEXT);
+	}
+	return text;
 }
 
 bool
@@ -329,7 +425,7 @@ overrides_number(const struct overrides *all, const char *name, int otherwise)
 {
 	const struct override *o = overrides_get(all, name);
 
-	return o != NULL ? (int)strtol(o->value, NULL, 10) : otherwise;
+	return o != NULL ? (int)parse_number(o->value, NULL) : otherwise;
 }
 
 void
@@ -338,5 +434,8 @@ overrides_refuse(const struct overrides *all, const char *name, const char *why)
 	const struct override *o = overrides_get(all, name);
 
 	assert(o != NULL);
+	if (o->match.item > 0)
+		console_die("%s and the list's other items (%s): %s", o->label,
+		    overrides_text(all, name, ""), why);
 	console_die("%s=%s: %s", o->label, shown_value(o), why);
 }

@@ -9,11 +9,13 @@
 
 #include "launcher/setting_table.h"
 
-#define OVERRIDES_MAX 1000
+#define OVERRIDES_MAX      1000
+#define OVERRIDES_MAX_TEXT 4096 /* bytes of a name or a value in a file */
 
 /* Later ones win. */
 enum override_source {
-	FROM_JSON_FILE,
+	FROM_OTHER_JSON,
+	FROM_JSON_FILE, /* the section KurrentDB of a file in config/ */
 	FROM_YAML_FILE,
 	FROM_EVENTSTORE,
 	FROM_KURRENTDB,
@@ -24,6 +26,7 @@ struct override {
 	enum override_source source;
 	const char *label; /* the name as the user wrote it, for messages */
 	const char *name, *value;
+	const char *variable; /* NAME, if the value was ${env:NAME} */
 	struct setting_match match;
 };
 
@@ -33,14 +36,23 @@ struct overrides {
 	size_t n;
 };
 
-/* Fills in match.  An empty value counts as none.  Dies beyond the limit. */
+/*
+ * Fills in match, and replaces a value ${env:NAME} by that variable's.  An
+ * empty value counts as none, unless its kind says otherwise.  Dies beyond the
+ * limit, or if the variable is not set.
+ */
 void overrides_add(struct overrides *, struct override);
 
 /* Returns 2 if next, which may be NULL, was the flag's value; otherwise 1. */
 int overrides_add_flag(struct overrides *, const char *word, const char *next);
 
-/* The variables are removed, so that no child inherits a password. */
-void overrides_take_environment(struct overrides *);
+void overrides_add_environment(struct overrides *);
+
+/*
+ * Call after all sources are added.  Drops empty values with what they
+ * override, and unsets the variables, so that no child inherits a password.
+ */
+void overrides_finish(struct overrides *);
 
 /* How many have a name that is in the table. */
 size_t overrides_count_known(const struct overrides *);
@@ -67,7 +79,8 @@ void overrides_check_strays(const struct overrides *);
 const struct override *overrides_get(
     const struct overrides *, const char *name);
 
-/* Its value; these expect that overrides_check() has passed. */
+/* Its value, or a list's items with commas; these expect that overrides_check()
+ * has passed. */
 const char *overrides_text(
     const struct overrides *, const char *name, const char *otherwise);
 bool overrides_bool(const struct overrides *, const char *name, bool otherwise);

@@ -1,11 +1,14 @@
 #include "config.h"
 
 #include <ctype.h>
+#include <stdlib.h>
+#include <strings.h>
 
 #include "launcher/arena.h"
 #include "launcher/setting_table.h"
 
-#define KEY_SIZE 128
+#define KEY_SIZE        128
+#define MAX_ITEM_DIGITS 6
 
 static const struct setting table[] = {
     {SETTING_TEXT, .names = "Config"},
@@ -23,13 +26,13 @@ static const struct setting table[] = {
     {SETTING_BOOL, .names = "Insecure"},
     {SETTING_BOOL, .names = "DisableTls"},
     {SETTING_BOOL, .names = "Dev"},
-    {SETTING_TEXT, .names = "DevCertPath"},
+    {SETTING_OPTIONAL, .names = "DevCertPath"},
     {SETTING_TEXT, .names = "CertificateFile"},
-    {SETTING_TEXT, .names = "CertificatePrivateKeyFile"},
+    {SETTING_OPTIONAL, .names = "CertificatePrivateKeyFile"},
     {SETTING_SECRET,
 	.names = "CertificatePrivateKeyPassword CertificatePassword"},
     {SETTING_TEXT, .names = "TrustedRootCertificatesPath"},
-    {SETTING_TEXT, .names = "CertificateReservedNodeCommonName"},
+    {SETTING_OPTIONAL, .names = "CertificateReservedNodeCommonName"},
     {SETTING_BOOL, .names = "UserCertificates:Enabled"},
     {SETTING_SECRET, .names = "DefaultAdminPassword"},
     {SETTING_SECRET, .names = "DefaultOpsPassword"},
@@ -40,8 +43,8 @@ static const struct setting table[] = {
 
     {SETTING_TEXT, .names = "NodeIp ExtIp"},
     {SETTING_PORT, .names = "NodePort HttpPort ExtHttpPort*"},
-    {SETTING_TEXT, .names = "AdvertiseHostToClientAs"},
-    {SETTING_TEXT,
+    {SETTING_OPTIONAL, .names = "AdvertiseHostToClientAs"},
+    {SETTING_OPTIONAL,
 	.names = "NodeHostAdvertiseAs ExtHostAdvertiseAs ExtIpAdvertiseAs*"},
     {SETTING_PORT,
 	.names = "AdvertiseNodePortToClientAs AdvertiseHttpPortToClientAs"},
@@ -62,14 +65,14 @@ static const struct setting table[] = {
     {SETTING_BOOL, .names = "DiscoverViaDns"},
     {SETTING_TEXT, .names = "ClusterDns"},
     {SETTING_PORT, .names = "ClusterGossipPort"},
-    {SETTING_TEXT, .names = "GossipSeed"},
+    {SETTING_LIST, .names = "GossipSeed"},
     {SETTING_SECRET, .names = "ClusterSecret"},
     {SETTING_BOOL, .names = "ReadOnlyReplica"},
     {SETTING_BOOL, .names = "UnsafeAllowSurplusNodes"},
     {SETTING_NUMBER, .names = "NodePriority"},
     {SETTING_TEXT, .names = "ReplicationIp IntIp"},
     {SETTING_PORT, .names = "ReplicationPort IntTcpPort"},
-    {SETTING_TEXT,
+    {SETTING_OPTIONAL,
 	.names =
 	    "ReplicationHostAdvertiseAs IntHostAdvertiseAs IntIpAdvertiseAs*"},
     {SETTING_PORT,
@@ -212,22 +215,46 @@ search_row(const struct setting *row, const char *key, bool by_typo,
 	return -1;
 }
 
+/* Cut ":N" off the key, and return N + 1.  0: it does not end like that. */
+static int
+cut_item_number(char *key)
+{
+	char *colon = strrchr(key, ':');
+	size_t n = colon != NULL ? strspn(colon + 1, "0123456789") : 0;
+
+	if (n == 0 || n > MAX_ITEM_DIGITS || colon[1 + n] != '\0')
+		return 0;
+	*colon = '\0';
+	return (int)strtol(colon + 1, NULL, 10) + 1;
+}
+
 struct setting_match
 setting_table_find(const char *name)
 {
-	char room[KEY_SIZE];
+	char room[KEY_SIZE] = "";
 	const char *key = normalize(room, slice_str(name));
 	struct setting_match m = {.is_nested = strchr(room, ':') != NULL};
 	struct slice found;
 	size_t i;
 
+	m.item = cut_item_number(room);
 	for (i = 0; i < ROWS && m.row == NULL; i++)
-		if ((m.index = search_row(&table[i], key, false, &found)) >=
-		    0) {
+		if ((m.item == 0 || table[i].kind == SETTING_LIST) &&
+		    (m.index = search_row(&table[i], key, false, &found)) >=
+			0) {
 			m.row = &table[i];
 			m.is_v5 = slice_find(found, '*') < found.n;
 		}
 	return m;
+}
+
+const char *
+setting_table_strip_root(const char *name)
+{
+	if (strncasecmp(name, "KurrentDB:", 10) == 0 ||
+	    strncasecmp(name, "EventStore:", 11) == 0)
+		return name + strcspn(name, ":") + 1;
+	return name;
 }
 
 const char *
@@ -238,6 +265,7 @@ setting_table_suggest(const char *name)
 	struct slice found;
 	size_t i;
 
+	cut_item_number(room);
 	for (i = 0; i < ROWS; i++)
 		if (search_row(&table[i], key, true, &found) >= 0)
 			return arena_printf(

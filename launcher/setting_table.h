@@ -13,9 +13,11 @@ enum setting_kind {
 	/* These act: see kurrentdb.c. */
 	SETTING_BOOL,
 	SETTING_NUMBER,
-	SETTING_PORT, /* 0 counts as not set */
+	SETTING_PORT, /* 0 removes it */
 	SETTING_TEXT,
-	SETTING_SECRET, /* text that is never logged */
+	SETTING_OPTIONAL, /* text that an empty value removes */
+	SETTING_LIST,     /* the same, with commas; or items NAME:0, NAME:1 */
+	SETTING_SECRET,   /* text that is never logged */
 	/* It is named in the log, with the note. */
 	SETTING_IGNORED,
 	/* Any value but the harmless one stops the start, with the note. */
@@ -36,11 +38,15 @@ struct setting {
 struct setting_match {
 	const struct setting *row; /* NULL: the name is unknown */
 	int index;                 /* among the row's names */
+	int item; /* its number in a list, plus 1; 0: it is no item */
 	bool is_v5;
 	bool is_nested; /* in a section */
 };
 
 struct setting_match setting_table_find(const char *name);
+
+/* What follows "KurrentDB:" or "EventStore:"; otherwise name itself. */
+const char *setting_table_strip_root(const char *name);
 
 /* The known name that differs from this by one typo, or NULL. */
 const char *setting_table_suggest(const char *name);

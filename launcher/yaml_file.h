@@ -1,5 +1,5 @@
 /*
- * yaml_file - KurrentDB's configuration files.
+ * yaml_file - KurrentDB's main configuration file.
  */
 #ifndef LAUNCHER_YAML_FILE_H
 #define LAUNCHER_YAML_FILE_H
@@ -8,9 +8,9 @@ struct overrides;
 
 /*
  * Add the settings in the file that Config names, or else in the default one,
- * if it exists; and those in the JSON files of plugins.  Dies with the file and
- * the line if one cannot be read.
+ * if it exists.  Only its first document counts.  Dies with the file and the
+ * line if it cannot be read.
  */
-void yaml_file_read_all(struct overrides *);
+void yaml_file_read(struct overrides *);
 
 #endif

@@ -53,9 +53,9 @@ def launch(tmp_path):
 class WhatIf:
     """What rill says of its settings.  It opens no port."""
 
-    def __init__(self, *flags, **variables):
-        done = subprocess.run([RILL, "--what-if", *flags], env=variables, text=True, check=False,
-                              stdout=subprocess.PIPE, stderr=subprocess.STDOUT,
+    def __init__(self, *flags, under=(), **variables):
+        done = subprocess.run([*under, RILL, "--what-if", *flags], env=variables, text=True,
+                              check=False, stdout=subprocess.PIPE, stderr=subprocess.STDOUT,
                               timeout=START_SECONDS)
         self.status, self.said = done.returncode, done.stdout
 

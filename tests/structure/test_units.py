@@ -79,6 +79,7 @@ APART = {
     },
     "launcher": {
         "greeting": "only prints",
+        "json_file": "a format of its own",
         "kurrentdb_log": "the only code of rill that reads KurrentDB's records",
         "kurrentdb_network": "the settings for addresses and clusters",
         "own_certificate": "keeps OpenSSL out of the greeting",
