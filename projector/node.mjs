@@ -10,6 +10,7 @@ const PATIENCE_MS = 30000;
 const STARTING_MS = 10000; // in which a node that was started may not answer yet
 const ANYBODY = "$anybody";
 const ITSELF = "$projector";
+const RETRY_LATER = [408, 429];
 
 /** @typedef {{ status: number, headers: http.IncomingHttpHeaders, body: Buffer }} Answer */
 
@@ -24,6 +25,11 @@ export const LINES = { Accept: "application/x-ndjson", "ES-ResolveLinkTos": "Fal
 /** @param {Answer} answer @returns {any[]} the events of a page */
 export const linesOf = ({ status, body }) =>
   status === 200 ? body.toString().split("\n").filter((line) => line !== "").map((line) => JSON.parse(line)) : [];
+
+/** Whether a 4xx comes from something in front of the workers, whose own responses all have CORS headers.
+ * @param {http.IncomingMessage} answer @returns {boolean} */
+const isProxyRefusal = ({ statusCode = 0, headers }) =>
+  statusCode >= 400 && statusCode < 500 && headers["access-control-allow-origin"] === undefined;
 
 export class Node {
   #url;
@@ -60,7 +66,22 @@ export class Node {
    *   any, to have a connection of its own.  drops: a status with which ask() does not keep the body
    * @returns {Promise<http.IncomingMessage>}
    */
-  open(method, path, { headers = {}, body, as, agent, signal } = {}) {
+  async open(method, path, how = {}) {
+    const answer = await this.#send(method, path, how);
+    if (!isProxyRefusal(answer)) return answer;
+    answer.resume();
+    // A proxy that refuses everything, as the gateway does once it has TLS, says nothing about this request.
+    const isOutage = RETRY_LATER.includes(answer.statusCode ?? 0) ||
+      (await this.#send("GET", "/ping", { signal: how.signal })).resume().statusCode !== 200;
+    if (!isOutage) return this.#send(method, path, how);
+    const error = new Error(`the gateway or web server answers ${answer.statusCode} ${answer.statusMessage}`);
+    this.#complain(error);
+    throw error;
+  }
+
+  /** @param {string} method @param {string} path @param {Parameters<Node["open"]>[2]} [how]
+   * @returns {Promise<http.IncomingMessage>} */
+  #send(method, path, { headers = {}, body, as, agent, signal } = {}) {
     // The owner is in the key's header, so that no proxy passes on the key alone.
     const owner = as === undefined ? ITSELF : as ?? ANYBODY;
     /** @type {Record<string, string>} */
@@ -73,8 +94,10 @@ export class Node {
       const request = this.#isSecret ? https.request({ ...whole, ...(agent && { agent: this.#httpsAgent({}) }) })
         : http.request({ ...whole, ...(agent && { agent }) });
       request.on("response", (answer) => {
-        this.#silentSince = null;
-        this.#isTold = false;
+        if (!isProxyRefusal(answer)) {
+          this.#silentSince = null;
+          this.#isTold = false;
+        }
         resolve(answer);
       });
       request.on("error", (error) => {
