@@ -26,7 +26,8 @@
  * nothing of it do not look at keys that begin with a NUL.  It came together
  * with tags, and shares the mark of their default rule, NUL | kind.
  *
- * The row NUL | 126 has the table's revision v: see tbl_retired.h.
+ * The row NUL | 126 has the table's revision v: see tbl_retired.h.  The row
+ * NUL | 125 is that of tbl_time_runs.h.
  */
 #ifndef STORE_BDB_TBL_INDEXES_H
 #define STORE_BDB_TBL_INDEXES_H

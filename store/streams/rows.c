@@ -14,6 +14,7 @@
 #include "store/streams/pending_rows.h"
 #include "store/streams/rows.h"
 #include "store/streams/stream.h"
+#include "store/streams/time_runs.h"
 
 enum err
 rows_begin(struct rows *rs, struct txn *tx)
@@ -22,6 +23,7 @@ rows_begin(struct rows *rs, struct txn *tx)
 
 	assert(tx->kind != TXN_READ);
 	rs->tx = tx;
+	rs->has_times = false;
 	rs->skipped = 0;
 	if ((e = tbl_counters_get_for_update(tx, &rs->next)) != ERR_OK)
 		return e;
@@ -31,6 +33,10 @@ rows_begin(struct rows *rs, struct txn *tx)
 	}
 	if (rs->indexing == NULL)
 		return ERR_OK;
+	e = tbl_time_runs_get(tx, &rs->times);
+	if (e != ERR_OK && e != ERR_UNAVAILABLE && e != ERR_CORRUPT)
+		return e;
+	rs->has_times = e == ERR_OK && rs->times.end == rs->next.position;
 	return indexing_begin(rs->indexing, tx, rs->next.position);
 }
 
@@ -53,6 +59,9 @@ rows_end(struct rows *rs)
 	rs->skipped = 0;
 	if (e == ERR_OK && rs->indexing != NULL)
 		e = indexing_end(rs->indexing, rs->next.position);
+	rs->times.end = rs->next.position;
+	if (e == ERR_OK && rs->has_times)
+		e = tbl_time_runs_put(rs->tx, &rs->times);
 	return e == ERR_OK ? tbl_counters_put(rs->tx, &rs->next) : e;
 }
 
@@ -202,6 +211,8 @@ rows_add(struct rows *rs, struct target *t, const struct rows_event *re)
 		    &(struct indexing_event){t->name, r->id, &ev});
 	if (e != ERR_OK)
 		return e;
+	if (rs->has_times)
+		time_runs_add(&rs->times, row.position, re->created);
 	rs->next.position++;
 	r->bytes += re->event->record_len;
 	if (re->number == EVENT_NUMBER_TOMB)

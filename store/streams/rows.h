@@ -19,6 +19,7 @@
 
 #include "store/base/err.h"
 #include "store/bdb/tbl_counters.h"
+#include "store/bdb/tbl_time_runs.h"
 #include "store/streams/target.h"
 
 struct event;
@@ -40,6 +41,8 @@ struct rows {
 	struct indexing *indexing;
 	/* The caller's.  Unless NULL, events wait there for rows_flush(). */
 	struct pending_rows *pending;
+	struct time_runs times;
+	bool has_times; /* they reach to the end, and are kept there */
 };
 
 /*

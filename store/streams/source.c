@@ -33,6 +33,31 @@ is_never_public(const struct source *s)
 	       (!s->is_own && filter_chooses(s->filter));
 }
 
+static bool
+has_window(const struct filter *f)
+{
+	return f->since != 0 || f->until != 0;
+}
+
+static int64_t
+first_in_time(const struct source *s)
+{
+	return s->in_time.n > 0 ? s->in_time.ranges[0].from
+				: s->stream.last + 1;
+}
+
+static enum err
+open_window(struct txn *tx, struct source *s)
+{
+	const struct time_window window = {s->filter->since, s->filter->until};
+	enum err e = source_time_ranges(tx, s, &window, &s->in_time);
+
+	if (window.since != 0 && !s->is_own &&
+	    first_in_time(s) > s->stream.first)
+		s->stream.first = first_in_time(s);
+	return e;
+}
+
 enum err
 source_open(struct txn *tx, struct source *s)
 {
@@ -41,6 +66,7 @@ source_open(struct txn *tx, struct source *s)
 
 	s->was_denied = s->is_deleted = false;
 	s->offsets_end = 0;
+	s->in_time.n = 0;
 	if (s->filter == NULL)
 		s->filter = &everything;
 	s->stream.first = s->stream.oldest = 0;
@@ -52,6 +78,8 @@ source_open(struct txn *tx, struct source *s)
 		i++;
 	s->kind = kinds[i];
 	found = s->kind->open(tx, s, found);
+	if (found == ERR_OK && has_window(s->filter))
+		found = open_window(tx, s);
 	if (is_never_public(s))
 		s->stream.is_public = false;
 	if (found != ERR_OK && found != ERR_NO_STREAM && found != ERR_DELETED &&
@@ -166,25 +194,12 @@ source_follow(struct txn *tx, struct source *s, struct page *pg)
 	return e;
 }
 
-/* Read as if the feed ended at the filter's time, so that nothing is scanned.
- */
-static enum err
-read_until(
-    struct txn *tx, struct source *s, struct source_walk *w, struct page *pg)
+/* A page of a stream has numbers, shown or not, unless a filter chooses. */
+static bool
+skips_by_time(const struct source *s)
 {
-	const int64_t last = s->stream.last;
-	int64_t end;
-	enum err e = s->kind->find_time(tx, s, s->filter->until, &end);
-
-	if (e != ERR_OK)
-		return e;
-	if (end <= last)
-		s->stream.last = end - 1;
-	e = s->kind->read(tx, s, w, pg);
-	if (!w->is_back && w->next >= end && w->next <= last)
-		w->next = last + 1;
-	s->stream.last = last;
-	return e;
+	return has_window(s->filter) &&
+	       (!s->is_own || filter_chooses(s->filter));
 }
 
 enum err
@@ -192,8 +207,8 @@ source_read(
     struct txn *tx, struct source *s, struct source_walk *w, struct page *pg)
 {
 	size_t before = page_count(pg);
-	enum err e =
-	    (s->filter->until != 0 ? read_until : s->kind->read)(tx, s, w, pg);
+	enum err e = (skips_by_time(s) ? source_read_in_time : s->kind->read)(
+	    tx, s, w, pg);
 
 	if (e == ERR_OK && s->follows_links)
 		e = source_follow(tx, s, pg);
@@ -253,6 +268,8 @@ source_begin(struct txn *tx, const struct source *source, struct page *pg,
 	assert(page_count(pg) == 0);
 	if (!source->is_own || (s->oldest == INT64_MIN && low < high))
 		high = low;
+	else if (s->oldest != 0 && s->oldest == source->filter->since)
+		high = low = first_in_time(source);
 	for (middle = low; low < high; middle = low + (high - low) / 2) {
 		at = middle;
 		e = look_at(tx, s, pg, &at);
@@ -265,59 +282,4 @@ source_begin(struct txn *tx, const struct source *source, struct page *pg,
 	}
 	*place = high;
 	return ERR_OK;
-}
-
-/* When the first event was written that is there from a position on. */
-static enum err
-time_from(struct txn *tx, struct page *pg, uint64_t position, int64_t *created)
-{
-	struct event ev;
-	struct all_row row;
-	size_t n = 1;
-	enum err e = tbl_all_read(tx, position, &row, &n);
-
-	*created = INT64_MAX;
-	if (e != ERR_OK || n == 0)
-		return e;
-	ev.number = row.number;
-	page_reset(pg);
-	if ((e = tbl_events_get(tx, pg, row.stream_id, &ev)) == ERR_OK)
-		*created = ev.created;
-	return e == ERR_NO_EVENT ? ERR_DEADLOCK : e; /* removed just now */
-}
-
-static enum err
-find_time(struct txn *tx, struct page *pg, int64_t ticks, uint64_t *position)
-{
-	uint64_t low = 0, high = *position, middle;
-	int64_t created;
-	enum err e = ERR_OK;
-
-	while (low < high && e == ERR_OK) {
-		middle = low + (high - low) / 2;
-		e = time_from(tx, pg, middle, &created);
-		if (created >= ticks)
-			high = middle;
-		else
-			low = middle + 1;
-	}
-	*position = high;
-	return e;
-}
-
-enum err
-source_since(struct txn *tx, int64_t ticks, uint64_t *position)
-{
-	struct page *pg;
-	enum err e;
-
-	*position = 0;
-	if (ticks == 0)
-		return ERR_OK;
-	if ((e = stream_end(tx, position)) != ERR_OK)
-		return e;
-	pg = page_new();
-	e = find_time(tx, pg, ticks, position);
-	page_free(&pg);
-	return e;
 }

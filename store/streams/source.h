@@ -16,6 +16,7 @@
 #include "store/base/slice.h"
 #include "store/events/index_name.h"
 #include "store/streams/stream.h"
+#include "store/streams/time_runs.h"
 #include "store/streams/view.h"
 
 struct entry;
@@ -57,6 +58,8 @@ struct source {
 	struct stream stream; /* the places that there are: first to last;
 				 is_public: so far, everybody would have been
 				 shown the same */
+	struct time_ranges
+	    in_time; /* places for the filter's since and until */
 	struct index_name index;
 	/*
 	 * An index shows notices (index_entry.h), and the links to events that
@@ -131,12 +134,12 @@ enum err source_begin(
 enum err source_metadata(struct txn *, struct source *, struct page *);
 
 /*
- * The position of the first event of a time, in ticks, or a later one; where
- * the next event will stand if there is none.  Times that do not go up with
- * positions, since a clock was set back or events were imported, may lead to
- * another event that has such neighbours.
+ * The place of the first event of a time, in ticks, or a later one; behind the
+ * last if there is none.  Where times are badly out of order (time_runs.h) it
+ * may be an earlier place, but never a later one.
  */
-enum err source_since(struct txn *, int64_t ticks, uint64_t *position);
+enum err source_find_time(
+    struct txn *, struct source *, int64_t ticks, int64_t *place);
 
 /* Up to which position the indexes reach, and to which they should. */
 struct index_reach {

@@ -120,17 +120,15 @@ static enum err
 open_all(struct txn *tx, struct source *s, enum err found)
 {
 	struct stream *st = &s->stream;
-	uint64_t begin;
 	enum err e;
 
 	s->is_all = true;
 	s->is_own = false;
 	if (found == ERR_DELETED)
 		return found;
-	if ((e = find_end(tx, s)) != ERR_OK ||
-	    (e = source_since(tx, s->filter->since, &begin)) != ERR_OK)
+	if ((e = find_end(tx, s)) != ERR_OK)
 		return e;
-	st->first = (int64_t)begin;
+	st->first = 0;
 	st->last = (int64_t)s->end - 1;
 	if (s->has_range && s->range.from > st->first)
 		st->first = s->range.from;
@@ -554,16 +552,14 @@ read_all(
 }
 
 static enum err
-find_time_in_all(
-    struct txn *tx, const struct source *s, int64_t ticks, int64_t *place)
+find_place_in_all(
+    struct txn *tx, const struct source *s, uint64_t position, int64_t *place)
 {
-	uint64_t position;
-	enum err e = source_since(tx, ticks, &position);
-
+	(void)tx;
 	(void)s;
 	*place = (int64_t)position;
-	return e;
+	return ERR_OK;
 }
 
 const struct source_kind source_all = {
-    is_all, open_all, read_all, find_time_in_all};
+    is_all, open_all, read_all, find_place_in_all};

@@ -130,18 +130,6 @@ find_limits(struct stream *s)
 	s->oldest = limits.oldest;
 }
 
-/* Where the filter's time begins. */
-static enum err
-find_since(struct txn *tx, struct source *s)
-{
-	int64_t first;
-	enum err e = s->kind->find_time(tx, s, s->filter->since, &first);
-
-	if (e == ERR_OK && first > s->stream.first)
-		s->stream.first = first;
-	return e;
-}
-
 static bool
 is_index(struct source *s, enum err found)
 {
@@ -184,7 +172,7 @@ open_index(struct txn *tx, struct source *s, enum err found)
 	s->beyond = st->first > last ? st->first : last + 1;
 	if (st->last < 0 || settings_soft_deleted(&st->settings))
 		return ERR_NO_STREAM;
-	return s->filter->since == 0 ? ERR_OK : find_since(tx, s);
+	return ERR_OK;
 }
 
 /* Text that an entry has, in the page's memory. */
@@ -530,19 +518,17 @@ read_index(
 }
 
 static enum err
-find_time_in_index(
-    struct txn *tx, const struct source *s, int64_t ticks, int64_t *place)
+find_place_in_index(
+    struct txn *tx, const struct source *s, uint64_t position, int64_t *place)
 {
 	struct index_key key;
-	uint64_t position;
-	enum err e = source_since(tx, ticks, &position);
 
 	index_key_make(&key, &s->index);
-	return e == ERR_OK ? index_merge_find(tx, &key, position, place) : e;
+	return index_merge_find(tx, &key, position, place);
 }
 
 const struct source_kind source_index = {
-    is_index, open_index, read_index, find_time_in_index};
+    is_index, open_index, read_index, find_place_in_index};
 
 void
 source_unfollow(struct page *pg, size_t first)

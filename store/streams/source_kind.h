@@ -17,10 +17,18 @@ struct source_kind {
 	/* See source_read(), but links need not be followed. */
 	enum err (*read)(
 	    struct txn *, struct source *, struct source_walk *, struct page *);
-	/* The first place of a time or a later one, as source_since(). */
-	enum err (*find_time)(
-	    struct txn *, const struct source *, int64_t ticks, int64_t *place);
+	/* The first place whose event has this position or a later one. */
+	enum err (*find_place)(struct txn *, const struct source *,
+	    uint64_t position, int64_t *place);
 };
+
+/* As time_runs_find(), but in the places that the source has. */
+enum err source_time_ranges(struct txn *, const struct source *,
+    const struct time_window *, struct time_ranges *);
+
+/* As the kind's read, but only within the source's in_time. */
+enum err source_read_in_time(
+    struct txn *, struct source *, struct source_walk *, struct page *);
 
 /* Follow the page's links, for a kind that has to know what they lead to. */
 enum err source_follow(struct txn *, struct source *, struct page *);

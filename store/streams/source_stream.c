@@ -254,21 +254,34 @@ read_stream(
 	    tx, s, w, pg);
 }
 
-/* A number without an event counts as older, so the place may be too high. */
+/* In a gap, that of the event behind it.  ERR_NO_EVENT: it was removed. */
 static enum err
-find_time_in_stream(
-    struct txn *tx, const struct source *s, int64_t ticks, int64_t *place)
+position_at(
+    struct txn *tx, const struct stream *st, int64_t number, uint64_t *position)
 {
-	int64_t low = s->stream.first, middle, created;
+	enum err e = tbl_events_position(tx, st->id, number, position);
+
+	if (e != ERR_NO_EVENT ||
+	    (e = stream_pass_gap(tx, st, &number, false)) != ERR_OK)
+		return e;
+	return tbl_events_position(tx, st->id, number, position);
+}
+
+static enum err
+find_place_in_stream(
+    struct txn *tx, const struct source *s, uint64_t position, int64_t *place)
+{
+	int64_t low = s->stream.first, middle;
+	uint64_t found;
 	enum err e;
 
 	*place = s->stream.last + 1;
 	while (low < *place) {
 		middle = low + (*place - low) / 2;
-		e = tbl_events_created(tx, s->stream.id, middle, &created);
+		e = position_at(tx, &s->stream, middle, &found);
 		if (e != ERR_OK && e != ERR_NO_EVENT)
 			return e;
-		if (e == ERR_OK && created >= ticks)
+		if (e == ERR_OK && found >= position)
 			*place = middle;
 		else
 			low = middle + 1;
@@ -277,4 +290,4 @@ find_time_in_stream(
 }
 
 const struct source_kind source_stream = {
-    is_stream, open_stream, read_stream, find_time_in_stream};
+    is_stream, open_stream, read_stream, find_place_in_stream};

@@ -7,14 +7,6 @@
 #include "store/subscriptions/handling.h"
 #include "store/subscriptions/reposition.h"
 
-static bool
-is_before(const struct event *ev, const struct reposition *to)
-{
-	return (to->kind == REPOSITION_TIME
-		       ? ev->created
-		       : (int64_t)ev->position) < to->value;
-}
-
 /* A binary search.  Events that the stream hides count as earlier. */
 static enum err
 search_stream(struct origin *o, const struct reposition *to, int64_t *low)
@@ -30,7 +22,7 @@ search_stream(struct origin *o, const struct reposition *to, int64_t *low)
 		page_reset(pg);
 		e = origin_read(o, &w, pg);
 		if (page_count(pg) == 0 ||
-		    is_before(&page_entry(pg, 0)->event, to))
+		    (int64_t)page_entry(pg, 0)->event.position < to->value)
 			*low = w.from + 1;
 		else
 			high = w.from;
@@ -42,19 +34,20 @@ search_stream(struct origin *o, const struct reposition *to, int64_t *low)
 enum err
 reposition_find(struct origin *o, const struct reposition *to, int64_t *place)
 {
-	uint64_t position = (uint64_t)to->value;
 	struct index_key key;
-	enum err e = ERR_OK;
 
+	*place = 0;
+	if (to->kind == REPOSITION_TIME && origin_end(o) == 0)
+		return ERR_OK;
+	if (to->kind == REPOSITION_TIME)
+		return source_find_time(o->tx, &o->source, to->value, place);
 	if (o->source.is_own)
 		return search_stream(o, to, place);
-	if (to->kind == REPOSITION_TIME)
-		e = source_since(o->tx, to->value, &position);
-	*place = (int64_t)position;
-	if (e != ERR_OK || o->source.is_all)
-		return e;
+	*place = to->value;
+	if (o->source.is_all)
+		return ERR_OK;
 	index_key_make(&key, &o->source.index);
-	return index_merge_find(o->tx, &key, position, place);
+	return index_merge_find(o->tx, &key, (uint64_t)to->value, place);
 }
 
 static enum err
