@@ -36,6 +36,9 @@
 /* How many numbers of a stream KurrentDB reads at a time. */
 #define KURRENTDB_PAGE 32
 
+/* Events that may wait for a subscriber while it still counts as live. */
+#define LIVE_BUFFER 32
+
 /* A page of a range that has been read. */
 struct range_page {
 	struct reading reading;
@@ -90,15 +93,26 @@ print_checkpoint(struct request *r, int64_t place, uint64_t least)
 	c->has_checkpoint = true;
 }
 
-/* With a filter, a client has a checkpoint by the time it has caught up. */
+/*
+ * Tell the client when it has caught up, or fallen behind again.  With a
+ * filter, it has a checkpoint by the time it has caught up.
+ */
 static void
-print_caught_up(struct request *r, const struct subscriber *s)
+print_progress(struct request *r, const struct subscriber *s)
 {
 	struct read_call *c = r->context;
+	int64_t place = c->is_all ? s->after : c->sent;
 
-	print_checkpoint(r, s->after, c->has_checkpoint ? 1 : 0);
-	read_response_caught_up(
-	    &r->reply.body, c, c->is_all ? s->after : c->sent);
+	c->burst =
+	    s->is_caught_up ? 0 : c->burst + page_count(r->page) + s->passed;
+	if (s->is_caught_up && !c->has_caught_up) {
+		print_checkpoint(r, s->after, c->has_checkpoint ? 1 : 0);
+		read_response_caught_up(&r->reply.body, c, place);
+		c->has_caught_up = true;
+	} else if (c->has_caught_up && c->burst > LIVE_BUFFER) {
+		read_response_fell_behind(&r->reply.body, c, place);
+		c->has_caught_up = false;
+	}
 }
 
 static void
@@ -125,9 +139,7 @@ print_subscription(struct request *r, struct subscriber *s)
 	callers_move(r, page_count(r->page), 0);
 	count_events(c, s->after, s->passed);
 	print_checkpoint(r, s->after, c->window);
-	if (s->is_caught_up && !c->has_caught_up)
-		print_caught_up(r, s);
-	c->has_caught_up = s->is_caught_up;
+	print_progress(r, s);
 	if (s->is_caught_up)
 		c->pages = 0;
 	adapt_page_size(c, r->page);

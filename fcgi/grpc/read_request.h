@@ -39,6 +39,7 @@ struct read_call {
 
 	/* How far the response is. */
 	struct subscriber subscriber; /* if it subscribes */
+	size_t burst; /* events read since there were none left */
 	bool has_begun, has_caught_up, has_checkpoint;
 	int64_t end;        /* the last place that there was at the beginning */
 	int64_t checkpoint; /* the last place that it was told */

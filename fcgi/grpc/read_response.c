@@ -115,8 +115,9 @@ read_response_checkpoint(struct buf *b, int64_t place)
 	add_response(b, PB__READ_RESPONSE__CONTENT_CHECKPOINT, &m);
 }
 
-void
-read_response_caught_up(struct buf *b, const struct read_call *c, int64_t place)
+static void
+add_progress(struct buf *b, Pb__ReadResponse__ContentCase kind,
+    const struct read_call *c, int64_t place)
 {
 	Pb__CaughtUp m = PB__CAUGHT_UP__INIT;
 	Pb__Position position = PB__POSITION__INIT;
@@ -130,5 +131,18 @@ read_response_caught_up(struct buf *b, const struct read_call *c, int64_t place)
 		m.has_number_case = PB__CAUGHT_UP__HAS_NUMBER_NUMBER;
 		m.number = place;
 	}
-	add_response(b, PB__READ_RESPONSE__CONTENT_CAUGHT_UP, &m);
+	add_response(b, kind, &m);
+}
+
+void
+read_response_caught_up(struct buf *b, const struct read_call *c, int64_t place)
+{
+	add_progress(b, PB__READ_RESPONSE__CONTENT_CAUGHT_UP, c, place);
+}
+
+void
+read_response_fell_behind(
+    struct buf *b, const struct read_call *c, int64_t place)
+{
+	add_progress(b, PB__READ_RESPONSE__CONTENT_FELL_BEHIND, c, place);
 }

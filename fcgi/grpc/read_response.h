@@ -30,9 +30,11 @@ void read_response_not_found(struct buf *, const struct read_call *);
 void read_response_first(struct buf *, int64_t number);
 void read_response_last(struct buf *, int64_t number);
 
-/* Both name the place up to which all was sent. */
+/* These name the place up to which all was sent. */
 void read_response_checkpoint(struct buf *, int64_t place);
 void read_response_caught_up(
+    struct buf *, const struct read_call *, int64_t place);
+void read_response_fell_behind(
     struct buf *, const struct read_call *, int64_t place);
 
 #endif

@@ -54,6 +54,26 @@ def test_a_streams_past_then_what_comes(client):
         assert s.data() == b"2"
 
 
+def test_a_burst_makes_it_fall_behind_until_it_has_caught_up(client):
+    stream = new_name()
+    with Subscription(client, stream) as s:
+        s.next("caught_up")
+        client.append(stream, *(event(b"0") for _ in range(1000)))
+        came = [next(s.call) for _ in range(1001)]
+        at = [each.WhichOneof("content") for each in came].index("fell_behind")
+        assert came[at].fell_behind.number == came[at - 1].event.event.number
+        assert next(s.call).caught_up.number == 999
+
+
+def test_a_few_large_events_leave_it_live(client):
+    stream = new_name()
+    with Subscription(client, stream) as s:
+        s.next("caught_up")
+        client.append(stream, *(event(b"0" * 300_000) for _ in range(5)))
+        client.append(stream, event(b"0"))
+        assert {next(s.call).WhichOneof("content") for _ in range(6)} == {"event"}
+
+
 def test_it_goes_on_behind_the_number_that_it_names(client):
     stream = new_name()
     client.append(stream, event(b"0"), event(b"1"), event(b"2"))
