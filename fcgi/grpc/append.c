@@ -13,6 +13,7 @@
 #include "fcgi/service/admission.h"
 #include "fcgi/service/append.h"
 #include "fcgi/service/pending.h"
+#include "store/base/json.h"
 #include "store/events/message.h"
 
 /* The largest message of a deletion, in bytes. */
@@ -51,22 +52,25 @@ decode_event(struct request *r, const Pb__ProposedEvent *p)
 	struct new_events *events = &r->pending->events;
 	struct failure *f = &r->failure;
 	size_t size = p->data.len + p->metadata.len;
+	const char *missing = append_missing_property(p);
 	char id[GUID_TEXT_LEN + 1];
 	enum err e;
 
-	if (!append_event_has_type(p))
-		return fail_because(r, ERR_NO_EVENT_TYPE,
+	if (missing != NULL)
+		return fail_format(r, ERR_NO_EVENT_TYPE,
 		    "The metadata of an event must have type and "
-		    "content-type.");
+		    "content-type: '%s' is missing.",
+		    missing);
 	if ((e = append_add_event(events, p)) == ERR_OK)
 		return true;
 	if (e != ERR_TOO_LARGE)
 		return new_events_fail(r, events, e);
-	fail_format(r, ERR_EVENT_TOO_LARGE,
-	    "Event %zu has %zu bytes, which exceeds Maximum Append Event Size "
-	    "of %zu. The limit is max_event_bytes in rill.json.",
-	    events->n, size, events->max_event_bytes);
 	f->event_id = message_guid_text(p->id, id);
+	fail_format(r, ERR_EVENT_TOO_LARGE,
+	    "Event with Id: %.*s, Size: %zu, exceeds Maximum Append Event Size "
+	    "of %zu. The limit is max_event_bytes in rill.json.",
+	    (int)json_utf8_prefix(f->event_id, GUID_TEXT_LEN).n, f->event_id.p,
+	    size, events->max_event_bytes);
 	f->size = size;
 	f->limit = events->max_event_bytes;
 	grpc_report(r); /* while the id is there */
@@ -162,7 +166,8 @@ refuse_version(struct request *r, const struct append *a)
 	r->failure.stream = a->stream;
 	r->failure.expected = a->expected;
 	r->failure.actual = a->current;
-	fail_titled(r, ERR_WRONG_VERSION, "WrongExpectedVersion", NULL);
+	fail_titled(r, ERR_WRONG_VERSION,
+	    "Delete failed due to WrongExpectedVersion", NULL);
 	buf_printf(&r->failure.sentence,
 	    "Stream: %.*s, Expected version: %" PRId64
 	    ", Actual version: %" PRId64,

@@ -44,11 +44,12 @@ find_pair(const Pb__ProposedEvent *p, const char *key)
 	return NULL;
 }
 
-bool
-append_event_has_type(const Pb__ProposedEvent *p)
+const char *
+append_missing_property(const Pb__ProposedEvent *p)
 {
-	return find_pair(p, "type") != NULL &&
-	       find_pair(p, "content-type") != NULL;
+	if (find_pair(p, "type") == NULL)
+		return "type";
+	return find_pair(p, "content-type") == NULL ? "content-type" : NULL;
 }
 
 enum err

@@ -18,10 +18,13 @@ struct buf;
 /* The expected version, as in append.h.  False: the options have none. */
 bool append_read_expected(const Pb__WriteOptions *, int64_t *);
 
-/* Whether an event has a type and a content type, even empty ones. */
-bool append_event_has_type(const Pb__ProposedEvent *);
+/*
+ * "type" or "content-type", if an event lacks that; NULL if it has both, even
+ * empty ones.
+ */
+const char *append_missing_property(const Pb__ProposedEvent *);
 
-/* Add such an event, as new_events_add_bytes() does. */
+/* Add an event that has both, as new_events_add_bytes() does. */
 enum err append_add_event(struct new_events *, const Pb__ProposedEvent *);
 
 /* What an append wrote, with the parts of its message. */

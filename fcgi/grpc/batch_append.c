@@ -78,7 +78,7 @@ decode_event(struct batch_append *a, const Pb__ProposedEvent *p)
 	struct guid id;
 	enum err e;
 
-	if (!append_event_has_type(p)) {
+	if (append_missing_property(p) != NULL) {
 		batch_append_refuse(a,
 		    "The metadata of an event must have type and "
 		    "content-type.");

@@ -7,6 +7,7 @@
 #include "fcgi/grpc/errors.h"
 #include "fcgi/server/request.h"
 #include "store/base/alloc.h"
+#include "store/base/json.h"
 #include "store/events/message.h"
 
 /*
@@ -15,6 +16,9 @@
  */
 #define USUAL_ROOM 4500
 #define LARGE_ROOM 10000
+
+#define MESSAGE_ROOM   800
+#define SENTENCE_BYTES 70 /* about a violation, without the stream's name */
 
 #define ITEM_HEAD 3 /* bytes in front of each violation: a tag and a length */
 
@@ -53,6 +57,27 @@ conflict_of(const struct append *a, int64_t actual)
 	return d;
 }
 
+/* Clients compare these sentences, and Python's rewrites their words. */
+static void
+explain_conflict(struct request *r, const struct append *a)
+{
+	struct buf *why = &r->failure.sentence;
+
+	if (r->failure.err == ERR_WRONG_VERSION) {
+		buf_reset(why);
+		buf_printf(why,
+		    "Append failed due to a revision conflict on stream "
+		    "'%.*s'. "
+		    "Expected revision: %" PRId64 ". Actual revision: %" PRId64
+		    ".",
+		    (int)a->stream.n, a->stream.p, a->expected, a->current);
+	} else if (r->failure.err == ERR_DELETED) {
+		buf_reset(why);
+		buf_printf(why, "Stream '%.*s' has been tombstoned.",
+		    (int)a->stream.n, a->stream.p);
+	}
+}
+
 /* A session calls any deleted stream tombstoned, as KurrentDB's does. */
 void
 error_details_of_append(struct request *r, const struct append *a)
@@ -60,6 +85,7 @@ error_details_of_append(struct request *r, const struct append *a)
 	Pb__StreamDetails stream = PB__STREAM_DETAILS__INIT;
 	Pb__ConflictDetails conflict = conflict_of(a, a->current);
 
+	explain_conflict(r, a);
 	if (r->failure.err == ERR_SOFT_DELETED)
 		r->failure.err = ERR_DELETED;
 	stream.stream = conflict.stream;
@@ -146,8 +172,8 @@ print_state(struct buf *b, int64_t state)
 static void
 explain_violation(struct buf *b, const struct append *a)
 {
-	buf_add_str(b, "Stream ");
-	buf_add_slice(b, a->stream);
+	buf_printf(b, "%sStream '%.*s'", b->n > 0 ? " " : "", (int)a->stream.n,
+	    a->stream.p);
 	if (a->known > 0) {
 		buf_add_str(b, " already has some of the request's records.");
 		return;
@@ -161,6 +187,17 @@ explain_violation(struct buf *b, const struct append *a)
 	buf_add_char(b, '.');
 }
 
+/* Whether the message can name them all, without crowding out the details. */
+static bool
+is_brief(const struct violation *all, size_t n)
+{
+	size_t i, bytes = 0;
+
+	for (i = 0; i < n && bytes <= MESSAGE_ROOM; i++)
+		bytes += all[i].of->append.stream.n + SENTENCE_BYTES;
+	return bytes <= MESSAGE_ROOM;
+}
+
 void
 error_details_of_checks(struct request *r, const struct append *first)
 {
@@ -170,8 +207,8 @@ error_details_of_checks(struct request *r, const struct append *first)
 	struct violation *all = find_violations(first, &n);
 
 	fail_titled(r, ERR_CHECK_FAILED, "A consistency check failed", NULL);
-	if (n > 0)
-		explain_violation(why, &all[0].of->append);
+	for (i = 0; i < n && (i == 0 || is_brief(all, n)); i++)
+		explain_violation(why, &all[i].of->append);
 	used = 4 * why->n; /* it is sent twice, once of them escaped */
 	m.violations = xcalloc(n + 1, sizeof(*m.violations));
 	for (i = 0; i < n && (i == 0 || used < room_of_client(r)); i++) {
@@ -199,7 +236,10 @@ void
 error_details_of_record(struct request *r, const Pb__Record *m)
 {
 	Pb__LargeRecordDetails d = PB__LARGE_RECORD_DETAILS__INIT;
+	struct slice id = json_utf8_prefix(message_text(m->id), GUID_TEXT_LEN);
 
+	buf_printf(&r->failure.sentence, " Record '%.*s' has %zu bytes.",
+	    (int)id.n, id.p, r->failure.size);
 	d.stream = message_bytes(r->failure.stream);
 	d.id = m->id;
 	d.size = clamp_size(r->failure.size);
@@ -212,6 +252,8 @@ error_details_of_call(struct request *r)
 {
 	Pb__LargeCallDetails d = PB__LARGE_CALL_DETAILS__INIT;
 
+	buf_printf(&r->failure.sentence, " The call had reached %zu bytes.",
+	    r->failure.size);
 	d.size = clamp_size(r->failure.size);
 	d.most = clamp_size(r->failure.limit);
 	grpc_report_details(r, &d.base);

@@ -7,6 +7,9 @@
 #include "fcgi/server/request.h"
 #include "fcgi/service/members.h"
 
+/* Bytes of a name in a message.  Most clients take only 8 KiB of trailers. */
+#define MAX_QUOTED 300
+
 #define INSECURE_HINT                                                         \
 	" You are not signed in: most clients send no password without TLS. " \
 	"For development, rill --insecure (make run INSECURE=1) gives "       \
@@ -51,8 +54,7 @@ static const struct grpc_error {
     [ERR_NO_INDEX] = {NOT_FOUND, .exception = "index-not-found"},
     [ERR_NO_EVENT] = {.code = NOT_FOUND},
     [ERR_PAST_END] = {.code = OUT_OF_RANGE},
-    [ERR_DELETED] = {FAILED_PRECONDITION, "stream-deleted",
-	"The stream is deleted.",
+    [ERR_DELETED] = {FAILED_PRECONDITION, "stream-deleted", NULL,
 	{FAILED_PRECONDITION, "STREAM_TOMBSTONED", "StreamTombstoned"}},
     [ERR_EMPTY_SESSION] = {.v2 = {FAILED_PRECONDITION,
 			       .reason = "APPEND_SESSION_NO_REQUESTS"}},
@@ -164,17 +166,48 @@ add_facts(struct request *r, struct buf *b)
 	}
 }
 
+static bool
+print_quoted(struct buf *b, const char *kind, struct slice name, const char *is)
+{
+	size_t n = name.n < MAX_QUOTED ? name.n : MAX_QUOTED;
+
+	if (name.p == NULL)
+		return false;
+	while (n > 0 && n < name.n && (name.p[n] & 0xc0) == 0x80)
+		n--; /* back to the start of a character */
+	buf_printf(b, "%s '%.*s%s' %s.", kind, (int)n, name.p,
+	    n < name.n ? "..." : "", is);
+	return true;
+}
+
+/* Messages that clients compare as a whole.  False: it is not one of them. */
+static bool
+print_fixed_message(struct buf *b, const struct failure *f)
+{
+	if (f->err == ERR_DELETED)
+		return print_quoted(b, "Event stream", f->stream, "is deleted");
+	if (f->err == ERR_NO_STREAM)
+		return print_quoted(
+		    b, "Event stream", f->stream, "is not found");
+	if (f->err == ERR_NO_INDEX)
+		return print_quoted(b, "Index", f->stream, "not found");
+	return f->err == ERR_NO_ACCOUNT &&
+	       print_quoted(b, "User", f->login, "is not found");
+}
+
 void
 grpc_print_message(struct buf *b, const struct request *r)
 {
 	const struct failure *f = &r->failure;
 	const char *own = errors[f->err].sentence;
+	const char *title = f->err == ERR_DENIED ? "Access Denied" : f->title;
 	struct slice sentence =
 	    own != NULL ? slice_str(own) : slice_trim(buf_slice(&f->sentence));
 
+	if (print_fixed_message(b, f))
+		return;
 	failure_print(b,
-	    f->title == NULL && sentence.n == 0 ? "Bad Request" : f->title,
-	    sentence);
+	    title == NULL && sentence.n == 0 ? "Bad Request" : title, sentence);
 	buf_fail_with(b, &f->sentence);
 }
 

@@ -35,7 +35,7 @@ check_message(const Pb__AppendRequest *m)
 	if (m->content_case == PB__APPEND_REQUEST__CONTENT_OPTIONS)
 		append_read_expected(m->options, &expected);
 	if (m->content_case == PB__APPEND_REQUEST__CONTENT_EVENT &&
-	    append_event_has_type(m->event) &&
+	    append_missing_property(m->event) == NULL &&
 	    append_add_event(&b, m->event) == ERR_OK)
 		check_event(&b.events[0], m->event);
 	new_events_fini(&b);
