@@ -18,6 +18,7 @@
 #include "store/bdb/tbl_counters.h"
 #include "store/bdb/tbl_purge.h"
 #include "store/upkeep/index_sweep.h"
+#include "store/upkeep/partition_sweep.h"
 #include "store/upkeep/keeper.h"
 
 #define WAIT_MS 100 /* between looks at a backup, or at the Raft log */
@@ -215,6 +216,8 @@ purger_prepare(
 {
 	enum err e = index_sweep_run(p->env, go_on, arg);
 
+	if (e == ERR_OK)
+		e = partition_sweep_run(p->env, go_on, arg);
 	return e == ERR_OK
 		   ? txn_run_once(p->env, TXN_WRITE, put_ready, &request)
 		   : e;

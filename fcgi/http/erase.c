@@ -5,7 +5,9 @@
 
 #include <inttypes.h>
 #include <jansson.h>
+#include <stdlib.h>
 
+#include "fcgi/http/json_body.h"
 #include "fcgi/http/json_out.h"
 #include "fcgi/http/media.h"
 #include "fcgi/http/response.h"
@@ -13,14 +15,23 @@
 #include "fcgi/server/request.h"
 #include "fcgi/server/server.h"
 #include "fcgi/service/read.h"
+#include "store/base/alloc.h"
 #include "store/base/identity.h"
 #include "store/base/log.h"
 #include "store/events/tag.h"
 #include "store/projections/traces.h"
 #include "store/upkeep/erase.h"
+#include "store/upkeep/parked_scan.h"
 
 #define MAX_BODY   16384 /* bytes */
 #define MAX_REASON 1000
+
+/* Where else the data of the events is. */
+struct findings {
+	const struct erase *erase;
+	struct traces traces;
+	struct parked_scan parked;
+};
 
 /* Returns what is wrong with the member, or NULL. */
 static const char *
@@ -55,9 +66,12 @@ read_member(struct erase *er, struct slice name, const json_t *v)
 		er->is_dry_run = json_is_true(v);
 		return json_is_boolean(v) ? NULL : "must be true or false";
 	}
-	return "is unknown: use \"stream\", \"number\", \"tag\", \"dryRun\" "
-	       "and "
-	       "\"reason\"";
+	if (slice_is(name, "includingCopies")) {
+		er->with_copies = json_is_true(v);
+		return json_is_boolean(v) ? NULL : "must be true or false";
+	}
+	return "is unknown: use \"stream\", \"number\", \"tag\", \"dryRun\", "
+	       "\"includingCopies\" and \"reason\"";
 }
 
 static bool
@@ -77,12 +91,14 @@ check_choice(struct request *r, const struct erasure_choice *c)
 		    c->stream, has_number ? c->number : 0}) ||
 		   fail_because(r, ERR_INVALID,
 		       "Tombstones and events of streams that start with $ "
-		       "cannot be erased."));
+		       "cannot be erased, except for results and parked "
+		       "messages."));
 }
 
 /*
- * Nothing is ignored, not even a query: a misspelt "dryRun" or "number" would
- * erase more than was meant.  The texts are borrowed from the body.
+ * Nothing but null is ignored, not even a query: a misspelt "dryRun" or
+ * "number" would erase more than was meant.  The texts are borrowed from the
+ * body.
  */
 static bool
 read_request(struct request *r, json_t *body, struct erase *er)
@@ -99,9 +115,15 @@ read_request(struct request *r, json_t *body, struct erase *er)
 		    "The body must be a JSON object that names each member "
 		    "once, such as {\"stream\": \"customer-17\"}.");
 	json_object_foreach(body, name, value)
-		if ((why = read_member(er, slice_str(name), value)) != NULL)
+		if (!json_is_null(value) &&
+		    (why = read_member(er, slice_str(name), value)) != NULL)
 			return fail_format(r, ERR_INVALID, "%s %s.",
 			    log_quote(quoted, slice_str(name)), why);
+	if (er->choice.stream.n > 0 &&
+	    json_is_null(json_object_get(body, "number")))
+		return fail_because(r, ERR_INVALID,
+		    "\"number\" must be an event number. To erase the whole "
+		    "stream, leave it out.");
 	return check_choice(r, &er->choice);
 }
 
@@ -122,9 +144,18 @@ fail_erasure(struct request *r, const struct erase *er, enum err e)
 		fail_with(r, e);
 }
 
-static void
-print_copy(struct json_out *o, const struct traces_copy *copy)
+static struct erasure_item
+item_of(const struct traces_copy *copy)
 {
+	return (struct erasure_item){slice_str(copy->stream), copy->number};
+}
+
+static void
+print_copy(
+    struct json_out *o, const struct erase *er, const struct traces_copy *copy)
+{
+	const struct erasure_item item = item_of(copy);
+
 	json_out_open_item(o, '{');
 	json_out_string_member(o, "stream", slice_str(copy->stream));
 	json_out_int_member(o, "number", copy->number);
@@ -133,11 +164,13 @@ print_copy(struct json_out *o, const struct traces_copy *copy)
 		buf_add_str(o->buf, "null");
 	else
 		json_out_string(o, slice_str(copy->projection));
+	if (er->with_copies)
+		json_out_bool_member(o, "erased", erasure_is_allowed(&item));
 	json_out_close(o, '}');
 }
 
 static void
-print_traces(struct json_out *o, const struct traces *t)
+print_traces(struct json_out *o, const struct erase *er, const struct traces *t)
 {
 	size_t i;
 
@@ -150,13 +183,28 @@ print_traces(struct json_out *o, const struct traces *t)
 	json_out_close(o, ']');
 	json_out_open_member(o, "copies", '[');
 	for (i = 0; i < t->ncopies; i++)
-		print_copy(o, &t->copies[i]);
+		print_copy(o, er, &t->copies[i]);
 	json_out_close(o, ']');
-	json_out_bool_member(o, "moreCopies", t->has_more);
 }
 
 static void
-print_result(struct request *r, const struct erase *er, const struct traces *t)
+print_parked(struct json_out *o, const struct parked_scan *s)
+{
+	size_t i;
+
+	json_out_open_member(o, "parked", '[');
+	for (i = 0; i < s->n; i++) {
+		json_out_open_item(o, '{');
+		json_out_string_member(o, "stream", s->found[i].stream);
+		json_out_int_member(o, "number", s->found[i].number);
+		json_out_close(o, '}');
+	}
+	json_out_close(o, ']');
+}
+
+static void
+print_result(
+    struct request *r, const struct erase *er, const struct findings *f)
 {
 	struct json_out o = {.buf = &r->reply.body};
 
@@ -168,25 +216,77 @@ print_result(struct request *r, const struct erase *er, const struct traces *t)
 	json_out_int_member(&o, "streams", (int64_t)er->counts.streams);
 	json_out_int_member(
 	    &o, "alreadyErased", (int64_t)er->counts.already_erased);
-	print_traces(&o, t);
+	print_traces(&o, er, &f->traces);
+	print_parked(&o, &f->parked);
+	json_out_bool_member(&o, "moreCopies",
+	    f->traces.has_more || f->parked.n == PARKED_SCAN_MAX);
 	json_out_close(&o, '}');
+}
+
+/* The events of a chosen stream count even if they have been scavenged. */
+static bool
+is_chosen(void *arg, const struct erasure_item *item)
+{
+	const struct findings *f = arg;
+	const struct erasure_choice *c = &f->erase->choice;
+
+	return traces_has(&f->traces, item->stream, item->number) ||
+	       (slice_eq(c->stream, item->stream) &&
+		   (c->number == EVENT_NUMBER_NONE ||
+		       c->number == item->number));
+}
+
+static enum err
+erase_emitted(struct store *st, const struct findings *f)
+{
+	const struct traces *t = &f->traces;
+	struct erasure_item *items = xcalloc(t->ncopies + 1, sizeof(*items));
+	size_t i, n = 0;
+	enum err e;
+
+	for (i = 0; i < t->ncopies; i++) {
+		items[n] = item_of(&t->copies[i]);
+		n += erasure_is_allowed(&items[n]);
+	}
+	e = erase_copies(st, f->erase, items, n);
+	free(items);
+	return e;
+}
+
+static enum err
+follow_up(struct store *st, struct findings *f)
+{
+	const struct erase *er = f->erase;
+	enum err e;
+
+	if (er->with_copies)
+		f->traces.max_copies = TRACES_MOST_CAUSES;
+	traces_search(&f->traces);
+	if (er->with_copies && !er->is_dry_run &&
+	    (e = erase_emitted(st, f)) != ERR_OK)
+		return e;
+	if ((e = parked_scan_run(st, &f->parked)) != ERR_OK || er->is_dry_run)
+		return e;
+	return erase_copies(st, er, f->parked.found, f->parked.n);
 }
 
 static void
 carry_out(struct request *r, struct erase er)
 {
-	struct traces traces;
-	enum err e = traces_init(&traces, r->server->store);
+	struct store *st = r->server->store;
+	struct findings f = {
+	    .erase = &er, .parked = {.is_chosen = is_chosen, .arg = &f}};
+	enum err e = traces_init(&f.traces, st);
 
 	er.each = traces_add;
-	er.arg = &traces;
-	if (e == ERR_OK && (e = erase_run(r->server->store, &er)) == ERR_OK) {
-		traces_search(&traces);
-		print_result(r, &er, &traces);
-	} else {
+	er.arg = &f.traces;
+	if (e == ERR_OK && (e = erase_run(st, &er)) == ERR_OK &&
+	    (e = follow_up(st, &f)) == ERR_OK)
+		print_result(r, &er, &f);
+	else
 		fail_erasure(r, &er, e);
-	}
-	traces_fini(&traces);
+	parked_scan_fini(&f.parked);
+	traces_fini(&f.traces);
 }
 
 static void
@@ -201,7 +301,7 @@ serve_erasure(struct request *r)
 		    r, ERR_DENIED, "Only members of $admins can erase events.");
 		return;
 	}
-	if (!http_read_body(r, MAX_BODY))
+	if (!http_read_body(r, MAX_BODY) || !json_body_check(r))
 		return;
 	body = json_loadb(r->body.p, r->body.n, JSON_REJECT_DUPLICATES, NULL);
 	if (read_request(r, body, &er))

@@ -11,6 +11,8 @@
 #include "store/bdb/tbl_indexes.h"
 #include "store/bdb/tbl_retired.h"
 #include "store/bdb/tree_page.h"
+#include "store/events/derived_name.h"
+#include "store/events/name.h"
 
 /*
  * Replace an item of an internal page, and log that (5.3.28: bt_put.c).  The
@@ -31,7 +33,9 @@ struct item_head {
 };
 
 #define MOST_LEVELS 16
-#define KEY_MOST    64 /* bytes, in this table; a multiple of ALIGNMENT */
+#define KEY_MOST    1004 /* bytes; no key overflows its page */
+_Static_assert(KEY_MOST >= STREAM_MAX_META_NAME && KEY_MOST % ALIGNMENT == 0,
+    "the longest key fits, with its padding");
 
 /* A transaction ends after so many leaves, or so many ms. */
 #define LEAVES_AT_ONCE 256
@@ -60,6 +64,7 @@ struct path {
 };
 
 struct renewal {
+	enum table table;
 	struct txn *tx;
 	DB_MPOOLFILE *file;
 	struct key from, next; /* of the transaction, and of the one after it */
@@ -185,7 +190,7 @@ replace_separator(
 	    tbl_dbt(padded, (n + ALIGNMENT - 1) / ALIGNMENT * ALIGNMENT);
 	struct tree_page *page;
 	struct tbl_cursor c;
-	enum err e = tbl_cursor_open(&c, r->tx, TABLE_INDEXES, slice("", 0));
+	enum err e = tbl_cursor_open(&c, r->tx, r->table, slice("", 0));
 
 	head.length = (uint16_t)n;
 	memcpy(padded, first->raw, n);
@@ -201,6 +206,15 @@ replace_separator(
 	return e;
 }
 
+static bool
+may_show_value(enum table table, struct slice key)
+{
+	if (table == TABLE_INDEXES)
+		return tbl_indexes_shows_content(key);
+	return slice_starts(key, DERIVED_PROJECTION_PREFIX) ||
+	       slice_starts(key, "$$" DERIVED_PROJECTION_PREFIX);
+}
+
 /* Renew the separators of the subtrees that begin with the path's leaf. */
 static enum err
 renew_path(const struct renewal *r, const struct path *path)
@@ -213,7 +227,7 @@ renew_path(const struct renewal *r, const struct path *path)
 
 	do {
 		s = &path->steps[--i];
-		if (!tbl_indexes_shows_content(key_slice(&s->key)))
+		if (!may_show_value(r->table, key_slice(&s->key)))
 			continue;
 		if (first.key.n == 0)
 			e = read_first_key(r, leaf, &first);
@@ -229,11 +243,11 @@ static enum err
 renew_some(struct txn *tx, void *arg)
 {
 	struct renewal *r = arg;
-	DB *db = env_table(tx->env, TABLE_INDEXES);
+	DB *db = env_table(tx->env, r->table);
 	unsigned int leaves = 0;
 	struct counters counters;
 	struct path path;
-	uint64_t revision;
+	uint64_t revision = 0;
 	int64_t end;
 	enum err e;
 
@@ -241,8 +255,9 @@ renew_some(struct txn *tx, void *arg)
 	if (db == NULL)
 		return ERR_OK;
 	if ((e = tbl_counters_get_for_update(tx, &counters)) != ERR_OK ||
-	    (e = tbl_indexes_get_revision(tx, &revision)) != ERR_OK ||
-	    revision == 0)
+	    (r->table == TABLE_INDEXES &&
+		(e = tbl_indexes_get_revision(tx, &revision)) != ERR_OK) ||
+	    (r->table == TABLE_INDEXES ? revision : counters.removed) == 0)
 		return e;
 	r->tx = tx;
 	r->file = db->get_mpf(db);
@@ -259,10 +274,10 @@ renew_some(struct txn *tx, void *arg)
 	return e;
 }
 
-enum err
-separators_renew(struct env *env, bool (*go_on)(void *), void *arg)
+static enum err
+renew_table(struct env *env, enum table table, bool (*go_on)(void *), void *arg)
 {
-	struct renewal r = {.tx = NULL};
+	struct renewal r = {.table = table};
 	uint64_t position;
 	enum err e;
 
@@ -279,4 +294,12 @@ separators_renew(struct env *env, bool (*go_on)(void *), void *arg)
 		if (r.position != position)
 			clock_sleep_ms(REST_MS);
 	}
+}
+
+enum err
+separators_renew(struct env *env, bool (*go_on)(void *), void *arg)
+{
+	enum err e = renew_table(env, TABLE_INDEXES, go_on, arg);
+
+	return e == ERR_OK ? renew_table(env, TABLE_STREAMS, go_on, arg) : e;
 }

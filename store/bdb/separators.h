@@ -1,11 +1,12 @@
 /*
- * separators - take deleted keys out of the internal pages of the indexes.
+ * separators - take deleted keys out of the internal pages of tables.
  *
  * When a B-tree splits a leaf, the start of the first key on the right goes up
  * into the parent, and stays there after that row is deleted.  In the table of
- * indexes it holds part of a tag or a correlation id.  Here each separator that
- * may do so becomes a prefix of the first key that now follows it.  No row
- * moves, and the change is logged like any other.
+ * indexes it holds part of a tag or a correlation id, and in that of streams
+ * part of a partition's name.  Here each separator that may do so becomes a
+ * prefix of the first key that now follows it.  No row moves, and the change is
+ * logged like any other.
  *
  * The pages of each node are its own, so each does this for itself, while it
  * serves.  It reads one page for each such separator, and writes only where one

@@ -1,5 +1,7 @@
 #include "config.h"
 
+#include <assert.h>
+
 #include "store/bdb/tbl.h"
 #include "store/bdb/tbl_streams.h"
 #include "store/events/event.h"
@@ -104,6 +106,18 @@ tbl_streams_put_name(struct txn *tx, uint64_t id, struct slice name)
 	unsigned char key[NAME_KEY_MOST];
 
 	return tbl_put(tx, TABLE_STREAMS, name_key(key, id), name);
+}
+
+enum err
+tbl_streams_rename(struct txn *tx, struct slice from, struct slice to,
+    const struct stream_record *s)
+{
+	enum err e = tbl_delete(tx, TABLE_STREAMS, from);
+
+	assert(s->first > s->last && !s->is_deleted);
+	if (e == ERR_OK)
+		e = tbl_streams_put_name(tx, s->id, to);
+	return e == ERR_OK ? tbl_streams_put(tx, to, s) : e;
 }
 
 enum err

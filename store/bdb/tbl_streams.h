@@ -58,6 +58,10 @@ enum err tbl_streams_put(
 /* Write the row that leads from a new stream's id to its name. */
 enum err tbl_streams_put_name(struct txn *, uint64_t id, struct slice name);
 
+/* Move a record to an unused name.  It has no events: see stream_names.h. */
+enum err tbl_streams_rename(struct txn *, struct slice from, struct slice to,
+    const struct stream_record *);
+
 /* The name of an id, in STREAM_MAX_META_NAME bytes; *n gets its length. */
 enum err tbl_streams_name(struct txn *, uint64_t id, char *name, size_t *n);
 

@@ -67,6 +67,11 @@ const struct ctl_option ctl_args_options[] = {
 	"erase all events with this tag, in any stream"},
     {"reason", "TEXT", TEXT(reason), TAKES_ERASURE,
 	"why you erase them, for the record in $erasures"},
+    {"including-copies", NULL, FLAG(with_copies), TAKES_ERASURE,
+	"also erase the events and results that projections wrote"},
+    {"everywhere", "TEXT", TEXT(everywhere), TAKES_RESIDUE,
+	"list every place that holds this text: also metadata,\n"
+	"names, hidden events and system streams; for $admins"},
     {"partition", "NAME", TEXT(partition), TAKES_PARTITION,
 	"the partition whose state or result to print"},
     {"emit", NULL, FLAG(emit), TAKES_EMIT,
@@ -246,8 +251,9 @@ refuse_option(int found, const char *word)
 static const struct {
 	const char *typed, *option;
 } abbreviations[] = {{"con", "config"}, {"d", "dry-run"}, {"e", "expect"},
-    {"h", "help"}, {"p", "passfile"}, {"pa", "passfile"}, {"r", "reader"},
-    {"re", "reader"}, {"rea", "reader"}, {"w", "with-streams"}};
+    {"h", "help"}, {"i", "id"}, {"p", "passfile"}, {"pa", "passfile"},
+    {"r", "reader"}, {"re", "reader"}, {"rea", "reader"},
+    {"w", "with-streams"}};
 
 #define ABBREVIATIONS (sizeof(abbreviations) / sizeof(abbreviations[0]))
 

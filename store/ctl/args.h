@@ -36,6 +36,7 @@
 #define TAKES_VOTE      (1u << 21)
 #define TAKES_FILTER    (1u << 22) /* of what is to be read */
 #define TAKES_ERASURE   (1u << 23)
+#define TAKES_RESIDUE   (1u << 24)
 
 #define CTL_ARGS_STREAMS 256 /* how often --stream can be given */
 
@@ -65,11 +66,11 @@ struct ctl_args {
 	/* NULL: not given. */
 	const char *config, *full_name, *to, *partition, *cert, *key;
 	const char *url, *user, *passfile, *cacert, *type, *id, *since, *reader;
-	const char *until, *contains, *where, *tag, *reason, *data;
+	const char *until, *contains, *where, *tag, *reason, *everywhere, *data;
 	int64_t expect;      /* -2: any version */
 	int64_t from, count; /* -1: not given */
 	bool full, lines, json, bytes, backwards, follow, verify, dry_run;
-	bool with_groups, closed, skip_oversized, help, version;
+	bool with_copies, with_groups, closed, skip_oversized, help, version;
 	bool hard, all, emit, track, once, disabled, with_streams, no_vote;
 	bool works_offline; /* the command needs no running node */
 	bool is_completing; /* be quick, and ask for no password */

@@ -59,6 +59,8 @@ make_request(const struct ctl_args *args, long long number)
 
 	if (number >= 0)
 		json_object_set_new(request, "number", json_integer(number));
+	if (args->with_copies)
+		json_object_set_new(request, "includingCopies", json_true());
 	if (args->reason != NULL && json_object_set_new(request, "reason",
 					json_string(args->reason)) != 0) {
 		json_decref(request);
@@ -68,21 +70,23 @@ make_request(const struct ctl_args *args, long long number)
 }
 
 static void
-print_copy(const json_t *copy)
+print_copy(const char *label, const json_t *copy)
 {
 	struct slice projection = slice_str(ctl_text_of(copy, "projection"));
 
-	printf(LABEL "%lld@", "copy", ctl_text_number(copy, "number"));
+	printf(LABEL "%lld@", label, ctl_text_number(copy, "number"));
 	ctl_text_print(stdout, slice_str(ctl_text_of(copy, "stream")));
 	if (projection.n > 0) {
 		fputs(", emitted by ", stdout);
 		ctl_text_print(stdout, projection);
 	}
+	if (json_is_false(json_object_get(copy, "erased")))
+		fputs("; cannot be erased: delete its stream", stdout);
 	putchar('\n');
 }
 
 static void
-print_leftovers(const json_t *result)
+print_leftovers(const json_t *result, bool with_copies)
 {
 	const json_t *each;
 	size_t i;
@@ -94,26 +98,31 @@ print_leftovers(const json_t *result)
 		putchar('\n');
 	}
 	json_array_foreach(json_object_get(result, "copies"), i, each) {
-		print_copy(each);
+		print_copy("copy", each);
+	}
+	json_array_foreach(json_object_get(result, "parked"), i, each) {
+		print_copy("parked reason", each);
 	}
 	if (json_is_true(json_object_get(result, "moreCopies")))
 		puts("There may be more copies than these.");
 	if (json_array_size(json_object_get(result, "projections")) > 0 ||
 	    json_array_size(json_object_get(result, "copies")) > 0)
-		puts("Erasing does not reach the states of projections, nor "
-		     "what they emitted.");
+		printf("Erasing does not reach the states of projections, nor "
+		       "%s.\n",
+		    with_copies ? "the names of their partitions: reset them"
+				: "what they emitted");
 }
 
 static void
-print_result(const json_t *result, bool is_dry_run)
+print_result(const json_t *result, const struct ctl_args *args)
 {
 	printf(LABEL "%lld\n", "events", ctl_text_number(result, "events"));
 	printf(LABEL "%lld\n", "streams", ctl_text_number(result, "streams"));
 	printf(LABEL "%lld\n", "bytes", ctl_text_number(result, "bytes"));
 	printf(LABEL "%lld\n", "already erased",
 	    ctl_text_number(result, "alreadyErased"));
-	print_leftovers(result);
-	if (is_dry_run)
+	print_leftovers(result, args->with_copies);
+	if (args->dry_run)
 		puts("This was a dry run: nothing was erased.");
 	else if (ctl_text_number(result, "events") > 0)
 		puts("The data stays in the nodes' files until you run "
@@ -142,6 +151,6 @@ ctl_erase(struct ctl_remote *r)
 	if (args->json)
 		ctl_text_print_document(r->document);
 	else
-		print_result(r->document, args->dry_run);
+		print_result(r->document, args);
 	return EX_OK;
 }

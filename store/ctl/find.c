@@ -22,6 +22,7 @@
 #include "store/ctl/progress.h"
 #include "store/ctl/quoting.h"
 #include "store/ctl/refusal.h"
+#include "store/ctl/residue.h"
 #include "store/ctl/selection.h"
 #include "store/ctl/text.h"
 #include "store/ctl/walk.h"
@@ -394,8 +395,12 @@ report_nothing(const struct search *s)
 	if (s->refusal != ERR_OK)
 		return ctl_http_exit(s->refusal);
 	if (s->has_place || s->filter != NULL)
-		return ctl_text_fail(
-		    EX_NOINPUT, "no event of \"%s\" matches", s->what);
+		return ctl_text_fail(EX_NOINPUT, "no event of \"%s\" matches%s",
+		    s->what,
+		    s->args->contains == NULL || s->args->nwords > 0
+			? ""
+			: "; --everywhere also searches metadata, names, "
+			  "hidden events and system streams");
 	return ctl_text_fail(EX_NOINPUT, "found no %s \"%s\"",
 	    s->is_only_feed ? "stream or index"
 			    : "event, stream, tag or correlation id",
@@ -444,9 +449,11 @@ int
 ctl_find(const struct ctl_args *args)
 {
 	struct search s = {.args = args, .progress.what = "found"};
-	int status = read_search(&s);
+	int status;
 
-	if (status == EX_OK)
+	if (args->everywhere != NULL)
+		return ctl_residue_find(args);
+	if ((status = read_search(&s)) == EX_OK)
 		status = ctl_login_open(&s.http, args);
 	if (status == EX_OK) {
 		status = args->count == 0 ? EX_OK : search_everywhere(&s);

@@ -24,7 +24,8 @@ const struct ctl_command ctl_syntax_commands[] = {
     {"tail", NULL, "STREAM", "print the last events; -f follows",
 	REMOTE | TAKES_COUNT | TAKES_FOLLOW | TAKES_FILTER, ctl_tail, NULL},
     {"find", NULL, "[WHAT]", "find events by id, tag, name or content",
-	REMOTE | TAKES_COUNT | TAKES_FROM | TAKES_ORDER | TAKES_FILTER,
+	REMOTE | TAKES_COUNT | TAKES_FROM | TAKES_ORDER | TAKES_FILTER |
+	    TAKES_RESIDUE,
 	ctl_find, NULL},
     {"streams", NULL, "[PREFIX]", "list streams", REMOTE, NULL, ctl_streams},
     {"delete", NULL, "STREAM", "delete a stream",

@@ -10,6 +10,7 @@
 #include "store/bdb/tbl_all.h"
 #include "store/bdb/tbl_events.h"
 #include "store/bdb/tbl_streams.h"
+#include "store/events/derived_name.h"
 #include "store/events/page.h"
 #include "store/node/run.h"
 #include "store/projections/projection.h"
@@ -29,14 +30,13 @@ look_at_first(void *arg, struct slice name, const struct stream_record *r)
 	struct traces *t = arg;
 
 	(void)r;
-	if (slice_starts(name, PROJECTION_STREAM) && t->causes == NULL)
-		t->causes = xcalloc(SLOTS, sizeof(*t->causes));
+	t->had_projections = slice_starts(name, PROJECTION_STREAM);
 	return ERR_TAKEN; /* ends the walk */
 }
 
 /* A store that has never had a projection is spared the search. */
 static enum err
-prepare_set(struct txn *tx, void *arg)
+find_projections(struct txn *tx, void *arg)
 {
 	struct tbl_streams_walk walk = {.after = slice_str(PROJECTION_STREAM),
 	    .each = look_at_first,
@@ -51,10 +51,13 @@ traces_init(struct traces *t, struct store *st)
 {
 	enum err e;
 
-	*t = (struct traces){
-	    .store = st, .next = UINT64_MAX, .page = page_new()};
+	*t = (struct traces){.store = st,
+	    .next = UINT64_MAX,
+	    .page = page_new(),
+	    .max_copies = TRACES_MOST_COPIES,
+	    .causes = xcalloc(SLOTS, sizeof(*t->causes))};
 	e = projection_readers_init(&t->readers, st);
-	return e == ERR_OK ? run_read(st, prepare_set, t) : e;
+	return e == ERR_OK ? run_read(st, find_projections, t) : e;
 }
 
 void
@@ -114,18 +117,22 @@ traces_add(void *traces, const struct entry *e)
 {
 	struct traces *t = traces;
 
-	if (t->causes == NULL)
-		return;
 	projection_readers_note(&t->readers, e);
 	if (t->ncauses == TRACES_MOST_CAUSES) {
-		t->has_more = true;
+		t->has_more = t->had_projections;
 		return;
 	}
 	t->ncauses++;
 	add_cause(t, e->event.id);
 	add_cause(t, link_key(e->stream, e->event.number));
-	if (e->event.position < t->next)
+	if (t->had_projections && e->event.position < t->next)
 		t->next = e->event.position;
+}
+
+bool
+traces_has(const struct traces *t, struct slice stream, int64_t number)
+{
+	return is_cause(t, link_key(stream, number));
 }
 
 static bool
@@ -180,7 +187,7 @@ look_at_event(struct txn *tx, struct traces *t, const struct all_row *row)
 {
 	struct entry e = {.event = {.number = row->number}};
 	char name[STREAM_MAX_META_NAME];
-	struct json_value metadata;
+	struct json_value metadata = {.kind = JSON_NULL};
 	struct slice target;
 	int64_t number;
 	bool is_link, is_copy;
@@ -201,7 +208,8 @@ look_at_event(struct txn *tx, struct traces *t, const struct all_row *row)
 	if (err != ERR_OK)
 		return err;
 	projection_readers_note(&t->readers, &e);
-	if (is_copy) {
+	if (is_copy ||
+	    (derived_name_is_result(e.stream) && !is_cause(t, e.event.id))) {
 		add_copy(t, &e, metadata);
 		traces_add(t, &e);
 	}
@@ -212,7 +220,7 @@ static bool
 may_go_on(const struct traces *t)
 {
 	return t->next < t->end && t->read < TRACES_MOST_READ &&
-	       t->bytes < TRACES_MOST_BYTES && t->ncopies < TRACES_MOST_COPIES;
+	       t->bytes < TRACES_MOST_BYTES && t->ncopies < t->max_copies;
 }
 
 /* A run_body_f.  When it is repeated, it goes on where it had come to. */

@@ -4,7 +4,8 @@
  * A projection that reads an event may keep its data in a state.  What it emits
  * names the event in $causedBy; such a copy is found by reading the events that
  * follow, as far as the bounds allow.  Copies of copies count too, and so does
- * a projection that reads a copy or a link.
+ * a projection that reads a copy or a link.  A link to a partition's result is
+ * a copy, since it names the partition.
  */
 #ifndef STORE_PROJECTIONS_TRACES_H
 #define STORE_PROJECTIONS_TRACES_H
@@ -14,6 +15,7 @@
 #include <stdint.h>
 
 #include "store/base/err.h"
+#include "store/base/slice.h"
 #include "store/projections/readers.h"
 
 struct entry;
@@ -21,7 +23,7 @@ struct guid;
 struct page;
 struct store;
 
-#define TRACES_MOST_COPIES 1000
+#define TRACES_MOST_COPIES 1000    /* by default */
 #define TRACES_MOST_CAUSES 100000  /* events whose copies are looked for */
 #define TRACES_MOST_READ   1000000 /* events, from the first of those on */
 #define TRACES_MOST_BYTES  (512u << 20)
@@ -36,11 +38,13 @@ struct traces {
 	struct projection_readers readers;
 	struct traces_copy *copies; /* but for those that are erased */
 	size_t ncopies;
-	bool has_more; /* a bound was reached, or reading failed */
+	size_t max_copies; /* may be changed before the search */
+	bool has_more;     /* a bound was reached, or reading failed */
 
 	/* Private. */
 	struct store *store;
-	struct guid *causes; /* a set; NULL: there never was a projection */
+	struct guid *causes; /* a set */
+	bool had_projections;
 	size_t ncauses;
 	uint64_t next, end; /* positions that are left to read */
 	uint64_t read, bytes;
@@ -53,6 +57,9 @@ void traces_fini(struct traces *);
 
 /* Add an event whose traces are wanted. */
 void traces_add(void *traces, const struct entry *);
+
+/* Whether an event was added, or found to be a copy. */
+bool traces_has(const struct traces *, struct slice stream, int64_t number);
 
 /* Find the copies: once, after the last event was added. */
 void traces_search(struct traces *);

@@ -1,6 +1,8 @@
 #include "config.h"
 
+#include "store/base/json_string.h"
 #include "store/bdb/tbl_events.h"
+#include "store/events/derived_name.h"
 #include "store/events/name.h"
 #include "store/events/page.h"
 #include "store/streams/append.h"
@@ -11,8 +13,10 @@
 bool
 erasure_is_allowed(const struct erasure_item *item)
 {
-	return !name_is_system(item->stream) && item->number >= 0 &&
-	       item->number != EVENT_NUMBER_TOMB;
+	return (!name_is_system(item->stream) ||
+		   derived_name_is_result(item->stream) ||
+		   derived_name_is_parked(item->stream)) &&
+	       item->number >= 0 && item->number != EVENT_NUMBER_TOMB;
 }
 
 /* An event can have the type of a link and any data. */
@@ -28,14 +32,56 @@ names_event(const struct event *ev)
 }
 
 void
-erasure_blank(struct event *ev)
+erasure_blank(struct slice stream, struct event *ev)
 {
-	if (!names_event(ev)) {
+	if (!names_event(ev) || derived_name_is_result(stream)) {
 		ev->data = slice("", 0);
 		ev->flags &= EVENT_LINK_COUNTS;
 	}
 	ev->metadata = slice_str(ERASURE_METADATA);
 	ev->flags |= EVENT_METADATA_IS_JSON | EVENT_ERASED;
+}
+
+/* With its quotes, in the metadata; empty: there is none. */
+static struct slice
+find_reason(const struct event *parked)
+{
+	struct json_value v;
+
+	if (!json_parse(&v, parked->metadata, NULL) ||
+	    (v = json_member(v, "reason")).kind != JSON_STRING)
+		return slice("", 0);
+	return v.text;
+}
+
+bool
+erasure_is_done(struct slice stream, const struct event *ev)
+{
+	struct slice reason;
+
+	if (!derived_name_is_parked(stream))
+		return (ev->flags & EVENT_ERASED) != 0;
+	reason = find_reason(ev);
+	return reason.n == 0 || slice_is(reason, "\"" ERASURE_REASON "\"");
+}
+
+static enum err
+erase_reason(struct rows *rs, struct target *t, const struct event *before)
+{
+	const struct slice reason = find_reason(before);
+	const size_t at = (size_t)(reason.p - before->metadata.p);
+	struct event after = *before;
+	struct buf metadata = {0};
+	enum err e;
+
+	buf_add_slice(&metadata, slice(before->metadata.p, at));
+	json_quote(&metadata, slice_str(ERASURE_REASON));
+	buf_add_slice(&metadata, slice_from(before->metadata, at + reason.n));
+	after.metadata = buf_slice(&metadata);
+	if ((e = buf_error(&metadata)) == ERR_OK)
+		e = rows_replace(rs, t, before, &after);
+	buf_fini(&metadata);
+	return e;
 }
 
 static enum err
@@ -46,10 +92,12 @@ erase_event(struct rows *rs, struct target *t, int64_t number, struct page *pg)
 
 	page_reset(pg);
 	e = tbl_events_get(rs->tx, pg, t->record.id, &before);
-	if (e != ERR_OK || (before.flags & EVENT_ERASED) != 0)
+	if (e != ERR_OK || erasure_is_done(t->name, &before))
 		return e == ERR_NO_EVENT ? ERR_OK : e;
+	if (derived_name_is_parked(t->name))
+		return erase_reason(rs, t, &before);
 	after = before;
-	erasure_blank(&after);
+	erasure_blank(t->name, &after);
 	return rows_replace(rs, t, &before, &after);
 }
 
@@ -61,8 +109,10 @@ erase_in_stream(
 	struct target t;
 	enum err e = target_load(rs->tx, &t, er->items[*i].stream);
 
-	if (e == ERR_OK && t.is_new)
-		return ERR_NO_STREAM;
+	if (e == ERR_OK && t.is_new) { /* a purge has taken its name */
+		++*i;
+		return derived_name_is_result(t.name) ? ERR_OK : ERR_NO_STREAM;
+	}
 	while (
 	    e == ERR_OK && *i < er->n && slice_eq(er->items[*i].stream, t.name))
 		e = erase_event(rs, &t, er->items[(*i)++].number, pg);

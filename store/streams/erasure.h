@@ -21,6 +21,7 @@ struct event;
 
 #define ERASURE_STREAM      "$erasures"
 #define ERASURE_METADATA    "{\"$erased\":true}"
+#define ERASURE_REASON      "[erased]"
 #define ERASURE_MOST_EVENTS 256 /* in one transaction */
 
 struct erasure_item {
@@ -35,13 +36,22 @@ struct erasure {
 
 /*
  * Whether an event can be erased: not a tombstone, nor one of a system stream
- * or a metastream, since the server acts on those.
+ * or a metastream, since the server acts on those.  Results of projections and
+ * parked messages are the exceptions.
  */
 bool erasure_is_allowed(const struct erasure_item *);
 
-/* Make it what an erased event is.  A link keeps its data, and so its target.
+/*
+ * Make it what an erased event of this stream is.  A link keeps its data, and
+ * so its target, except among results, where that names a partition.
  */
-void erasure_blank(struct event *);
+void erasure_blank(struct slice stream, struct event *);
+
+/*
+ * Whether nothing is left to erase.  A parked message loses only its reason,
+ * and is not marked: a replay needs its other metadata.
+ */
+bool erasure_is_done(struct slice stream, const struct event *);
 
 /*
  * Carry out an append and, if it is written, erase these events, which must be

@@ -1,9 +1,9 @@
 /*
  * stream_names - the name of a stream by its id, remembered by the process.
  *
- * A committed id keeps its name for ever, so only a recovery or another store
- * can make what is remembered wrong, and both open the tables anew.  Any thread
- * may call, and none waits for another.
+ * A committed id keeps its name as long as it has events to show, so only a
+ * recovery or another store can make what is remembered wrong, and both open
+ * the tables anew.  Any thread may call, and none waits for another.
  */
 #ifndef STORE_STREAMS_STREAM_NAMES_H
 #define STORE_STREAMS_STREAM_NAMES_H

@@ -9,6 +9,7 @@
 #include "store/base/log.h"
 #include "store/events/page.h"
 #include "store/streams/append.h"
+#include "store/streams/erasure.h"
 #include "store/streams/link.h"
 #include "store/streams/target.h"
 #include "store/subscriptions/handling.h"
@@ -148,6 +149,10 @@ parked_add(struct handling *h, const struct message *m, struct slice reason)
 	if (e == ERR_OK) {
 		guid_random(&ev.id);
 		print_link(&link, page_entry(pg, 0));
+		/* It may have been erased since the consumer got it. */
+		if ((entry_subject(page_entry(pg, 0))->flags & EVENT_ERASED) !=
+		    0)
+			reason = slice_str(ERASURE_REASON);
 		print_reason(&why, m, reason);
 		ev.data = buf_slice(&link);
 		ev.metadata = buf_slice(&why);

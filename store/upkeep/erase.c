@@ -7,16 +7,22 @@
 #include "store/base/buf.h"
 #include "store/base/identity.h"
 #include "store/base/json.h"
+#include "store/bdb/tbl_events.h"
+#include "store/bdb/tbl_streams.h"
+#include "store/events/derived_name.h"
 #include "store/events/page.h"
 #include "store/events/tag.h"
 #include "store/node/run.h"
 #include "store/node/submit.h"
 #include "store/upkeep/erase.h"
+#include "store/upkeep/partition_sweep.h"
+
+/* Few, since their sizes are not known. */
+#define COPIES_AT_ONCE 32
 
 struct progress {
 	struct store *store;
 	struct erase *asked;
-	char id[GUID_TEXT_LEN + 1];
 	struct erasure_scan scan;
 	struct erasure next;        /* what the next change erases */
 	struct erase_counts counts; /* with that change */
@@ -48,11 +54,11 @@ plan_event(struct progress *p, const struct entry *entry, uint64_t stream_id)
 	if (!erasure_is_allowed(&item))
 		return;
 	p->asked->each(p->asked->arg, entry);
-	if ((ev->flags & EVENT_ERASED) != 0) {
+	if (erasure_is_done(entry->stream, ev)) {
 		p->counts.already_erased++;
 		return;
 	}
-	erasure_blank(&after);
+	erasure_blank(entry->stream, &after);
 	p->next.items[p->next.n++] = item;
 	p->counts.events++;
 	p->counts.bytes += ev->data.n - after.data.n + ev->metadata.n;
@@ -82,15 +88,20 @@ add_text(struct buf *b, const char *name, struct slice text)
 	json_quote(b, text);
 }
 
-/* Of a tag only the key is kept: its value may be what has to go. */
+/*
+ * Of a tag only the key is kept: its value may be what has to go.  The same
+ * holds for the partition in a system stream's name.
+ */
 static void
 print_record(struct buf *b, const struct progress *p)
 {
 	const struct erasure_choice *c = &p->asked->choice;
 
-	buf_printf(b, "{\"erasureId\":\"%s\"", p->id);
+	buf_printf(b, "{\"erasureId\":\"%s\"", p->asked->id);
 	add_text(b, "user", p->asked->login);
-	if (c->stream.n > 0)
+	if (name_is_system(c->stream))
+		add_text(b, "streamCategory", name_category(c->stream));
+	else if (c->stream.n > 0)
 		add_text(b, "stream", c->stream);
 	else
 		add_text(b, "tagKey", tag_key(c->tag));
@@ -108,24 +119,19 @@ print_record(struct buf *b, const struct progress *p)
 }
 
 static enum err
-make_record(struct new_event *ne, const struct progress *p)
+make_record(struct new_event *ne, const char *type, const struct buf *data)
 {
 	struct event ev = {.flags = EVENT_DATA_IS_JSON,
-	    .type = slice_str(
-		p->scan.is_over ? "$ErasureCompleted" : "$ErasureStarted")};
-	struct buf data = {0};
-	enum err e;
+	    .type = slice_str(type),
+	    .data = buf_slice(data)};
 
-	print_record(&data, p);
 	guid_random(&ev.id);
-	ev.data = buf_slice(&data);
-	e = buf_failed(&data) ? ERR_NO_MEMORY : new_event_init(ne, &ev);
-	buf_fini(&data);
-	return e;
+	return buf_failed(data) ? ERR_NO_MEMORY : new_event_init(ne, &ev);
 }
 
+/* Erase p->next, with a record unless the type is NULL. */
 static enum err
-submit_next(struct progress *p)
+submit_erasure(struct progress *p, const char *type, const struct buf *data)
 {
 	struct new_event record = {.record = NULL};
 	struct append a = {.kind = APPEND_EMPTY,
@@ -134,8 +140,8 @@ submit_next(struct progress *p)
 	    .who = identity_server()};
 	enum err e;
 
-	if (!p->has_started || p->scan.is_over) {
-		if ((e = make_record(&record, p)) != ERR_OK)
+	if (type != NULL) {
+		if ((e = make_record(&record, type, data)) != ERR_OK)
 			return e;
 		a.kind = APPEND_EVENTS;
 		a.events = &record;
@@ -147,6 +153,20 @@ submit_next(struct progress *p)
 	p->has_started = true;
 	if (e == ERR_OK && a.has_position)
 		p->end = a.position + 1;
+	return e;
+}
+
+static enum err
+submit_next(struct progress *p)
+{
+	const char *type = p->has_started ? NULL : "$ErasureStarted";
+	struct buf data = {0};
+	enum err e;
+
+	print_record(&data, p);
+	e = submit_erasure(
+	    p, p->scan.is_over ? "$ErasureCompleted" : type, &data);
+	buf_fini(&data);
 	return e;
 }
 
@@ -176,7 +196,7 @@ erase_run(struct store *st, struct erase *asked)
 	p->scan.choice = asked->choice;
 	p->scan.page = page_new();
 	guid_random(&id);
-	guid_print(p->id, &id);
+	guid_print(asked->id, &id);
 	if ((e = submit_catch_up(st)) == ERR_OK)
 		e = run_read_end(st, &p->scan.end);
 	while (e == ERR_OK && !p->scan.is_over)
@@ -185,6 +205,90 @@ erase_run(struct store *st, struct erase *asked)
 		e = run_await_end(st, p->end);
 	page_free(&p->scan.page);
 	buf_fini(&p->streams);
+	free(p);
+	return e;
+}
+
+static enum err
+submit_copies(struct progress *p, const struct erase *asked)
+{
+	struct buf data = {0};
+	enum err e;
+
+	buf_printf(&data, "{\"erasureId\":\"%s\"", asked->id);
+	add_text(&data, "user", asked->login);
+	buf_printf(&data, ",\"events\":%zu}", p->next.n);
+	e = submit_erasure(p, "$CopiesErased", &data);
+	buf_fini(&data);
+	p->next.n = 0;
+	return e;
+}
+
+/*
+ * Whether to carry out a deletion, whose expected version is that of an erased
+ * result.  ERR_TAKEN: the stream is no partition's, or it shows other results.
+ */
+static enum err
+check_emptied(struct txn *tx, void *deletion)
+{
+	const struct append *a = deletion;
+	struct stream_record r;
+	unsigned int flags;
+	int64_t number;
+	bool is_partition;
+	enum err e = partition_sweep_covers(tx, a->stream, &is_partition);
+
+	if (e != ERR_OK || (e = tbl_streams_get(tx, a->stream, &r)) != ERR_OK)
+		return e;
+	if (!is_partition || r.last != a->expected || r.is_deleted ||
+	    settings_soft_deleted(&r.settings))
+		return ERR_TAKEN;
+	for (number = r.last; e == ERR_OK && number >= r.first &&
+			      number >= r.settings.truncate_before;
+	     number--)
+		if ((e = tbl_events_flags(tx, r.id, number, &flags)) ==
+			ERR_OK &&
+		    (flags & EVENT_ERASED) == 0)
+			return ERR_TAKEN;
+	return e == ERR_NO_EVENT ? ERR_TAKEN : e;
+}
+
+static enum err
+delete_if_emptied(struct store *st, const struct erasure_item *result)
+{
+	struct append a = {.kind = APPEND_SOFT_DELETE,
+	    .stream = result->stream,
+	    .expected = result->number,
+	    .who = identity_server()};
+	enum err e = run_read(st, check_emptied, &a);
+
+	if (e == ERR_OK)
+		e = submit_change(st, &(struct change){.appends = &a});
+	return e == ERR_TAKEN || e == ERR_NO_STREAM || e == ERR_WRONG_VERSION
+		   ? ERR_OK
+		   : e;
+}
+
+enum err
+erase_copies(struct store *st, const struct erase *asked,
+    const struct erasure_item *items, size_t n)
+{
+	struct progress *p = xcalloc(1, sizeof(*p));
+	size_t i;
+	enum err e = ERR_OK;
+
+	p->store = st;
+	/* Newest first: only a copy that is still whole leads to its copies. */
+	for (i = n; i > 0 && e == ERR_OK; i--) {
+		p->next.items[p->next.n++] = items[i - 1];
+		if (i == 1 || p->next.n == COPIES_AT_ONCE)
+			e = submit_copies(p, asked);
+	}
+	if (e == ERR_OK)
+		e = run_await_end(st, p->end);
+	for (i = 0; i < n && e == ERR_OK; i++)
+		if (derived_name_is_result(items[i].stream))
+			e = delete_if_emptied(st, &items[i]);
 	free(p);
 	return e;
 }

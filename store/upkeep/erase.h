@@ -16,6 +16,7 @@
 #include <stdint.h>
 
 #include "store/base/err.h"
+#include "store/base/guid.h"
 #include "store/base/slice.h"
 #include "store/streams/erasure_scan.h"
 
@@ -33,11 +34,13 @@ struct erase_counts {
 typedef void erase_each_f(void *arg, const struct entry *);
 
 struct erase {
-	struct erasure_choice choice; /* no system stream */
+	struct erasure_choice choice; /* see erasure_is_allowed() */
 	struct slice login, reason;   /* for the record; may be empty */
 	bool is_dry_run;
+	bool with_copies; /* what projections wrote is to be erased too */
 	erase_each_f *each;
 	void *arg;
+	char id[GUID_TEXT_LEN + 1]; /* out: of its records */
 	struct erase_counts counts; /* out; after a failure, up to there */
 };
 
@@ -49,5 +52,13 @@ struct erase {
  * run_read(), submit_catch_up() and submit_change().
  */
 enum err erase_run(struct store *, struct erase *);
+
+/*
+ * Erase the copies that were found after erase_run(); all must be allowed. Each
+ * change writes $CopiesErased.  A partition's result stream with nothing else
+ * in it is deleted, so that a purge removes its name.  Errors as above.
+ */
+enum err erase_copies(struct store *, const struct erase *,
+    const struct erasure_item *, size_t n);
 
 #endif

@@ -446,7 +446,7 @@ is_blank(const struct event_line *l)
 {
 	struct event blank = l->event;
 
-	erasure_blank(&blank);
+	erasure_blank(l->stream, &blank);
 	return erasure_is_allowed(
 		   &(struct erasure_item){l->stream, l->event.number}) &&
 	       blank.data.n == l->event.data.n &&

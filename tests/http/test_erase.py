@@ -172,6 +172,7 @@ def test_only_administrators_may_erase(node):
 @pytest.mark.parametrize("body, status, sentence", [
     ("", 400, "JSON object"),
     ('{"stream": "a", "stream": "kept"}', 400, "each member once"),
+    ('{"stream": "kept",}', 400, "column 19"),
     ({}, 400, "either"),
     ({"stream": "kept", "tag": "a"}, 400, "either"),
     ({"stream": "kept", "dryrun": True}, 400, '"dryrun" is unknown'),
@@ -194,6 +195,12 @@ def test_a_request_that_is_not_clear_is_refused(node, body, status, sentence):
     fill(node, "kept", 1)
     assert_refused(ask(node, body), status, sentence)
     assert redacted(node, "kept") == []
+
+
+def test_members_that_are_null_count_as_absent(node):
+    tag = new_name("who:")
+    write(node, new_name(), [personal(**{"$tags": [tag]})])
+    assert counts(erase(node, tag=tag, stream=None, number=None, reason=None, dryRun=None)) == (1, 1, 0)
 
 
 def test_a_dry_run_in_the_query_is_refused_and_not_ignored(node):

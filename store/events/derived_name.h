@@ -1,0 +1,30 @@
+/*
+ * derived_name - the system streams in which values from other events end up.
+ */
+#ifndef STORE_EVENTS_DERIVED_NAME_H
+#define STORE_EVENTS_DERIVED_NAME_H
+
+#include <stdbool.h>
+
+#include "store/base/slice.h"
+
+#define DERIVED_GROUP_PREFIX  "$persistentsubscription-"
+#define DERIVED_OUTPUT_PREFIX "$projections-"
+
+/* What the names of all streams of projections start with. */
+#define DERIVED_PROJECTION_PREFIX "$project"
+
+/* Whether it holds a group's parked messages, with their reasons. */
+bool derived_name_is_parked(struct slice name);
+
+/* Whether it holds results of a projection, or links to them. */
+bool derived_name_is_result(struct slice name);
+
+/*
+ * X of $projections-X-result or $projections-X-checkpoint: a projection's name,
+ * perhaps with a dash and a partition.  Empty for other names, and for those of
+ * built-in projections.  It points into the name.
+ */
+struct slice derived_name_subject(struct slice name);
+
+#endif
