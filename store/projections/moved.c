@@ -226,6 +226,27 @@ read_state(struct txn *tx, void *arg)
 	return e == ERR_OK && l->saved.type.n == 0 ? ERR_NO_STREAM : e;
 }
 
+/*
+ * A checkpoint with only a state has no result, as after filterBy().  Here, a
+ * state alone would be its own result.
+ */
+static void
+add_checkpoint(struct buf *out, struct slice data)
+{
+	json_t *array = json_loadb(
+	    data.p, data.n, JSON_ALLOW_NUL | JSON_DECODE_INT_AS_REAL, NULL);
+
+	if (json_array_size(array) == 1) {
+		while (data.p[data.n - 1] != ']')
+			data.n--;
+		buf_add(out, data.p, data.n - 1);
+		buf_add_str(out, ",null]");
+	} else {
+		buf_add_slice(out, data);
+	}
+	json_decref(array);
+}
+
 enum err
 moved_state(struct store *st, const json_t *origin, struct slice partition,
     struct buf *out)
@@ -235,14 +256,14 @@ moved_state(struct store *st, const json_t *origin, struct slice partition,
 	enum err e =
 	    resumes(origin) ? run_read(st, read_state, &l) : ERR_NO_STREAM;
 
-	if (e == ERR_OK) {
-		const bool is_bare = is_engine_2(origin) ||
-				     slice_is(l.saved.type, "Result") ||
-				     !slice_starts(l.saved.data, "[");
-
-		buf_add_str(out, is_bare ? "[" : "");
+	if (e == ERR_OK &&
+	    (is_engine_2(origin) || slice_is(l.saved.type, "Result") ||
+		!slice_starts(l.saved.data, "["))) {
+		buf_add_char(out, '[');
 		buf_add_slice(out, l.saved.data);
-		buf_add_str(out, is_bare ? "]" : "");
+		buf_add_char(out, ']');
+	} else if (e == ERR_OK) {
+		add_checkpoint(out, l.saved.data);
 	}
 	page_free(&l.page);
 	return buf_failed(out) ? ERR_NO_MEMORY : e;

@@ -88,6 +88,17 @@ def output_after_the_checkpoint_is_not_repeated(log, name, kind):
 
 
 @scene()
+def a_result_that_was_filtered_out_stays_away(log, name):
+    p = Projection(log, name, query(name, end=".filterBy(s => s.seen.length > 1)"))
+    p.emit(p.stream("checkpoint"), [seen(0)], handle(p, [0]), "$ProjectionCheckpoint")
+    node = yield
+    assert state(node, name) == seen(0)
+    assert node.request("GET", f"/projection/{name}/result", headers=ADMIN).body == b""
+    resume(node, name, 0, 1)
+    assert node.request("GET", f"/projection/{name}/result", headers=ADMIN).json() == seen(0, 1)
+
+
+@scene()
 def half_written_output_is_completed(log, name):
     handle(Projection(log, name, query(name, action=f"{EMIT}; {EMIT}")), [0])
     node = yield
