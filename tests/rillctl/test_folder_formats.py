@@ -195,6 +195,14 @@ def test_scavenging_may_remove_any_record_of_a_transaction(tmp_path, formats):
     assert read(tmp_path) == folder.events
 
 
+def test_the_deletion_marks_of_version_3_mean_nothing_in_newer_records(tmp_path):
+    with Folder(tmp_path) as folder:
+        folder.set_metadata("long", {"$tb": 2**31 - 1})
+        folder.next_number["long"] = 2**31 - 1
+        folder.append("long", Event("$streamDeleted"))
+    assert read(tmp_path) == folder.events
+
+
 def test_a_tombstone_may_have_a_commit_record(tmp_path):
     with Folder(tmp_path, record_version=0) as folder:
         deletion = Transaction("gone")

@@ -132,7 +132,8 @@ def test_an_outdated_writer_checkpoint_does_not_lose_events_silently(folder, wri
     assert "writer.chk is damaged or out of date" in refusal(folder.path)
 
 
-def test_records_that_the_writer_checkpoint_promises_must_exist(folder):
+def test_records_that_the_server_has_read_must_exist(folder):
+    folder.checkpoint("chaser", folder.position + 200)
     folder.checkpoint("writer", folder.position + 200)
     assert f"{folder.file(4)}, offset {HEADER + len(folder.records)}: " in refusal(folder.path)
 

@@ -45,6 +45,14 @@ def test_a_read_only_folder_moves_in_unchanged(node, tmp_path):
     assert snapshot() == before
 
 
+def test_an_unfinished_last_record_is_reported(node, tmp_path):
+    folder = filled(tmp_path / "db")
+    folder.checkpoint("writer", folder.position + 200)
+    said = move(node, folder)
+    assert "unfinished record" in said and "200 bytes" in said and "truncate.chk" not in said
+    assert stored_ids(node) == ids(folder.events)
+
+
 def test_reading_goes_on_after_events_too_large_to_prefetch(node, tmp_path):
     with Folder(tmp_path / "db", chunk_size=16 << 20) as folder:
         folder.append("a", *[Event("Blob", b"x" * size) for size in (1, 5 << 20, 5 << 20, 1)])

@@ -178,14 +178,12 @@ decode_footer(struct ctl_chunk *c, const unsigned char *footer, uint64_t at)
 	       (c->is_scavenged || (uint64_t)records <= c->end - c->start);
 }
 
-static bool
-set_open(struct ctl_chunk *c, const struct ctl_file *f, uint64_t log_end)
+void
+ctl_chunk_set_end(struct ctl_chunk *c, uint64_t log_end)
 {
 	c->records_end = CTL_CHUNK_HEADER;
 	if (log_end > c->start)
 		c->records_end += log_end - c->start;
-	return c->records_end <= f->size ||
-	       ctl_file_refuse(f, f->size, "the file is cut short");
 }
 
 /*
@@ -198,12 +196,13 @@ load_footer(struct ctl_chunk *c, const struct ctl_file *f, uint64_t log_end)
 	unsigned char footer[FOOTER_SIZE];
 	uint64_t at = f->size - FOOTER_SIZE;
 
+	ctl_chunk_set_end(c, log_end);
 	if (!c->is_scavenged && log_end < c->end)
-		return set_open(c, f, log_end);
+		return true;
 	if (!ctl_file_read(f, at, footer, sizeof(footer)))
 		return false;
 	if (!c->is_scavenged && log_end == c->end && footer[0] == 0)
-		return set_open(c, f, log_end);
+		return true;
 	return ((footer[0] & COMPLETED) != 0 && decode_footer(c, footer, at)) ||
 	       ctl_file_refuse(
 		   f, at, "the footer is damaged, or the file is cut short");

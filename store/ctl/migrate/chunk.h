@@ -65,6 +65,9 @@ struct ctl_chunk {
  */
 bool ctl_chunk_load(struct ctl_chunk *, uint64_t log_end, struct ctl_fault *);
 
+/* End a chunk without a footer at this position.  Its file may be shorter. */
+void ctl_chunk_set_end(struct ctl_chunk *, uint64_t log_end);
+
 /* Check the checksum, if it has one.  Fails early once *cancel is set. */
 bool ctl_chunk_verify(
     const struct ctl_chunk *, const atomic_bool *cancel, struct ctl_fault *);

@@ -1,8 +1,14 @@
 #include "config.h"
 
+#include <sys/param.h>
+
 #include "store/ctl/migrate/chunk_cursor.h"
 
 #define LENGTH_SIZE sizeof(int32_t)
+
+/* A record's length, type and version come before its position. */
+#define AT_POSITION (LENGTH_SIZE + 2)
+#define HEAD_SIZE   (AT_POSITION + sizeof(int64_t))
 
 /* Servers write up to 16 MiB, and one build of 24.10 twice as much. */
 #define MAX_RECORD ((uint64_t)33 << 20)
@@ -157,6 +163,55 @@ ctl_cursor_seek_last(struct ctl_cursor *c)
 
 	c->next_offset = end - n;
 	return n > 0;
+}
+
+uint64_t
+ctl_cursor_position(const struct ctl_cursor *c)
+{
+	return c->chunk->start + c->next_offset - CTL_CHUNK_HEADER;
+}
+
+/*
+ * Find the size of a record that starts at the offset and has its closing
+ * length before end; 0 if there is none.  Unless a record is expected there, it
+ * must also have the right position.
+ */
+static bool
+measure_record(
+    struct ctl_cursor *c, uint64_t offset, uint64_t end, uint64_t *size)
+{
+	const uint64_t position = c->chunk->start + offset - CTL_CHUNK_HEADER;
+	const char *p = peek_bytes(&c->file, &c->records, offset, HEAD_SIZE);
+	uint64_t n;
+
+	*size = 0;
+	if (p == NULL)
+		return false;
+	n = (uint64_t)ctl_log_int32(p);
+	if (n == 0 || n > end - offset - 2 * LENGTH_SIZE ||
+	    (offset != c->next_offset &&
+		(uint64_t)ctl_log_int64(p + AT_POSITION) != position))
+		return true;
+	p = peek_bytes(
+	    &c->file, &c->records, offset + LENGTH_SIZE + n, LENGTH_SIZE);
+	if (p != NULL && (uint64_t)ctl_log_int32(p) == n)
+		*size = n + 2 * LENGTH_SIZE;
+	return p != NULL;
+}
+
+bool
+ctl_cursor_seek_written_end(struct ctl_cursor *c)
+{
+	const uint64_t end = MIN(c->chunk->records_end, c->file.size);
+	uint64_t offset = c->next_offset, size;
+
+	for (; offset + HEAD_SIZE <= end; offset += MAX(size, 1)) {
+		if (!measure_record(c, offset, end, &size))
+			return false;
+		if (size > 0)
+			c->next_offset = offset + size;
+	}
+	return true;
 }
 
 bool

@@ -51,6 +51,16 @@ bool ctl_cursor_seek(struct ctl_cursor *, uint64_t position);
 /* Go to the last record of a chunk that has records and is not scavenged. */
 bool ctl_cursor_seek_last(struct ctl_cursor *);
 
+/*
+ * In a chunk without a footer, go to the end of the last record that was
+ * written to its end; stay if no such record follows.  Records are not decoded,
+ * and damage between them is passed over.  False: the file cannot be read.
+ */
+bool ctl_cursor_seek_written_end(struct ctl_cursor *);
+
+/* The position of the next record, in a chunk that is not scavenged. */
+uint64_t ctl_cursor_position(const struct ctl_cursor *);
+
 bool ctl_cursor_has_next(const struct ctl_cursor *);
 bool ctl_cursor_next(struct ctl_cursor *);
 

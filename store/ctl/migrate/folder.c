@@ -4,12 +4,14 @@
 #include <inttypes.h>
 #include <stdlib.h>
 #include <sys/file.h>
+#include <sys/param.h>
 #include <unistd.h>
 
 #include "store/base/alloc.h"
 #include "store/base/buf.h"
 #include "store/base/clock.h"
 #include "store/base/files.h"
+#include "store/ctl/migrate/chunk_cursor.h"
 #include "store/ctl/migrate/folder.h"
 #include "store/ctl/migrate/log_record.h"
 
@@ -117,7 +119,10 @@ check_unlocked(const struct ctl_file *file)
 	    file->path);
 }
 
-/* Only writer.chk must exist, and have a position; -1 stands for none. */
+/*
+ * Only writer.chk must exist, and have a position; -1 stands for none.  The
+ * server also starts with an empty chaser.chk.
+ */
 static bool
 read_checkpoint(const struct ctl_folder *f, const char *name, int64_t *position,
     struct ctl_fault *fault)
@@ -130,10 +135,14 @@ read_checkpoint(const struct ctl_folder *f, const char *name, int64_t *position,
 	if (!is_writer && !files_have(f->path, name))
 		return true;
 	path = xasprintf("%s/%s", f->path, name);
-	ok = ctl_file_open(&file, path, fault) &&
-	     ctl_file_read(&file, 0, bytes, sizeof(bytes)) &&
-	     (!is_writer || check_unlocked(&file));
-	if (ok && (*position = ctl_log_int64(bytes)) < (is_writer ? 0 : -1))
+	ok = ctl_file_open(&file, path, fault);
+	if (ok && (file.size > 0 || strcmp(name, CHASER) != 0)) {
+		ok = ctl_file_read(&file, 0, bytes, sizeof(bytes)) &&
+		     (!is_writer || check_unlocked(&file));
+		if (ok)
+			*position = ctl_log_int64(bytes);
+	}
+	if (ok && *position < (is_writer ? 0 : -1))
 		ok = ctl_file_refuse(&file, 0, "the checkpoint is negative");
 	ctl_file_close(&file);
 	free(path);
@@ -143,19 +152,19 @@ read_checkpoint(const struct ctl_folder *f, const char *name, int64_t *position,
 static bool
 find_log_end(struct ctl_folder *f, struct ctl_fault *fault)
 {
-	int64_t chaser, cut;
+	int64_t cut;
 
-	if (!read_checkpoint(f, CHASER, &chaser, fault) ||
+	if (!read_checkpoint(f, CHASER, &f->chaser, fault) ||
 	    !read_checkpoint(f, WRITER, &f->writer, fault) ||
 	    !read_checkpoint(f, TRUNCATE, &cut, fault))
 		return false;
 	f->is_truncated = cut >= 0 && cut <= f->writer;
 	f->end = (uint64_t)(f->is_truncated ? cut : f->writer);
-	if (chaser > f->writer && !f->is_truncated)
+	if (f->chaser > f->writer && !f->is_truncated)
 		return ctl_fault_set(fault, ERR_INVALID,
 		    "%s/" WRITER " is damaged or out of date: it ends the log "
 		    "at %" PRId64 ", but " CHASER " has reached %" PRId64,
-		    f->path, f->writer, chaser);
+		    f->path, f->writer, f->chaser);
 	return true;
 }
 
@@ -253,6 +262,32 @@ load_chunks(struct ctl_folder *f, struct slice names, struct ctl_fault *fault)
 	return covered_end(f) >= f->end || refuse_missing(f, fault);
 }
 
+static bool
+drop_torn_end(struct ctl_folder *f, struct ctl_fault *fault)
+{
+	struct ctl_chunk *last;
+	struct ctl_cursor *c;
+	bool ok;
+
+	if (f->chaser < 0 || (uint64_t)f->chaser >= f->end)
+		return true;
+	last = &f->chunks[f->n - 1];
+	if (last->has_checksum)
+		return true;
+	c = xcalloc(1, sizeof(*c));
+	ok = ctl_cursor_open(c, last, fault) &&
+	     ctl_cursor_seek(c, MAX((uint64_t)f->chaser, last->start)) &&
+	     ctl_cursor_seek_written_end(c);
+	if (ok) {
+		f->torn_bytes = f->end - ctl_cursor_position(c);
+		f->end -= f->torn_bytes;
+		ctl_chunk_set_end(last, f->end);
+	}
+	ctl_cursor_close(c);
+	free(c);
+	return ok;
+}
+
 bool
 ctl_folder_open(struct ctl_folder *f, const char *path, struct ctl_fault *fault)
 {
@@ -265,7 +300,9 @@ ctl_folder_open(struct ctl_folder *f, const char *path, struct ctl_fault *fault)
 	*f = (struct ctl_folder){.path = xstrndup(path, n)};
 	ok = list_chunks(f->path, &names, fault) &&
 	     (!buf_failed(&names) || fail_listing(f, fault)) &&
-	     find_log_end(f, fault) && load_chunks(f, buf_slice(&names), fault);
+	     find_log_end(f, fault) &&
+	     load_chunks(f, buf_slice(&names), fault) &&
+	     drop_torn_end(f, fault);
 	buf_fini(&names);
 	return ok;
 }

@@ -6,6 +6,10 @@
  * unless an earlier, merged chunk covers the number.  Writes are acknowledged
  * only below the position in writer.chk.  If truncate.chk has a position, the
  * server would discard all that follows it.
+ *
+ * A full disk can leave writer.chk beyond what reached the file.  The log then
+ * ends with its last whole record, but not before chaser.chk: the server has
+ * read all below that, and may have acknowledged it.
  */
 #ifndef STORE_CTL_MIGRATE_FOLDER_H
 #define STORE_CTL_MIGRATE_FOLDER_H
@@ -18,8 +22,10 @@
 
 struct ctl_folder {
 	char *path;
-	int64_t writer; /* what writer.chk says */
-	uint64_t end;   /* of the log */
+	int64_t writer;      /* what writer.chk says */
+	int64_t chaser;      /* what chaser.chk says; -1: nothing */
+	uint64_t end;        /* of the log */
+	uint64_t torn_bytes; /* after the end, which hold no whole record */
 	bool is_truncated;
 	struct ctl_chunk *chunks; /* cover all positions below end, in order */
 	size_t n;

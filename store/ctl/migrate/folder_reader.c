@@ -2,6 +2,7 @@
 
 #include <inttypes.h>
 #include <pthread.h>
+#include <stdio.h>
 #include <stdlib.h>
 
 #include "store/base/alloc.h"
@@ -221,6 +222,8 @@ adapt_record(struct ctl_part_event *ev, const struct ctl_cursor *c)
 	bool is_json = (c->record.flags & CTL_LOG_JSON) != 0;
 
 	if ((c->record.flags & CTL_LOG_PROPERTIES) == 0) {
+		ev->number_width =
+		    c->record.version == 0 ? CTL_WIDTH_32 : CTL_WIDTH_64;
 		ctl_part_adapt(ev, is_json);
 	} else if (ctl_properties_print(
 		       &ev->memory, &ev->line.event, is_json)) {
@@ -295,6 +298,26 @@ step_in_transaction(struct ctl_folder_reader *r, struct ctl_part *page)
 	return add_prepare(r, c, page);
 }
 
+/* No backup may have the end of the log, so say how to do without it. */
+static bool
+advise_truncation(struct ctl_folder_reader *r)
+{
+	const struct ctl_chunk *chunk = r->log.chunk;
+	const uint64_t position =
+	    chunk->start + r->log.offset - CTL_CHUNK_HEADER;
+	const size_t n = strlen(r->fault->why);
+
+	if (r->fault->error == ERR_INVALID && !chunk->has_checksum)
+		snprintf(r->fault->why + n, sizeof(r->fault->why) - n,
+		    ". To give up the last %" PRIu64
+		    " bytes of the log, which may "
+		    "hold acknowledged events, write %" PRIu64
+		    " to truncate.chk "
+		    "as a little-endian 64-bit integer",
+		    r->folder->end - position, position);
+	return false;
+}
+
 static bool
 step_in_log(struct ctl_folder_reader *r, struct ctl_part *page)
 {
@@ -305,7 +328,7 @@ step_in_log(struct ctl_folder_reader *r, struct ctl_part *page)
 		return r->is_at_end || enter_next_chunk(r);
 	}
 	if (!ctl_cursor_next(&r->log))
-		return false;
+		return advise_truncation(r);
 	r->is_at_end = record->position >= r->folder->end;
 	if (r->is_at_end || record->position < r->from.commit)
 		return true;

@@ -176,7 +176,8 @@ ctl_log_record_decode(struct ctl_log_record *r, struct slice bytes)
 	int type = take_byte(&f);
 
 	f.version = take_byte(&f);
-	*r = (struct ctl_log_record){.position = (uint64_t)take_int64(&f)};
+	*r = (struct ctl_log_record){
+	    .version = f.version, .position = (uint64_t)take_int64(&f)};
 	if (f.is_short)
 		return MALFORMED;
 	if (type > CTL_LOG_SYSTEM)

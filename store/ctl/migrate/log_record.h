@@ -34,6 +34,7 @@ enum ctl_log_type { CTL_LOG_PREPARE, CTL_LOG_COMMIT, CTL_LOG_SYSTEM };
 
 struct ctl_log_record {
 	enum ctl_log_type type;
+	int version;
 	uint64_t position;
 	uint64_t transaction; /* the position of its first record */
 	int64_t number;       /* N above */

@@ -159,8 +159,11 @@ ctl_part_is_damaged(struct slice text)
 	return memmem(text.p, text.n, REPLACED, sizeof(REPLACED) - 1) != NULL;
 }
 
-/* What version 3 wrote when it deleted a stream for good, or softly. */
-static void
+/*
+ * What version 3 wrote when it deleted a stream for good, or softly.  Returns
+ * whether it has changed $tb.
+ */
+static bool
 modernize(struct ctl_part_event *event)
 {
 	struct event_line *l = &event->line;
@@ -171,24 +174,32 @@ modernize(struct ctl_part_event *event)
 	    slice_is(l->event.type, "$streamDeleted"))
 		l->event.number = EVENT_NUMBER_TOMB;
 	if (!name_is_meta(l->stream) || !json_parse(&all, l->event.data, NULL))
-		return;
+		return false;
 	tb = json_member(all, "$tb");
 	if (number_of(tb) != OLD_DELETED)
-		return;
+		return false;
 	n = (size_t)(tb.text.p - l->event.data.p);
 	buf_add(&event->memory, l->event.data.p, n);
 	buf_add_int(&event->memory, SETTINGS_SOFT_DELETED);
 	buf_add_slice(&event->memory, slice_from(l->event.data, n + tb.text.n));
 	l->event.data = buf_slice(&event->memory);
+	return true;
 }
 
 /* One flag stands for both parts, and what was said to be JSON may be none. */
 void
 ctl_part_adapt(struct ctl_part_event *event, bool is_called_json)
 {
-	modernize(event);
+	const bool is_changed =
+	    event->number_width != CTL_WIDTH_64 && modernize(event);
+
 	event_set_flags(&event->line.event, is_called_json);
 	event->note = odd_metadata_adapt(&event->line, &event->rewritten);
+	if (is_changed && event->number_width == CTL_WIDTH_UNKNOWN &&
+	    event->note == NULL)
+		event->note =
+		    "has $tb 2147483647, which is copied as a soft delete by "
+		    "Event Store 3; if a later version wrote it, set it again";
 }
 
 static const char *

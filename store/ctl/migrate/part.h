@@ -7,7 +7,8 @@
  *
  * Up to version 3 numbers of events had 32 bits, and the greatest one marked
  * deletions, as 2^63 - 1 does now.  Later versions still show it in what is
- * that old; here it is read as what it means.
+ * that old; here it is read as what it means.  Only a data folder says how old
+ * a record is.
  */
 #ifndef STORE_CTL_MIGRATE_PART_H
 #define STORE_CTL_MIGRATE_PART_H
@@ -43,10 +44,14 @@ ctl_position_is_before(struct ctl_position a, struct ctl_position b)
 	       (a.commit == b.commit && a.prepare < b.prepare);
 }
 
+/* The bits that event numbers had when a record was written. */
+enum ctl_number_width { CTL_WIDTH_UNKNOWN, CTL_WIDTH_32, CTL_WIDTH_64 };
+
 struct ctl_part_event {
 	struct event_line line;
 	struct ctl_position at; /* zero: AtomPub does not tell */
 	struct slice omitted;   /* its stream, if choice.h has taken it out */
+	enum ctl_number_width number_width;
 	bool lacks_data; /* not all of it came along: it must be asked for */
 	bool is_changed; /* it has other data here, on purpose */
 	enum ctl_verdict verdict;   /* of ctl_moved_compare() */

@@ -46,12 +46,20 @@ report_tail(const struct ctl_source_folder *f)
 {
 	uint64_t incomplete = ctl_folder_reader_incomplete(f->reader);
 	uint64_t writer = (uint64_t)f->folder.writer;
+	uint64_t cut = f->folder.end + f->folder.torn_bytes;
 
-	if (f->folder.end < writer)
+	if (f->folder.torn_bytes > 0)
+		ctl_text_fail(0,
+		    "the log ends in an unfinished record, as after a full "
+		    "disk; "
+		    "its %" PRIu64
+		    " bytes lie beyond chaser.chk, and are skipped",
+		    f->folder.torn_bytes);
+	if (cut < writer)
 		ctl_text_fail(0,
 		    "the last %" PRIu64 " bytes of the log are skipped, since "
 		    "truncate.chk tells the server to discard them",
-		    writer - f->folder.end);
+		    writer - cut);
 	if (incomplete > 0)
 		ctl_text_fail(0,
 		    "the log ends within an append, which is skipped "
