@@ -8,7 +8,7 @@ import { bytes } from "./size.js";
 /**
  * @typedef {{ stream: string, number?: number } | { tag: string }} Choice
  * @typedef {{ stream: string, number: number, projection: string | null }} Copy
- * @typedef {{ events: number, bytes: number, streams: number, alreadyErased: number, projections: string[], copies: Copy[], moreCopies: boolean }} Result
+ * @typedef {{ events: number, bytes: number, streams: number, alreadyErased: number, projections: string[], copies: Copy[], parked: object[], moreCopies: boolean }} Result
  */
 
 /** @param {Choice} choice @param {{ dryRun?: boolean, reason?: string }} options @returns {Promise<Result>} */
@@ -41,6 +41,7 @@ async function erase(choice) {
   const isAgreed = await confirmed(question(choice), [
     h("p", null, `This removes the data and metadata of ${several(found.events, "event")} in ${several(found.streams, "stream")} (${bytes(found.bytes)}). `,
       "Numbers, IDs, types and times stay. You cannot undo this."),
+    found.parked.length > 0 && h("p", null, `It also removes the reason from ${several(found.parked.length, "parked message")}.`),
     leftovers(found),
     field("Reason", reason, "Optional. It is kept in $erasures for good, so leave personal data out of it."),
   ], `Erase ${several(found.events, "event")}`);
