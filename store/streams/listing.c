@@ -113,6 +113,19 @@ find_begin(struct txn *tx, const struct listing *l, char *room, struct batch *b)
 	return ERR_OK;
 }
 
+/* A next page must not give away a stream that the reader may not read. */
+static enum err
+look_ahead(struct txn *tx, struct listing *l, struct slice name)
+{
+	struct stream s;
+	enum err e = access_lookup(tx, l->who, name, &s);
+
+	l->has_more = e == ERR_OK;
+	return e == ERR_NO_STREAM || e == ERR_DELETED || e == ERR_DENIED
+		   ? ERR_OK
+		   : e;
+}
+
 enum err
 listing_read(struct txn *tx, struct listing *l, struct page *pg)
 {
@@ -125,21 +138,18 @@ listing_read(struct txn *tx, struct listing *l, struct page *pg)
 
 	l->next = l->next_place = slice("", 0);
 	l->has_more = false;
-	while (e == ERR_OK && !b.is_last && page_count(pg) <= l->n &&
+	while (e == ERR_OK && !b.is_last && !l->has_more &&
 	       looks < LISTING_MOST_LOOKS) {
 		e = read_batch(tx, &b);
-		for (i = 0; i < b.n && e == ERR_OK && page_count(pg) <= l->n;
-		     i++)
-			e = listing_show(tx, l->who, b.names[i], pg);
+		for (i = 0; i < b.n && e == ERR_OK && !l->has_more; i++)
+			e = page_count(pg) < l->n
+				? listing_show(tx, l->who, b.names[i], pg)
+				: look_ahead(tx, l, b.names[i]);
 		looks += i;
 	}
-	/* One more was read, so that only a readable stream makes a next page.
-	 */
-	if (e == ERR_OK && page_count(pg) > l->n) {
-		page_drop_last(pg, 1);
-		return find_next(tx, l, page_entry(pg, l->n - 1)->stream, pg);
-	}
-	if (e != ERR_OK || (b.is_last && i == b.n))
+	if (l->has_more)
+		l->next = page_entry(pg, l->n - 1)->stream;
+	if (e != ERR_OK || l->has_more || b.is_last)
 		return e;
 	return find_next(tx, l, b.names[i - 1], pg);
 }
