@@ -13,7 +13,8 @@
 #include "store/base/slice.h"
 
 #define TAG_MAX_BYTES 255
-#define TAG_MAX_GIVEN 100 /* in the metadata of an event that is appended */
+#define TAG_MAX_GIVEN 100  /* in the metadata of an event that is appended */
+#define TAG_MAX_TOTAL 1000 /* of such an event, with those by rule */
 
 /* What stands before its first colon; empty if it has none. */
 struct slice tag_key(struct slice tag);

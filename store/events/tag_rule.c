@@ -171,25 +171,45 @@ tag_rules_id(const struct tag_rules *all, struct slice key)
 	return sum | has_any;
 }
 
-/* The tags that one rule is adding. */
+/* The tags that rules are adding. */
 struct derivation {
-	struct slice key;
+	struct slice key; /* of the current rule */
 	struct buf *list;
+	bool is_limited; /* to TAG_MAX_TOTAL */
+	bool is_over_limit;
+	size_t added; /* duplicates too */
 };
+
+static void
+check_limit(struct derivation *d)
+{
+	struct slice rest, tag;
+	size_t n = 0;
+
+	tag_list_sort(d->list);
+	if (buf_failed(d->list))
+		return;
+	for (rest = buf_slice(d->list); tag_list_next(&rest, &tag);)
+		n++;
+	d->is_over_limit = n > TAG_MAX_TOTAL;
+}
 
 /* A json_pointer_each_f. */
 static void
 add_derived(void *arg, struct slice value)
 {
-	const struct derivation *d = arg;
+	struct derivation *d = arg;
 	char tag[TAG_MAX_BYTES];
 
-	if (value.n == 0 || d->key.n + 1 + value.n > sizeof(tag))
+	if (d->is_over_limit || value.n == 0 ||
+	    d->key.n + 1 + value.n > sizeof(tag))
 		return;
 	memcpy(tag, d->key.p, d->key.n);
 	tag[d->key.n] = ':';
 	memcpy(tag + d->key.n + 1, value.p, value.n);
 	tag_list_add(d->list, slice(tag, d->key.n + 1 + value.n));
+	if (d->is_limited && ++d->added % (4 * (size_t)TAG_MAX_TOTAL) == 0)
+		check_limit(d);
 }
 
 static bool
@@ -200,21 +220,21 @@ is_any_or(struct slice wanted, struct slice actual)
 
 static void
 apply_rule(const struct tag_rules *all, size_t i, const struct tagged_event *te,
-    struct buf *list)
+    struct derivation *d)
 {
-	struct derivation d = {tag_rules_field(all, i, TAG_RULE_KEY), list};
 	const struct event *ev = te->event;
 	struct json_value document;
 
-	if (is_any_or(te->key, d.key) &&
+	d->key = tag_rules_field(all, i, TAG_RULE_KEY);
+	if (is_any_or(te->key, d->key) &&
 	    is_any_or(tag_rules_field(all, i, TAG_RULE_TYPE), ev->type) &&
 	    is_any_or(tag_rules_field(all, i, TAG_RULE_CATEGORY),
 		name_category(te->stream)) &&
 	    json_parse(&document,
 		reads_metadata(all, i) ? ev->metadata : ev->data, NULL) &&
 	    !json_pointer_each(document, tag_rules_field(all, i, TAG_RULE_FROM),
-		add_derived, &d))
-		buf_fail(list);
+		add_derived, d))
+		buf_fail(d->list);
 }
 
 static void
@@ -230,19 +250,47 @@ keep_only_key(struct buf *list, struct slice key)
 		}
 }
 
+static void
+collect_tags(const struct tag_rules *all, const struct tagged_event *te,
+    struct derivation *d)
+{
+	size_t i;
+
+	if (name_is_system(te->stream) || slice_is(te->event->type, "$>"))
+		return;
+	tag_list_add_given(d->list, te->event->metadata);
+	if (te->key.n > 0 && !buf_failed(d->list))
+		keep_only_key(d->list, te->key);
+	for (i = 0; all != NULL && i < all->n && !d->is_over_limit; i++)
+		apply_rule(all, i, te, d);
+}
+
 void
 tag_rules_apply(const struct tag_rules *all, const struct tagged_event *te,
     struct buf *list)
 {
-	size_t i;
-
 	buf_reset(list);
-	if (name_is_system(te->stream) || slice_is(te->event->type, "$>"))
-		return;
-	tag_list_add_given(list, te->event->metadata);
-	if (te->key.n > 0 && !buf_failed(list))
-		keep_only_key(list, te->key);
-	for (i = 0; all != NULL && i < all->n; i++)
-		apply_rule(all, i, te, list);
+	collect_tags(all, te, &(struct derivation){.list = list});
 	tag_list_sort(list);
+}
+
+enum err
+tag_rules_check_count(
+    const struct tag_rules *all, const struct tagged_event *te)
+{
+	/* A value takes two bytes or more, so small events need no parsing. */
+	const size_t max_values =
+	    (te->event->data.n + te->event->metadata.n) / 2;
+	struct buf list = {0};
+	struct derivation d = {.list = &list, .is_limited = true};
+	enum err e;
+
+	if (all == NULL || max_values * all->n + TAG_MAX_GIVEN <= TAG_MAX_TOTAL)
+		return ERR_OK;
+	collect_tags(all, te, &d);
+	if (d.added + TAG_MAX_GIVEN > TAG_MAX_TOTAL)
+		check_limit(&d);
+	e = d.is_over_limit ? ERR_TOO_LARGE : buf_error(&list);
+	buf_fini(&list);
+	return e;
 }

@@ -16,6 +16,7 @@
 #include <stdint.h>
 
 #include "store/base/buf.h"
+#include "store/base/err.h"
 #include "store/base/slice.h"
 
 #define TAG_RULES_MEMBER   "$tagRules"
@@ -80,5 +81,12 @@ struct tagged_event {
  */
 void tag_rules_apply(
     const struct tag_rules *, const struct tagged_event *, struct buf *list);
+
+/*
+ * ERR_TOO_LARGE: the rules give an event more than TAG_MAX_TOTAL tags, counted
+ * with its given ones.  It stops collecting them soon after.  ERR_NO_MEMORY.
+ */
+enum err tag_rules_check_count(
+    const struct tag_rules *, const struct tagged_event *);
 
 #endif

@@ -87,8 +87,9 @@ struct append_batch {
  * nothing was written: ERR_DENIED (the user lacks the right, and learns no
  * more), ERR_WRONG_VERSION, ERR_DELETED (also if the stream was expected to
  * exist, but is soft-deleted), ERR_INVALID (metadata or settings that cannot be
- * used, or an account beside its namesake), ERR_BEHIND (a condition on an index
- * that is not complete).
+ * used, an account beside its namesake, or, in an ordinary stream, too many
+ * tags on the event whose index is in first), ERR_BEHIND (a condition on an
+ * index that is not complete).
  *
  * These return ERR_OK, or the error that makes the whole transaction fail.
  */

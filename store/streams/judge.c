@@ -3,8 +3,10 @@
 #include "store/bdb/tbl_event_ids.h"
 #include "store/events/index_name.h"
 #include "store/events/name.h"
+#include "store/events/tag_rule.h"
 #include "store/settings/stream_settings.h"
 #include "store/streams/access.h"
+#include "store/streams/defaults.h"
 #include "store/streams/document.h"
 #include "store/streams/indexing.h"
 #include "store/streams/judge.h"
@@ -91,6 +93,45 @@ judge_beginning(struct work *w)
 	return e == ERR_TAKEN ? ERR_OK : e;
 }
 
+/* ERR_TOO_LARGE: the event at *i would get too many tags. */
+static enum err
+check_tag_counts(const struct work *w, size_t *i)
+{
+	const struct tag_rules *rules;
+	const struct new_event *ne;
+	struct event ev;
+	const struct tagged_event te = {.stream = w->stream.name, .event = &ev};
+	enum err e = defaults_get_tag_rules(w->tx, &rules);
+
+	for (*i = 0; e == ERR_OK && rules != NULL && *i < w->a->n; (*i)++) {
+		ne = &w->a->events[*i];
+		if ((e = event_decode(
+			 &ev, slice(ne->record, ne->record_len))) != ERR_OK ||
+		    (e = tag_rules_check_count(rules, &te)) != ERR_OK)
+			break;
+	}
+	return e;
+}
+
+/* A retry succeeds even if a rule has since given its events too many tags. */
+static enum err
+judge_expected(struct work *w)
+{
+	size_t i = 0;
+	enum err e =
+	    name_is_system(w->stream.name) ? ERR_OK : check_tag_counts(w, &i);
+
+	if (e != ERR_TOO_LARGE)
+		return e == ERR_OK ? repeat_judge_expected(w) : e;
+	w->is_part = true; /* so that no id is written */
+	e = repeat_judge_expected(w);
+	if (w->a->outcome == ERR_OK && !w->is_repeat) {
+		w->a->outcome = ERR_INVALID;
+		w->a->first = (int64_t)i;
+	}
+	return e;
+}
+
 static enum err
 judge_events(struct work *w)
 {
@@ -104,7 +145,7 @@ judge_events(struct work *w)
 		if ((e = judge_beginning(w)) != ERR_OK ||
 		    w->a->outcome != ERR_OK)
 			return e;
-		return repeat_judge_expected(w);
+		return judge_expected(w);
 	}
 	if (expected == EXPECT_SOFT_DELETED ||
 	    (expected >= EXPECT_NO_STREAM && expected < w->stream.record.last))

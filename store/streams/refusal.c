@@ -5,6 +5,7 @@
 
 #include "store/base/alloc.h"
 #include "store/events/name.h"
+#include "store/events/tag.h"
 #include "store/streams/document.h"
 #include "store/streams/refusal.h"
 
@@ -116,6 +117,13 @@ explain_document(struct buf *out, const struct append *a)
 	if (i == a->n) {
 		if (name_is_account(a->stream))
 			buf_add_str(out, NAMESAKE);
+		else if (a->outcome == ERR_INVALID &&
+			 !name_is_system(a->stream))
+			buf_printf(out,
+			    "Event %" PRId64 " would get more than %d tags "
+			    "by the tag rules in $settings: split the event, "
+			    "or change the rules.",
+			    a->first, TAG_MAX_TOTAL);
 		return;
 	}
 	if (a->n > 1)
