@@ -249,7 +249,15 @@ static void
 answer_list(struct request *r, enum err e)
 {
 	const struct append *a = r->pending->change.appends;
+	const struct condition *c = r->pending->change.condition;
 
+	if (e == ERR_INVALID && c != NULL && c->outcome == ERR_INVALID) {
+		fail_because(r, e,
+		    "\"after\" is past the end of $all: it comes from another "
+		    "server, or a backup was restored. Read the query again, "
+		    "and decide again.");
+		return;
+	}
 	if (identity_is_projection(r->who) &&
 	    (e == ERR_DENIED || e == ERR_INVALID)) {
 		refuse_projection(r, e, a);

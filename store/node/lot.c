@@ -9,12 +9,14 @@
 #include "store/node/store.h"
 #include "store/node/tally.h"
 #include "store/node/wakeup.h"
+#include "store/streams/condition.h"
 #include "store/streams/erasure.h"
 #include "store/streams/indexing.h"
 #include "store/subscriptions/change.h"
 
-#define MAX_BYTES  ((size_t)16 << 20) /* a cluster holds a lot in memory */
-#define MAX_EVENTS 4096               /* unless one request alone has more */
+#define MAX_BYTES      ((size_t)16 << 20) /* a cluster holds a lot in memory */
+#define MAX_EVENTS     4096 /* unless one request alone has more */
+#define MAX_CONDITIONS 128
 
 /* What the records of a change take. */
 static size_t
@@ -49,12 +51,14 @@ bool
 lot_add(struct lot *lot, struct job *j)
 {
 	if (lot->n > 0 &&
-	    (lot->n == LOT_MAX_JOBS || lot->events + j->events > MAX_EVENTS ||
+	    (lot->n == LOT_MAX_JOBS || lot->conditions == MAX_CONDITIONS ||
+		lot->events + j->events > MAX_EVENTS ||
 		lot->bytes + j->bytes > MAX_BYTES))
 		return false;
 	lot->jobs[lot->n++] = j;
 	lot->events += j->events;
 	lot->bytes += j->bytes;
+	lot->conditions += j->change->condition != NULL;
 	return true;
 }
 
@@ -198,6 +202,25 @@ wake_readers(const struct lot *lot)
 	wake_noted(&wk);
 }
 
+/* j->result is that of its transaction so far. */
+static void
+settle_job(struct job *j)
+{
+	const struct change *c = j->change;
+	struct append *a;
+
+	j->is_unfinished = j->result == ERR_OK && c->condition != NULL &&
+			   c->condition->outcome == ERR_BUSY;
+	if (j->is_unfinished) {
+		condition_resume(c->condition);
+		/* Nothing was written, so its next turn is no retry. */
+		for (a = c->appends; a != NULL; a = a->next)
+			a->was_allowed = false;
+	} else if (j->result == ERR_OK) {
+		j->result = change_outcome(c);
+	}
+}
+
 void
 lot_settle(struct lot *lot, enum err e)
 {
@@ -212,6 +235,5 @@ lot_settle(struct lot *lot, enum err e)
 	}
 	wake_readers(lot);
 	for (j = lot->jobs; j < end; j++)
-		if ((*j)->result == ERR_OK)
-			(*j)->result = change_outcome((*j)->change);
+		settle_job(*j);
 }

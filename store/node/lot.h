@@ -25,6 +25,9 @@ struct job {
 	size_t events; /* and conditions, tasks, and those erased */
 	int64_t queued_us;
 	enum err result;
+	bool is_unfinished; /* it has no result: its condition needs another lot
+			     */
+	bool was_deferred;
 	/* Called with the result; NULL: a thread waits for it. */
 	writer_done_f *done;
 	void *arg;
@@ -38,7 +41,7 @@ struct lot {
 	struct store *store;
 	struct indexing *indexing;
 	struct job **jobs; /* the caller's memory */
-	size_t n, events, bytes;
+	size_t n, events, bytes, conditions;
 	/*
 	 * Called when lot_write() has committed, before the flush; may be NULL.
 	 * From then on, another lot may use the indexing.
@@ -62,8 +65,9 @@ bool lot_add(struct lot *, struct job *);
 enum err lot_write(struct lot *);
 
 /*
- * Give each job its result, after lot_write() has returned e, and wake the
- * readers.  If one job may have failed them all, each is tried alone.
+ * Give each job its result or mark it unfinished, after lot_write() has
+ * returned e, and wake the readers.  If one job may have failed them all, each
+ * is tried alone.
  */
 void lot_settle(struct lot *, enum err e);
 

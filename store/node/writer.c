@@ -25,6 +25,9 @@
  */
 #define OVERLAP_EVENTS 32
 
+#define MAX_RESUMED \
+	4 /* deferred jobs that are back in the queue, or in a lot */
+
 #define FUTEXES 4 /* more than the two lots under way and the next */
 
 /* How often, and how long, the writer leaves its processor to others. */
@@ -37,7 +40,10 @@ struct writer {
 	struct loop second; /* only for its thread */
 	struct loop loop;   /* its mutex is of what follows */
 	struct job *first, **last;
-	size_t queued;     /* events of those jobs */
+	size_t queued; /* events of those jobs */
+	struct job *deferred,
+	    **last_deferred; /* none unless MAX_RESUMED are resumed */
+	size_t resumed;
 	uint32_t round;    /* of the next lot */
 	uint32_t finished; /* the round of the oldest lot under way */
 	uint64_t opening;  /* of the lot that was committed last */
@@ -251,16 +257,72 @@ let_more_come(void)
 }
 
 static void
+push_job(struct writer *w, struct job *j)
+{
+	assert(mutex_is_held(&w->loop.mutex));
+	atomic_store(&j->round, w->round);
+	j->next = NULL;
+	*w->last = j;
+	w->last = &j->next;
+	tally_move(store_tally(w->store), TALLY_QUEUED, 1);
+	w->queued += j->events;
+}
+
+/* After a job's lot: it goes behind the deferred ones, or gives up its place.
+ */
+static void
+rotate_deferred(struct writer *w, struct job *j)
+{
+	mutex_lock(&w->loop.mutex);
+	w->resumed -= j->was_deferred;
+	if (j->is_unfinished) {
+		j->was_deferred = true;
+		j->next = NULL;
+		*w->last_deferred = j;
+		w->last_deferred = &j->next;
+	}
+	if (w->resumed < MAX_RESUMED && (j = w->deferred) != NULL) {
+		if ((w->deferred = j->next) == NULL)
+			w->last_deferred = &w->deferred;
+		w->resumed++;
+		j->queued_us = clock_mono_us();
+		push_job(w, j);
+	}
+	mutex_unlock(&w->loop.mutex);
+}
+
+/* Tell the results of the lane's jobs, and defer those that have none yet. */
+static void
+dispose_of_jobs(struct lane *l)
+{
+	bool ends_deferred = false;
+	struct job *j;
+	size_t i, n = 0;
+
+	for (i = 0; i < l->lot.n; i++) {
+		j = l->jobs[i];
+		if (!j->is_unfinished) {
+			l->jobs[n++] = j;
+			ends_deferred = ends_deferred || j->was_deferred;
+		}
+		if (j->is_unfinished || j->was_deferred)
+			rotate_deferred(l->writer, j);
+	}
+	for (i = 0; i < n; i++)
+		tell_of(l->jobs[i], i + 1 < n ? l->jobs[i + 1] : NULL);
+	if (ends_deferred) /* its thread may wait with any earlier round */
+		writer_wake(l->writer);
+}
+
+static void
 carry_out(struct lane *l)
 {
 	struct writer *w = l->writer;
 	enum err e = lot_write(&l->lot);
 	bool is_followed = await_earlier(l);
-	size_t i;
 
 	lot_settle(&l->lot, l->lot.is_early ? lot_write(&l->lot) : e);
-	for (i = 0; i < l->lot.n; i++)
-		tell_of(l->jobs[i], i + 1 < l->lot.n ? l->jobs[i + 1] : NULL);
+	dispose_of_jobs(l);
 	/*
 	 * Ended even if nobody waits for this lot: a job that did not fit into
 	 * it waits with its old round.
@@ -302,6 +364,7 @@ writer_new(struct store *st)
 	w->store = st;
 	w->indexing = indexing_new();
 	w->last = &w->first;
+	w->last_deferred = &w->deferred;
 	loop_start(&w->loop, run_first_lane, w, "writer");
 	loop_start(&w->second, run_lane, w, "writer");
 	return w;
@@ -327,13 +390,9 @@ enqueue(struct writer *w, struct job *j)
 {
 	j->queued_us = clock_mono_us();
 	mutex_lock(&w->loop.mutex);
-	atomic_store(&j->round, w->round);
 	if (j->done == NULL)
 		atomic_fetch_add(&w->waiting, 1);
-	*w->last = j;
-	w->last = &j->next;
-	tally_move(store_tally(w->store), TALLY_QUEUED, 1);
-	w->queued += j->events;
+	push_job(w, j);
 	if (may_begin(w))
 		pthread_cond_signal(&w->loop.changed);
 	mutex_unlock(&w->loop.mutex);
@@ -394,10 +453,15 @@ writer_write(struct writer *w, const struct change *c)
 
 	if (may_lead(w)) {
 		lot_settle(&lot, lot_write(&lot));
+		if (!j.is_unfinished) {
+			stop_leading(w);
+			return j.result;
+		}
+		enqueue(w, &j); /* first, or the writer might stop without it */
 		stop_leading(w);
-		return j.result;
+	} else {
+		enqueue(w, &j);
 	}
-	enqueue(w, &j);
 	await_done(w, &j);
 	atomic_fetch_sub(&w->waiting, 1); /* and it may be gone */
 	return j.result;

@@ -8,6 +8,9 @@
  * disk.  The writer has two threads, so that under load one transaction runs
  * while the one before it is flushed.  Changes are written, and their results
  * told, in the order in which they came.
+ *
+ * The exception is a change whose condition needs several transactions.  It is
+ * deferred after each, and only a few such changes are in the queue at a time.
  */
 #ifndef STORE_NODE_WRITER_H
 #define STORE_NODE_WRITER_H

@@ -34,7 +34,8 @@ judge_condition(
 	c->condition->outcome = ERR_OK;
 	if (*all == JUDGE_REPEAT || change_outcome(c) == ERR_DENIED)
 		return ERR_OK;
-	e = condition_judge(c->condition, batch->rows, c->appends->who);
+	e = condition_judge(
+	    c->condition, batch->rows, c->appends->who, *all == JUDGE_REFUSE);
 	if (c->condition->outcome != ERR_OK)
 		*all = JUDGE_REFUSE;
 	return e;
