@@ -175,6 +175,7 @@ start_services(struct custodian *c)
 	struct scavenger_plan plan = {.every_hours = c->conf->scavenge_hours,
 	    .grace_ms = SCAVENGE_GRACE_MS,
 	    .tally = c->tally,
+	    .history_days = c->conf->scavenge_history_days,
 	    .history = store};
 
 	plan.purger = c->purger =

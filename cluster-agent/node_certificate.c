@@ -8,6 +8,7 @@
 #include "cluster-agent/node_certificate.h"
 #include "store/base/address.h"
 #include "store/base/alloc.h"
+#include "store/base/conf_cluster.h"
 
 #define LABEL_CHARS \
 	"abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-"
@@ -100,16 +101,17 @@ has_common_name(const X509 *peer, const X509 *own, const char *wanted)
 }
 
 const char *
-node_certificate_check(X509 *peer, X509 *own, const char *common_name)
+node_certificate_check(X509 *peer, X509 *own, const struct conf_cluster *c)
 {
 	/* Without the extension, all bits are set. */
 	const uint32_t usages = X509_get_extended_key_usage(peer);
 
-	if (!has_common_name(peer, own, common_name))
+	if (!has_common_name(peer, own, c->common_name))
 		return "its certificate does not have the nodes' common name";
 	if (!(usages & XKU_SSL_SERVER))
 		return "its certificate lacks the key usage serverAuth";
-	if (X509_get_extended_key_usage(own) & ~usages & XKU_SSL_CLIENT)
+	if (!c->client_auth_optional &&
+	    (X509_get_extended_key_usage(own) & ~usages & XKU_SSL_CLIENT))
 		return "its certificate lacks the key usage clientAuth";
 	if (!(X509_get_key_usage(peer) & KU_DIGITAL_SIGNATURE))
 		return "its certificate lacks the key usage digitalSignature";

@@ -15,9 +15,9 @@
 
 #define HISTORY "$scavenges"
 
-/* KurrentDB's defaults: 30 days, and operators may read. */
-#define METADATA                                                    \
-	"{\"$maxAge\":2592000,\"$acl\":{\"$r\":\"$ops\",\"$w\":[]," \
+/* Takes seconds.  As in KurrentDB, operators may read. */
+#define METADATA                                               \
+	"{\"$maxAge\":%u,\"$acl\":{\"$r\":\"$ops\",\"$w\":[]," \
 	"\"$d\":[],\"$mr\":[],\"$mw\":[]}}"
 
 /* The numbers of a record's events. */
@@ -25,14 +25,17 @@ enum step { STARTED, COMPLETED };
 
 /* Metadata that the stream already has stays. */
 static enum err
-write_metadata(struct store *st, struct slice stream)
+write_metadata(struct store *st, struct slice stream, unsigned days)
 {
-	char name[STREAM_MAX_META_NAME];
-	enum err e = own_event_write(
+	char name[STREAM_MAX_META_NAME], text[sizeof(METADATA) + BUF_INT_SIZE];
+	enum err e;
+
+	snprintf(text, sizeof(text), METADATA, days * 86400);
+	e = own_event_write(
 	    st, &(struct own_event){.stream = name_meta(name, stream),
 		    .expected = EXPECT_NO_STREAM,
 		    .type = "$metadata",
-		    .data = slice_str(METADATA),
+		    .data = slice_str(text),
 		    .is_json = true});
 
 	return e == ERR_WRONG_VERSION ? ERR_OK : e;
@@ -133,8 +136,9 @@ scavenge_history_open(struct store *st, const struct scavenger_pass *pass)
 	snprintf(name, sizeof(name), HISTORY "-%s", pass->id);
 	stream = slice_str(name);
 	if ((e = scavenge_history_close(st, NULL)) != ERR_OK ||
-	    (e = write_metadata(st, slice_str(HISTORY))) != ERR_OK ||
-	    (e = write_metadata(st, stream)) != ERR_OK ||
+	    (e = write_metadata(st, slice_str(HISTORY), pass->history_days)) !=
+		ERR_OK ||
+	    (e = write_metadata(st, stream, pass->history_days)) != ERR_OK ||
 	    (e = write_step(st, stream, STARTED, describe_start(st, pass))) !=
 		ERR_OK)
 		return e;

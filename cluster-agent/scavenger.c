@@ -44,6 +44,7 @@ struct scavenger {
 	int64_t first_ms;      /* no pass is due before, in clock_mono_ms() */
 	struct role *role;     /* or NULL */
 	struct store *history; /* or NULL */
+	unsigned history_days;
 	enum err recorded;     /* what the last write to it ended with */
 	struct purger *purger; /* or NULL */
 	int64_t purge_ms; /* no purge is resumed before, in clock_mono_ms() */
@@ -271,7 +272,8 @@ begin_pass(struct scavenger *sc, enum pass_kind kind)
 
 	assert(mutex_is_held(&sc->loop.mutex));
 	sc->kind = kind;
-	sc->pass = (struct scavenger_pass){.number = sc->pass.number + 1};
+	sc->pass = (struct scavenger_pass){
+	    .number = sc->pass.number + 1, .history_days = sc->history_days};
 	guid_random(&id);
 	guid_print(sc->pass.id, &id);
 }
@@ -460,6 +462,7 @@ scavenger_start(struct env *env, const char *dir, struct scavenger_plan plan,
 	sc->first_ms = clock_mono_ms() + plan.grace_ms;
 	sc->role = role;
 	sc->history = plan.history;
+	sc->history_days = plan.history_days;
 	sc->purger = plan.purger;
 	sc->tidier = (struct tidier){.env = env,
 	    .dir = dir,

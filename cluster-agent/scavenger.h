@@ -29,6 +29,7 @@ struct tally;
 
 /* When work is done that nobody asks for, and where passes are recorded. */
 struct scavenger_plan {
+	unsigned history_days;    /* how long the history keeps a pass */
 	unsigned int every_hours; /* from one to the next; 0: never */
 	int64_t grace_ms;         /* from the start, in which none begins */
 	struct tally *tally;   /* of the requests that tidying makes way for */
@@ -48,6 +49,7 @@ struct scavenger_pass {
 	uint64_t number;            /* counted from the agent's start */
 	char id[GUID_TEXT_LEN + 1]; /* unique across nodes and restarts */
 	bool is_recorded;           /* in the history */
+	unsigned history_days;      /* for so long */
 	bool must_purge;            /* see scavenger_ask() */
 	bool is_over;
 	bool is_cancelled;

@@ -160,13 +160,13 @@ new_peer_context(void)
 
 /* Leaves the reason for a refusal in the session's app data. */
 static int
-verify_node(X509_STORE_CTX *chain, void *common_name)
+verify_node(X509_STORE_CTX *chain, void *cluster)
 {
 	SSL *ssl = X509_STORE_CTX_get_ex_data(
 	    chain, SSL_get_ex_data_X509_STORE_CTX_idx());
 	const char *why =
 	    node_certificate_check(X509_STORE_CTX_get0_cert(chain),
-		SSL_CTX_get0_certificate(SSL_get_SSL_CTX(ssl)), common_name);
+		SSL_CTX_get0_certificate(SSL_get_SSL_CTX(ssl)), cluster);
 
 	if (why != NULL)
 		X509_STORE_CTX_set_error(chain, X509_V_ERR_CERT_REJECTED);
@@ -181,7 +181,7 @@ verify_node(X509_STORE_CTX *chain, void *common_name)
 static bool
 use_tls_section(SSL_CTX *context, const struct conf *conf)
 {
-	char why[CERTIFICATES_WHY_SIZE], *name = conf->cluster->common_name;
+	char why[CERTIFICATES_WHY_SIZE];
 	const char *flaw;
 	X509 *own;
 
@@ -190,14 +190,14 @@ use_tls_section(SSL_CTX *context, const struct conf *conf)
 		return false;
 	}
 	own = SSL_CTX_get0_certificate(context);
-	if ((flaw = node_certificate_check(own, own, name)) != NULL) {
+	if ((flaw = node_certificate_check(own, own, conf->cluster)) != NULL) {
 		log_error("cluster", "%s cannot identify this node: %s",
 		    conf->tls->certificate_file, flaw);
 		return false;
 	}
 	/* Whichever side has dialed. */
 	SSL_CTX_set_purpose(context, X509_PURPOSE_SSL_SERVER);
-	SSL_CTX_set_cert_verify_callback(context, verify_node, name);
+	SSL_CTX_set_cert_verify_callback(context, verify_node, conf->cluster);
 	return true;
 }
 

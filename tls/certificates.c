@@ -149,8 +149,11 @@ load_identity(
     SSL_CTX *ctx, const struct conf_tls *conf, const char *password, char *why)
 {
 	const char *path = conf->certificate_file, *key_path = conf->key_file;
+	const char *key_password = secure_getenv(CONF_TLS_KEY_PASSWORD);
 	struct bundle own = {.password = password, .wants_key = !key_path};
-	struct bundle key = {.password = password, .wants_key = true};
+	struct bundle key = {
+	    .password = key_password != NULL ? key_password : password,
+	    .wants_key = true};
 	bool ok = check(
 	    why, "certificate file", path, read_certificate_file(&own, path));
 

@@ -52,7 +52,10 @@ add_max_age(struct request *r, const struct stream *s, int64_t seconds)
 
 	buf_add_str(h, "Cache-Control: max-age=");
 	buf_add_int(h, seconds < longest ? seconds : longest);
-	buf_add_str(h, is_public(r, s) ? ", public" : ", private");
+	if (longest == 0)
+		buf_add_str(h, ", no-cache, must-revalidate");
+	else
+		buf_add_str(h, is_public(r, s) ? ", public" : ", private");
 	buf_add_str(h, "\r\nVary: " VARY_LINKS);
 	buf_add_str(h, vary_reader(r, s));
 }

@@ -11,6 +11,7 @@
 #include "fcgi/server/server.h"
 #include "fcgi/service/groups.h"
 #include "fcgi/service/read.h"
+#include "store/base/conf.h"
 #include "store/base/identity.h"
 #include "store/base/log.h"
 #include "store/node/run.h"
@@ -26,11 +27,12 @@ check_settings(struct txn *tx, void *request)
 	return access_check_settings(tx, r->who);
 }
 
-/* By HTTP, being in $ops is enough only with ?rules=kurrentdb. */
+/* By HTTP, being in $ops is enough only under KurrentDB's rules. */
 static enum err
 check_manager(struct request *r)
 {
 	if (!identity_is_operator(r->who) || identity_is_admin(r->who) ||
+	    r->server->conf->permissions == CONF_PERMISSIONS_KURRENTDB ||
 	    slice_is(request_query(r, "rules"), OPTIONS_KURRENTDB_RULES))
 		return ERR_OK;
 	return run_read(r->server->store, check_settings, r);

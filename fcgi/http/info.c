@@ -65,7 +65,7 @@ add_state(struct json_out *o, const struct server *s)
 	buf_add_char(o->buf, '"');
 }
 
-/* The built-in projections and AtomPub cannot be turned off. */
+/* The built-in projections cannot be turned off. */
 static void
 add_kurrentdb_members(struct json_out *o, const struct conf *c)
 {
@@ -76,7 +76,7 @@ add_kurrentdb_members(struct json_out *o, const struct conf *c)
 	json_out_open_member(o, "features", '{');
 	json_out_bool_member(o, "projections", true);
 	json_out_bool_member(o, "userManagement", has_accounts);
-	json_out_bool_member(o, "atomPub", true);
+	json_out_bool_member(o, "atomPub", !conf_disables_route(c, "/streams"));
 	json_out_close(o, '}');
 	json_out_open_member(o, "authentication", '{');
 	json_out_string_member(
@@ -137,6 +137,7 @@ enum kind {
 	FLAG,
 	ADDRESSES,
 	HOSTS,
+	ROUTES,
 	NODES,
 	WORD,
 	READERS,
@@ -211,6 +212,13 @@ static const struct option {
     {"dashboard_metrics", "http",
 	"The prefix of the metrics for Kurrent's dashboards.", WORD,
 	offsetof(struct conf, dashboard_metrics), dashboards},
+    OPTION(disabled_routes, ROUTES, "http", "HTTP routes that return 404."),
+    OPTION(kurrentdb_limits, FLAG, "http",
+	"Whether size limits apply only where they do in KurrentDB."),
+    OPTION(anonymous_gossip, FLAG, "access",
+	"Whether gossip is open although sign-in is required."),
+    OPTION(scavenge_history_days, NUMBER, "store",
+	"Days for which the record of a scavenge is kept."),
     OPTION(tls, TLS, "http", "The node's certificate file; empty: no TLS."),
     OPTION(tcp_port, NUMBER, "tcp", "TCP port advertised to clients; 0: none."),
     OPTION(secure_tcp_port, NUMBER, "tcp",
@@ -300,6 +308,10 @@ add_value(struct buf *b, const struct option *o, const struct request *r)
 	case HOSTS:
 		for (i = 0; i < c->nhosts; i++)
 			add_to_list(b, c->hosts[i]);
+		break;
+	case ROUTES:
+		for (i = 0; i < c->ndisabled_routes; i++)
+			add_to_list(b, c->disabled_routes[i]);
 		break;
 	case NODES:
 		add_nodes(b, r);

@@ -1,8 +1,12 @@
 #include "config.h"
 
+#include <sys/param.h>
+
+#include "fcgi/auth/program.h"
 #include "fcgi/server/request.h"
 #include "fcgi/server/server.h"
 #include "fcgi/service/admission.h"
+#include "protocol/relay.h"
 #include "store/base/conf.h"
 #include "store/node/run.h"
 #include "store/streams/access.h"
@@ -10,6 +14,29 @@
 
 /* KurrentDB decodes messages of 16 MiB, however low its limits are set. */
 #define LEAST_MESSAGE ((size_t)17 << 20)
+
+static size_t
+limit_for(const struct request *r, size_t setting, size_t by_default)
+{
+	if (r->server->conf->kurrentdb_limits &&
+	    (program_is(r) ||
+		slice_starts(request_header(r, HEADER_URI), RELAY_SERVICE)))
+		return MAX(setting, by_default);
+	return setting;
+}
+
+size_t
+admission_max_event(const struct request *r)
+{
+	return limit_for(r, r->server->conf->max_event_bytes, CONF_EVENT_BYTES);
+}
+
+size_t
+admission_max_append(const struct request *r)
+{
+	return limit_for(
+	    r, r->server->conf->max_append_bytes, CONF_APPEND_BYTES);
+}
 
 size_t
 admission_max_message(const struct conf *c)

@@ -24,6 +24,13 @@ struct request;
 	"in rill.json, or else max_body_bytes."
 
 /*
+ * The limits for this request, in bytes.  With kurrentdb_limits, those of TCP
+ * clients and of projections are never below the defaults.
+ */
+size_t admission_max_event(const struct request *);
+size_t admission_max_append(const struct request *);
+
+/*
  * The longest message of an append that is decoded, in bytes.  It leaves room
  * for what surrounds the events, and for naming an event that is too large.
  */

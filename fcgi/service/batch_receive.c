@@ -1,6 +1,7 @@
 #include "config.h"
 
 #include <stdio.h>
+#include <sys/param.h>
 
 #include "fcgi/server/request.h"
 #include "fcgi/server/server.h"
@@ -64,7 +65,7 @@ refuse_size(struct batch_append *a)
 {
 	a->result = ERR_APPEND_TOO_LARGE;
 	snprintf(a->events.why, sizeof(a->events.why), ADMISSION_TOO_LARGE,
-	    a->call->request->server->conf->max_append_bytes);
+	    admission_max_append(a->call->request));
 }
 
 struct batch_append *
@@ -165,7 +166,7 @@ check_append(struct batch_call *b, struct batch_append *a)
 	if (a->result != ERR_OK && r->input.was_refused)
 		set_refusal(a, ERR_OVER_LIMIT, slice_str(INPUT_BUDGET_IS_FULL));
 	else if (a->result == ERR_OK &&
-		 a->events.bytes > r->server->conf->max_append_bytes)
+		 a->events.bytes > admission_max_append(r))
 		refuse_size(a);
 	else if (a->result == ERR_OK && a->is_open)
 		admit_append(b, a);
@@ -262,8 +263,10 @@ take_message(struct batch_call *b)
 	enum received got;
 
 	r->input.was_refused = false;
-	got = r->protocol->receive(
-	    r, admission_max_message(r->server->conf), &message);
+	got = r->protocol->receive(r,
+	    MAX(admission_max_message(r->server->conf),
+		admission_max_append(r)),
+	    &message);
 	if (got == RECEIVED_FAILURE)
 		return drop_message(b);
 	r->input.was_refused = false; /* it only could not read ahead */

@@ -6,6 +6,7 @@
 
 #include "fcgi/server/request.h"
 #include "fcgi/server/server.h"
+#include "fcgi/service/admission.h"
 #include "fcgi/service/new_events.h"
 #include "store/base/conf.h"
 #include "store/base/encoding.h"
@@ -19,8 +20,8 @@
 struct new_events
 new_events_for(struct request *r)
 {
-	return (struct new_events){.charge.request = r,
-	    .max_event_bytes = r->server->conf->max_event_bytes};
+	return (struct new_events){
+	    .charge.request = r, .max_event_bytes = admission_max_event(r)};
 }
 
 enum err

@@ -11,8 +11,10 @@
 
 /* Probes, the way to the UI, and what a client asks before it signs in. */
 static const char *const always_open[] = {"/", "/web", "/ping", "/info",
-    "/health/live", "/gossip", "/openapi.json", GRPC "gossip.Gossip/Read",
+    "/health/live", "/openapi.json",
     GRPC "server_features.ServerFeatures/GetSupportedMethods", NULL};
+static const char *const gossip_routes[] = {
+    "/gossip", GRPC "gossip.Gossip/Read", NULL};
 
 /* Prefixes of what KurrentDB never serves anonymously, whatever its options. */
 static const char *const closed_by_kurrentdb[] = {"/subscriptions",
@@ -59,6 +61,10 @@ is_exempt(enum conf_anonymous access, const char *route)
 static bool
 needs_sign_in(const struct conf *c, const char *route)
 {
+	if (is_listed(gossip_routes, route))
+		return c->sign_in == CONF_SIGN_IN_REQUIRED &&
+		       !c->anonymous_gossip &&
+		       !(c->anonymous_access & CONF_ANONYMOUS_ENDPOINTS);
 	if (c->sign_in == CONF_SIGN_IN_OFF)
 		return !is_listed(always_open, route);
 	if (c->sign_in == CONF_SIGN_IN_REQUIRED)

@@ -1,6 +1,7 @@
 #include "config.h"
 
 #include "fcgi/auth/auth.h"
+#include "fcgi/auth/program.h"
 #include "fcgi/grpc/call.h"
 #include "fcgi/http/caching.h"
 #include "fcgi/http/errors.h"
@@ -91,6 +92,18 @@ route_begin(struct request *r)
 	return to;
 }
 
+/* After auth_check(), which has verified that the projector is the caller. */
+static bool
+check_enabled(struct request *r, const struct route *to)
+{
+	return to->call != NULL ||
+	       !conf_disables_route(r->server->conf, path_of(to)) ||
+	       program_is(r) ||
+	       fail_because(r, ERR_NO_ROUTE,
+		   "This route is turned off: see disabled_routes in "
+		   "rill.json.");
+}
+
 static bool
 check_request(struct request *r, const struct route *to)
 {
@@ -107,7 +120,8 @@ check_request(struct request *r, const struct route *to)
 		    "in place of - count as the same header.",
 		    r->notes.twice);
 	return (!r->protocol->is_rpc || grpc_check_front(r)) && host_check(r) &&
-	       auth_check(r) && anonymous_check(r, path_of(to));
+	       auth_check(r) && check_enabled(r, to) &&
+	       anonymous_check(r, path_of(to));
 }
 
 void

@@ -17,16 +17,12 @@
 
 #define MIB 1048576
 
-/* KurrentDB's defaults. */
-#define EVENT_BYTES  ((size_t)16 * MIB)
-#define APPEND_BYTES ((size_t)256 * MIB)
-
 /* A worker's budget, in largest appends: one is held twice while it arrives. */
 #define INPUT_TIMES 3
 #define FOLDER \
 	"the path of a folder, of 1 to 1023 bytes without control characters"
 #define ADDRESSES "an array of at most 100 IP addresses, as in [\"127.0.0.1\"]"
-#define MEMBERS   38       /* rows of members[] */
+#define MEMBERS   42       /* rows of members[] */
 #define A_YEAR    31536000 /* seconds */
 
 /* A file while it is read. */
@@ -51,23 +47,43 @@ is_short_array(const struct conf_member *m, struct json_value v)
 	return v.kind == JSON_ARRAY && n <= m->max;
 }
 
-/* This sets two fields, so it gets the whole struct. */
 static bool
-read_hosts(void *field, const struct conf_member *m, struct json_value v)
+read_texts(
+    char ***texts, size_t *n, const struct conf_member *m, struct json_value v)
 {
-	struct conf *c = field;
-	struct json_value host;
+	struct json_value item;
 	struct json_iter it;
 
 	if (!is_short_array(m, v))
 		return false;
-	c->hosts = xcalloc((size_t)m->max, sizeof(*c->hosts));
-	for (json_iter_init(&it, v); json_iter_next(&it, &host);) {
-		if (!conf_read_text(&c->hosts[c->nhosts], m, host))
+	*texts = xcalloc((size_t)m->max, sizeof(**texts));
+	for (json_iter_init(&it, v); json_iter_next(&it, &item); ++*n)
+		if (!conf_read_text(&(*texts)[*n], m, item))
 			return false;
-		c->nhosts++;
-	}
 	return true;
+}
+
+/* This and the next set two fields, so they get the whole struct. */
+static bool
+read_hosts(void *field, const struct conf_member *m, struct json_value v)
+{
+	struct conf *c = field;
+
+	return read_texts(&c->hosts, &c->nhosts, m, v);
+}
+
+static bool
+read_routes(void *field, const struct conf_member *m, struct json_value v)
+{
+	struct conf *c = field;
+
+	return read_texts(&c->disabled_routes, &c->ndisabled_routes, m, v);
+}
+
+static bool
+is_route_prefix(const char *text)
+{
+	return text[0] == '/' && text[strlen(text) - 1] != '/';
 }
 
 static bool
@@ -186,6 +202,15 @@ static const struct conf_member members[MEMBERS] = {
     {FIELD(dashboard_metrics), .read = conf_read_word,
 	.must = "\"kurrentdb\", \"eventstore\", \"both\" or \"off\"",
 	.words = {"kurrentdb", "eventstore", "both", "off"}},
+    {.name = "disabled_routes",
+	.read = read_routes,
+	.fits = is_route_prefix,
+	.must = "an array of at most 100 paths without a final slash, as in "
+		"[\"/stats\"]",
+	.max = 100},
+    {FIELD(anonymous_gossip), .read = conf_read_bool, .must = "true or false"},
+    {FIELD(kurrentdb_limits), .read = conf_read_bool, .must = "true or false"},
+    NUMBER(scavenge_history_days, 1, CONF_MAX_HISTORY_DAYS),
     NUMBER(tcp_port, 0, 65535),
     NUMBER(secure_tcp_port, 0, 65535),
     {.name = "tls", .read = read_tls},
@@ -203,6 +228,8 @@ static const struct conf defaults = {.tcp_port = 1113,
     .durability = CONF_DISK,
     .scavenge_hours = 24,
     .http_cache_seconds = A_YEAR,
+    .scavenge_history_days = 30,
+    .anonymous_gossip = true,
     .password_cost = 5,
     .stats_public = true};
 
@@ -224,15 +251,18 @@ complete_sizes(struct conf *c)
 	size_t largest;
 
 	if (c->max_append_bytes == 0)
-		c->max_append_bytes =
-		    c->max_body_bytes != 0 ? c->max_body_bytes : APPEND_BYTES;
+		c->max_append_bytes = c->max_body_bytes != 0
+					  ? c->max_body_bytes
+					  : CONF_APPEND_BYTES;
 	if (c->max_body_bytes == 0)
-		c->max_body_bytes = EVENT_BYTES;
+		c->max_body_bytes = CONF_EVENT_BYTES;
+	if (c->max_event_bytes == 0 && c->kurrentdb_limits)
+		c->max_event_bytes = MIN(CONF_EVENT_BYTES, c->max_body_bytes);
 	if (c->max_event_bytes == 0)
-		c->max_event_bytes = MIN(
-		    EVENT_BYTES, MIN(c->max_body_bytes, c->max_append_bytes));
+		c->max_event_bytes = MIN(CONF_EVENT_BYTES,
+		    MIN(c->max_body_bytes, c->max_append_bytes));
 	largest =
-	    MAX(APPEND_BYTES, MAX(c->max_body_bytes, c->max_append_bytes));
+	    MAX(CONF_APPEND_BYTES, MAX(c->max_body_bytes, c->max_append_bytes));
 	if (c->max_input_mb == 0)
 		c->max_input_mb = (unsigned int)(INPUT_TIMES * largest / MIB);
 }
@@ -272,9 +302,10 @@ check_whole(struct file *f, const char *end)
 		    "\"use_tls\" needs a \"tls\" section with a \"ca_file\"");
 	complete_sizes(&f->conf);
 	e = check_holds_event(f, "max_body_bytes", c->max_body_bytes);
-	return e != ERR_OK ? e
-			   : check_holds_event(
-				 f, "max_append_bytes", c->max_append_bytes);
+	return e != ERR_OK || c->kurrentdb_limits
+		   ? e
+		   : check_holds_event(
+			 f, "max_append_bytes", c->max_append_bytes);
 }
 
 static enum err
@@ -406,6 +437,9 @@ free_members(struct conf *c)
 	free(c->data);
 	free(c->url);
 	free(c->backup_folder);
+	for (i = 0; i < c->ndisabled_routes; i++)
+		free(c->disabled_routes[i]);
+	free(c->disabled_routes);
 	for (i = 0; i < c->nhosts; i++)
 		free(c->hosts[i]);
 	free(c->hosts);
@@ -472,4 +506,18 @@ conf_path(const char *option)
 	if (option != NULL)
 		return option;
 	return named != NULL && *named != '\0' ? named : CONF_DEFAULT_PATH;
+}
+
+bool
+conf_disables_route(const struct conf *c, const char *route)
+{
+	size_t i, n;
+
+	for (i = 0; i < c->ndisabled_routes; i++) {
+		n = strlen(c->disabled_routes[i]);
+		if (strncmp(route, c->disabled_routes[i], n) == 0 &&
+		    (route[n] == '\0' || route[n] == '/'))
+			return true;
+	}
+	return false;
 }

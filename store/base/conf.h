@@ -55,6 +55,12 @@ enum conf_dashboard_metrics {
 /* Whose rules apply where Rill's allow what KurrentDB's refuse. */
 enum conf_permissions { CONF_PERMISSIONS_RILL, CONF_PERMISSIONS_KURRENTDB };
 
+/* The default limits, which are KurrentDB's. */
+#define CONF_EVENT_BYTES  ((size_t)16 << 20)
+#define CONF_APPEND_BYTES ((size_t)256 << 20)
+
+#define CONF_MAX_HISTORY_DAYS 24000 /* in seconds, it fits 31 bits */
+
 struct conf_cluster;
 struct conf_tls;
 
@@ -103,9 +109,14 @@ struct conf {
 	enum conf_state_names state_names; /* "master" */
 	unsigned http_cache_seconds;       /* 0 to a year, the default */
 	enum conf_dashboard_metrics dashboard_metrics; /* "kurrentdb" */
-	struct conf_tls *tls;         /* NULL: the gateway does not encrypt */
-	struct conf_cluster *cluster; /* NULL: a lone node */
-	bool is_relocated;            /* not a setting: see conf_relocate.h */
+	char **disabled_routes; /* prefixes of HTTP routes */
+	size_t ndisabled_routes;
+	bool anonymous_gossip;          /* true */
+	bool kurrentdb_limits;          /* see rill.json(5); false */
+	unsigned scavenge_history_days; /* 30 */
+	struct conf_tls *tls;           /* NULL: the gateway does not encrypt */
+	struct conf_cluster *cluster;   /* NULL: a lone node */
+	bool is_relocated;              /* not a setting: see conf_relocate.h */
 };
 
 /*
@@ -133,5 +144,8 @@ struct conf *conf_default(const char *data);
 
 /* Clears the pointer; accepts NULL inside. */
 void conf_free(struct conf **);
+
+/* Whether disabled_routes has this route, or one above it. */
+bool conf_disables_route(const struct conf *, const char *route);
 
 #endif

@@ -118,6 +118,8 @@ static const struct conf_member members[] = {
     {FIELD(use_tls), .read = conf_read_bool, .must = "true or false"},
     {FIELD(common_name), .read = conf_read_text,
 	.must = "the common name of the nodes' certificates"},
+    {FIELD(client_auth_optional), .read = conf_read_bool,
+	.must = "true or false"},
 };
 #define MEMBERS (sizeof(members) / sizeof(members[0]))
 
@@ -222,6 +224,9 @@ check_credentials(struct section *s, const char *at)
 	if (c->common_name != NULL && !c->use_tls)
 		return conf_refuse(
 		    s->fault, at, "\"common_name\" only goes with \"use_tls\"");
+	if (c->client_auth_optional && !c->use_tls)
+		return conf_refuse(s->fault, at,
+		    "\"client_auth_optional\" only goes with \"use_tls\"");
 	if (c->use_tls && (files > 0 || c->secret_file != NULL))
 		return conf_refuse(s->fault, at,
 		    "with \"use_tls\", the certificates are those of the "

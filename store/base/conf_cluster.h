@@ -61,6 +61,7 @@ struct conf_cluster {
 	char *secret_file, *certificate_file, *key_file, *ca_file;
 	bool use_tls;      /* in place of those: the files of conf.tls */
 	char *common_name; /* with use_tls; NULL: that of its own certificate */
+	bool client_auth_optional; /* in nodes' certificates; false */
 };
 
 /*

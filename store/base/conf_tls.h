@@ -10,6 +10,8 @@
 
 /* The variable that has the password if no file does. */
 #define CONF_TLS_PASSWORD "RILL_TLS_PASSWORD"
+/* The one for a key_file whose password is another. */
+#define CONF_TLS_KEY_PASSWORD "RILL_TLS_KEY_PASSWORD"
 
 struct conf_fault; /* see conf_text.h */
 struct json_value;

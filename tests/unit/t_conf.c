@@ -307,12 +307,13 @@ an_unknown_key_is_refused_with_the_known_ones(void **state)
 	    "permissions, "
 	    "stats, strict_leader, strict_schemas, kurrentdb_accounts, "
 	    "strict_url, state_names, http_cache_seconds, "
-	    "dashboard_metrics, tcp_port, "
+	    "dashboard_metrics, disabled_routes, anonymous_gossip, "
+	    "kurrentdb_limits, scavenge_history_days, tcp_port, "
 	    "secure_tcp_port, tls, "
 	    "cluster";
 	static const char *const names[] = {
 	    "clusters", "Threads", "thread", "threads ", ""};
-	char text[64], why[800];
+	char text[64], why[CONF_WHY_SIZE];
 	size_t i;
 
 	for (i = 0; i < COUNT(names); i++) {
@@ -504,7 +505,8 @@ what_editors_add_is_read_over(void **state)
 	    "trusted_proxies, sign_in, anonymous_access, permissions, "
 	    "stats, strict_leader, strict_schemas, kurrentdb_accounts, "
 	    "strict_url, state_names, http_cache_seconds, "
-	    "dashboard_metrics, tcp_port, "
+	    "dashboard_metrics, disabled_routes, anonymous_gossip, "
+	    "kurrentdb_limits, scavenge_history_days, tcp_port, "
 	    "secure_tcp_port, tls, "
 	    "cluster");
 }

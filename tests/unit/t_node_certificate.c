@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "cluster-agent/node_certificate.h"
+#include "store/base/conf_cluster.h"
 #include "tests/unit/fixture_store.h"
 
 #define BOTH "serverAuth,clientAuth"
@@ -54,7 +55,9 @@ static const char *
 verdict(struct fields of_peer, struct fields of_own, const char *common_name)
 {
 	X509 *peer = issue(of_peer), *own = issue(of_own);
-	const char *why = node_certificate_check(peer, own, common_name);
+	const char *why = node_certificate_check(peer, own,
+	    &(struct conf_cluster){
+		.common_name = (char *)(uintptr_t)common_name});
 
 	X509_free(peer);
 	X509_free(own);
