@@ -1,6 +1,7 @@
 #include "config.h"
 
 #include <jansson.h>
+#include <stdlib.h>
 
 #include "fcgi/auth/maker.h"
 #include "fcgi/server/request.h"
@@ -10,7 +11,7 @@
 #include "store/node/run.h"
 #include "store/projections/moved.h"
 #include "store/projections/projection.h"
-#include "store/streams/access_many.h"
+#include "store/streams/projection_access.h"
 
 static bool
 is_transient(const json_t *definition)
@@ -44,85 +45,37 @@ projection_may_see(const struct request *r, const json_t *definition)
 
 struct reader {
 	const struct identity *who;
-	const json_t *sources; /* as rill-projector found them; NULL: unknown */
+	char *sources;
 };
-
-typedef enum err check_f(struct txn *, const struct identity *, struct slice);
-
-static enum err
-check_each(struct txn *tx, const struct reader *reader, const char *member,
-    check_f *check)
-{
-	const json_t *names = json_object_get(reader->sources, member), *name;
-	enum err e = ERR_OK;
-	size_t i;
-
-	for (i = 0; e == ERR_OK && i < json_array_size(names); i++) {
-		name = json_array_get(names, i);
-		e = check(tx, reader->who,
-		    slice(json_string_value(name), json_string_length(name)));
-	}
-	return e;
-}
-
-/* A source that names none may have replaced one that read anything. */
-static bool
-names_its_sources(const json_t *sources)
-{
-	return !json_is_true(json_object_get(sources, "allStreams")) &&
-	       (json_array_size(json_object_get(sources, "streams")) > 0 ||
-		   json_array_size(json_object_get(sources, "categories")) > 0);
-}
-
-/* Whether it is a fromAll() that is given only the events of some types. */
-static bool
-selects_by_type(const json_t *sources)
-{
-	const json_t *types = json_object_get(sources, "events"),
-		     *options = json_object_get(sources, "options");
-	const char *type;
-	size_t i;
-
-	for (i = 0; i < json_array_size(types); i++)
-		if ((type = json_string_value(json_array_get(types, i))) ==
-			NULL ||
-		    strchr(type, '*') != NULL)
-			return false;
-	return i > 0 && json_is_true(json_object_get(sources, "allStreams")) &&
-	       !json_is_true(
-		   json_object_get(options, "handlesDeletedNotifications"));
-}
 
 /* A run_body_f. */
 static enum err
 check_sources(struct txn *tx, void *arg)
 {
 	const struct reader *reader = arg;
-	enum err e;
 
-	if (!names_its_sources(reader->sources))
-		e = access_many_ordinary(tx, reader->who);
-	else if ((e = check_each(tx, reader, "streams", access_many_feed)) ==
-		 ERR_OK)
-		e = check_each(tx, reader, "categories", access_many_category);
-	if ((e == ERR_DENIED || e == ERR_TOO_LARGE) &&
-	    selects_by_type(reader->sources))
-		e = check_each(tx, reader, "events", access_many_type);
-	return e == ERR_TOO_LARGE ? ERR_DENIED : e;
+	return projection_access_check(
+	    tx, reader->who, slice_str(reader->sources));
 }
 
 enum err
 projection_check_reader(const struct request *r, const json_t *definition)
 {
-	struct reader reader = {
-	    r->who, json_object_get(definition, "definition")};
+	const json_t *sources = json_object_get(definition, "definition");
+	struct reader reader = {.who = r->who};
+	enum err e;
 
 	if (identity_is_admin(r->who) || is_askers(r, definition))
 		return ERR_OK;
-	if (!json_is_object(reader.sources))
-		reader.sources =
-		    json_object_get(moved_origin(definition), "sources");
-	return run_read(r->server->store, check_sources, &reader);
+	if (!json_is_object(sources))
+		sources = json_object_get(moved_origin(definition), "sources");
+	reader.sources = json_dumps(
+	    sources != NULL ? sources : json_null(), JSON_ENCODE_ANY);
+	if (reader.sources == NULL)
+		return ERR_NO_MEMORY;
+	e = run_read(r->server->store, check_sources, &reader);
+	free(reader.sources);
+	return e;
 }
 
 enum err

@@ -1,6 +1,7 @@
 #include "config.h"
 
 #include <assert.h>
+#include <stdlib.h>
 #include <sys/random.h>
 
 #include "store/base/buf.h"
@@ -176,6 +177,8 @@ txn_repeat(struct txn *tx, txn_body_f *body, void *arg)
 		e = try_body(tx, body, arg);
 		if (tx->forget != NULL)
 			tx->forget(tx);
+		free(tx->result_verdicts);
+		tx->result_verdicts = NULL;
 		if (e != ERR_DEADLOCK)
 			return e;
 	}

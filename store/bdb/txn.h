@@ -20,6 +20,7 @@
 struct __db_txn; /* the library's DB_TXN */
 struct buf;
 struct defaults;
+struct result_verdicts;
 
 enum txn_kind {
 	TXN_READ, /* a snapshot, which never waits for a writer */
@@ -42,6 +43,8 @@ struct txn {
 	struct defaults *defaults;    /* see defaults_get() */
 	bool knows_defaults;          /* defaults is what $settings says */
 	void (*forget)(struct txn *); /* called after each try; may be NULL */
+	/* A cache of result_access.c, freed after each try; may be NULL. */
+	struct result_verdicts *result_verdicts;
 	/* Called with the body's argument between a commit and its flush. */
 	void (*committed)(void *arg);
 };

@@ -30,7 +30,7 @@ is_list_of_emitted(struct slice name)
 {
 	const struct slice end = slice_str("-emittedstreams");
 
-	return slice_starts(name, "$projections-") && name.n > end.n &&
+	return slice_starts(name, NAME_OF_OUTPUT) && name.n > end.n &&
 	       slice_eq(slice_from(name, name.n - end.n), end);
 }
 
@@ -40,6 +40,31 @@ name_is_trusted(struct slice name)
 	return name_is_account(name) ||
 	       slice_starts(name, NAME_OF_PROJECTIONS) ||
 	       slice_starts(name, NAME_OF_STATES) || is_list_of_emitted(name);
+}
+
+/* projector/targets.mjs has the same lists. */
+bool
+name_is_reserved(struct slice name)
+{
+	static const char *const names[] = {"$all",
+	    "$authorization-policy-settings", "$autoscavenges",
+	    "$case-sensitive", "$epoch-information", "$erasures",
+	    "$persistentSubscriptionConfig", "$policies", "$scavenges",
+	    "$server-info", "$settings", "$streams", "$users",
+	    "$users-password-notifications"};
+	static const char *const prefixes[] = {"$$", "$bc-", "$category-",
+	    "$ce-", "$connectors", "$et-", "$idx-", "$mem-", "$migration-",
+	    "$persistentsubscription-", "$projected-", "$projection-",
+	    "$projections-", "$scavenges-", "$stats-", "$tag-", "$user-"};
+	size_t i;
+
+	for (i = 0; i < sizeof(names) / sizeof(names[0]); i++)
+		if (slice_is(name, names[i]))
+			return true;
+	for (i = 0; i < sizeof(prefixes) / sizeof(prefixes[0]); i++)
+		if (slice_starts(name, prefixes[i]))
+			return true;
+	return false;
 }
 
 struct slice

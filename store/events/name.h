@@ -19,6 +19,7 @@
 /* Followed by the name of a projection, or the run that states are of. */
 #define NAME_OF_PROJECTIONS "$projection-"
 #define NAME_OF_STATES      "$projected-"
+#define NAME_OF_OUTPUT      "$projections-"
 
 #define NAME_MAX_LOGIN   200 /* bytes */
 #define NAME_MAX_ACCOUNT (sizeof(NAME_OF_ACCOUNTS) - 1 + NAME_MAX_LOGIN)
@@ -44,6 +45,9 @@ bool name_is_account(struct slice name);
  * or state, or the list of streams that are deleted with it.
  */
 bool name_is_trusted(struct slice name);
+
+/* Whether Rill or KurrentDB gives a system stream of this name a meaning. */
+bool name_is_reserved(struct slice name);
 
 /* The stream whose metadata a metastream holds; points into name. */
 struct slice name_base(struct slice meta);

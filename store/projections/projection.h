@@ -43,7 +43,7 @@
  *
  * $projections-<name> gets a copy of each version, unless the projection is
  * transient, with the reference's names for its members, and the properties as
- * metadata.  Nothing reads it.
+ * metadata.  It outlives the projection, and tells who may read its results.
  */
 #ifndef STORE_PROJECTIONS_PROJECTION_H
 #define STORE_PROJECTIONS_PROJECTION_H
@@ -59,8 +59,8 @@ struct store;
 
 #define PROJECTION_MAX_NAME 200 /* bytes */
 #define PROJECTION_STREAM   NAME_OF_PROJECTIONS
-#define PROJECTED_STREAM    NAME_OF_STATES  /* and a run, see projected.h */
-#define PROJECTION_OUTPUT   "$projections-" /* a name, and what it is for */
+#define PROJECTED_STREAM    NAME_OF_STATES /* and a run, see projected.h */
+#define PROJECTION_OUTPUT   NAME_OF_OUTPUT /* a name, and what it is for */
 
 struct projection {
 	struct json_t *definition; /* an object; NULL: there is none */

@@ -14,6 +14,7 @@
 #include "store/streams/access.h"
 #include "store/streams/defaults.h"
 #include "store/streams/exact_names.h"
+#include "store/streams/result_access.h"
 #include "store/streams/stream.h"
 
 #define EVERYBODY  "$all"      /* as a role */
@@ -326,13 +327,30 @@ rule_apply(struct rule *rule, struct txn *tx, const struct identity *who)
 }
 
 enum err
-access_check(struct txn *tx, const struct access_subject *s,
+access_check_lists(struct txn *tx, const struct access_subject *s,
     const struct identity *who, enum access_right right)
 {
 	struct rule rule;
 	enum err e = rule_init(&rule, tx, s, right);
 
 	return e == ERR_OK ? rule_apply(&rule, tx, who) : e;
+}
+
+/* Whoever may write the metadata of results could open them. */
+enum err
+access_check(struct txn *tx, const struct access_subject *s,
+    const struct identity *who, enum access_right right)
+{
+	struct stream stream;
+	enum err e = access_check_lists(tx, s, who, right);
+
+	if (e != ERR_OK || (right != ACCESS_READ && !name_is_meta(s->name)) ||
+	    identity_is_server(who) || identity_is_admin(who))
+		return e;
+	e = stream_lookup(tx, s->name, &stream);
+	if (e != ERR_OK && e != ERR_NO_STREAM && e != ERR_DELETED)
+		return e;
+	return result_access_check(tx, who, &stream);
 }
 
 static enum err
@@ -344,7 +362,9 @@ explain(struct txn *tx, const struct access_subject *s,
 
 	if ((e = rule_init(&rule, tx, s, reason->right)) != ERR_OK)
 		return e;
-	if ((e = rule_apply(&rule, tx, who)) != ERR_OK && e != ERR_DENIED)
+	if ((e = rule_apply(&rule, tx, who)) == ERR_OK)
+		e = access_check(tx, s, who, reason->right);
+	if (e != ERR_OK && e != ERR_DENIED)
 		return e;
 	reason->source = rule.source;
 	reason->is_granted = e == ERR_OK;
@@ -370,7 +390,7 @@ access_read(struct txn *tx, const struct identity *who, struct stream *s)
 		return e;
 	e = rule_apply(&rule, tx, who);
 	s->is_public = rule_is_public(&rule);
-	return e;
+	return e == ERR_OK ? result_access_check(tx, who, s) : e;
 }
 
 enum err

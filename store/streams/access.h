@@ -45,6 +45,10 @@ void access_follow_kurrentdb(bool);
 enum err access_check(struct txn *, const struct access_subject *,
     const struct identity *who, enum access_right);
 
+/* The same by the lists alone, without result_access.h. */
+enum err access_check_lists(struct txn *, const struct access_subject *,
+    const struct identity *who, enum access_right);
+
 /*
  * Look a stream up for a reader, and set stream->is_public if everybody may
  * read it.  ERR_DENIED: this reader may not, and is not told whether the stream

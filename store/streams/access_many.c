@@ -32,6 +32,20 @@ check_stream(struct txn *tx, const struct identity *who, struct slice name)
 	return e == ERR_NO_STREAM || e == ERR_DELETED ? ERR_OK : e;
 }
 
+/* Among all ordinary streams, results add nothing to their sources. */
+static enum err
+check_ordinary(const struct search *s, struct slice name)
+{
+	struct stream found;
+	enum err e = stream_lookup(s->tx, name, &found);
+
+	if (e != ERR_OK && e != ERR_NO_STREAM && e != ERR_DELETED)
+		return e;
+	return access_check_lists(s->tx,
+	    &(struct access_subject){name, found.settings.acl}, s->who,
+	    ACCESS_READ);
+}
+
 /* The store decides where a category ends, so any separator counts here. */
 static bool
 is_wanted(const struct search *s, struct slice name)
@@ -59,7 +73,10 @@ check_metastream(void *arg, struct slice meta, const struct stream_record *rec)
 		return ERR_NO_EVENT;
 	if (++s->examined > ACCESS_MANY_MAX)
 		return ERR_TOO_LARGE;
-	return is_wanted(s, name) ? check_stream(s->tx, s->who, name) : ERR_OK;
+	if (!is_wanted(s, name))
+		return ERR_OK;
+	return s->category.n == 0 ? check_ordinary(s, name)
+				  : check_stream(s->tx, s->who, name);
 }
 
 static enum err

@@ -121,6 +121,7 @@ APART = {
         "index_rewrite": "knows blocks, and nothing of links",
         "interleave": "only sorts, and is tested by itself",
         "repeat": "the rules for event ids, of which there are two sets",
+        "result_access": "reads events and definitions, where access.c reads only lists",
     },
     "store/subscriptions": {
         "backlog": "an estimate that needs no group, only its feed",

@@ -1,0 +1,125 @@
+"""A projection's result streams are for those who may read its state."""
+
+import pytest
+
+from events import ADMIN, event, new_name, path, post, set_metadata, write
+from node import Node, wait_until
+from projections import SECONDS, await_state, command, make, quote
+from users import create, make_user
+
+Headers = dict[str, str]
+
+SECRET = {"salary": "ninety-thousand"}
+LAST = ".when({$any: (s, e) => e.data})"
+
+
+@pytest.fixture
+def pay(projecting: Node) -> str:
+    """A category whose stream 1 only the group staff may read."""
+    category = new_name().replace("-", "")
+    set_metadata(projecting, f"{category}-1", {"$acl": {"$r": "staff"}}, ADMIN)
+    write(projecting, f"{category}-1", [event(SECRET)])
+    return category
+
+
+@pytest.fixture(scope="module")
+def staff(projecting: Node) -> Headers:
+    return make_user(projecting, "staff")[1]
+
+
+def readers(node: Node, stream: str, *callers: Headers) -> list[int]:
+    """The status that each gets, once the stream is there."""
+    def ask(who: Headers) -> int:
+        return node.request("GET", f"/streams/{quote(stream)}", headers={"Accept": "application/json", **who}).status
+    wait_until(lambda: ask(ADMIN) == 200, SECONDS, f"{stream} is there")
+    return [ask(who) for who in callers]
+
+
+@pytest.mark.parametrize("dialect", ["kurrentdb", "eventstore4"])
+@pytest.mark.parametrize("output, streams", [
+    (".outputState()", ["$projections-{0}-result", "$$$projections-{0}-result"]),
+    (".foreachStream().outputState()", ["$projections-{0}-result", "$projections-{0}-{0}-1-result"]),
+    (".foreachStream().outputTo('all{0}', 'of{{0}}.{0}')", ["all{0}", "of{0}-1.{0}"]),
+    (".outputTo('{0}-sum')", ["{0}-sum"]),
+])
+def test_results_follow_the_rights_to_the_sources(
+        projecting: Node, pay: str, staff: Headers, dialect: str, output: str, streams: list[str]) -> None:
+    make(projecting, pay, f"fromCategory('{pay}')" + LAST + output.format(pay), dialect=dialect)
+    for allowed, anonymous in (("staff", 401), ("$all", 200), ("staff", 401)):
+        set_metadata(projecting, f"{pay}-1", {"$acl": {"$r": allowed}}, ADMIN)
+        for stream in streams:
+            # Three times, since a response that is asked for twice may be cached.
+            assert readers(projecting, stream.format(pay), {}, {}, {}, staff) == [anonymous] * 3 + [200]
+    command(projecting, pay, "disable")
+
+
+def test_links_and_indexes_do_not_show_them(projecting: Node, pay: str, staff: Headers) -> None:
+    make(projecting, pay, f"fromCategory('{pay}'){LAST}.outputTo('sum{pay}-1')")
+    await_state(projecting, pay, SECRET)
+    write(projecting, f"links{pay}", [event(f"0@sum{pay}-1", "$>")])
+    for feed in (f"links{pay}", f"%24ce-sum{pay}", "%24et-Result", f"%24all?stream=sum{pay}-*"):
+        pages = [projecting.request("GET", f"/streams/{feed}", headers={"Accept": "application/x-ndjson", **who})
+                 for who in ({}, staff)]
+        assert [b"ninety" in page.body for page in pages] == [False, True], feed
+
+
+def test_a_projection_of_results_is_closed_as_they_are(projecting: Node, pay: str, staff: Headers) -> None:
+    make(projecting, pay, f"fromCategory('{pay}'){LAST}.outputState()")
+    make(projecting, f"next{pay}", f"fromStream('$projections-{pay}-result'){LAST}.outputState()")
+    assert readers(projecting, f"$projections-next{pay}-result", {}, staff) == [401, 200]
+    assert projecting.request("GET", f"/projection/next{pay}/state").status == 401
+
+
+def test_a_stranger_cannot_open_them(projecting: Node, pay: str) -> None:
+    make(projecting, pay, f"fromCategory('{pay}'){LAST}.outputTo('{pay}')")
+    await_state(projecting, pay, SECRET)
+    assert post(projecting, path(pay, "metadata"), [event({"$acl": {"$r": "$all"}}, "$metadata")]).status == 401
+    write(projecting, pay, [event()])
+    assert readers(projecting, pay, {}) == [401]
+
+
+@pytest.mark.parametrize("metadata, anonymous", [({"$acl": {"$r": "$all"}}, 200), ({"$maxCount": 1}, 401)])
+def test_only_a_chosen_list_publishes_them(projecting: Node, pay: str, metadata: dict, anonymous: int) -> None:
+    set_metadata(projecting, pay, metadata, ADMIN)
+    make(projecting, pay, f"fromCategory('{pay}'){LAST}.outputTo('{pay}')")
+    assert readers(projecting, pay, {}) == [anonymous]
+
+
+def test_they_stay_closed_when_another_projection_takes_the_name(projecting: Node, pay: str, staff: Headers) -> None:
+    make(projecting, pay, f"fromCategory('{pay}'){LAST}.outputState()")
+    await_state(projecting, pay, SECRET)
+    command(projecting, pay, "disable")
+    assert projecting.request("DELETE", f"/projection/{pay}", headers=ADMIN).status == 200
+    assert readers(projecting, f"$projections-{pay}-result", {}, staff) == [401, 200]
+    projecting.append(pay, {"open": 1})
+    make(projecting, pay, f"fromStream('{pay}'){LAST}.outputState()")
+    await_state(projecting, pay, {"open": 1})
+    assert readers(projecting, f"$projections-{pay}-result", {}, staff) == [401, 200]
+
+
+def test_a_name_that_begins_like_a_closed_one_closes_nothing(projecting: Node, pay: str) -> None:
+    projecting.append(pay, {"open": 1})
+    make(projecting, pay, f"fromCategory('{pay}').foreachStream(){LAST}.outputState()")
+    make(projecting, f"{pay}-open", f"fromStream('{pay}'){LAST}.outputState()")
+    assert readers(projecting, f"$projections-{pay}-open-result", {}) == [200]
+    assert readers(projecting, f"$projections-{pay}-partitions", {}) == [401]
+
+
+def test_the_owner_reads_them_but_not_an_heir_of_the_login(projecting: Node, pay: str) -> None:
+    login, owner = make_user(projecting, "$ops")
+    projecting.append(f"{pay}-2", {"open": 1})
+    make(projecting, pay, f"fromCategory('{pay}'){LAST}.outputState()", headers=owner)
+    assert readers(projecting, f"$projections-{pay}-result", {}, owner) == [401, 200]
+    assert projecting.request("DELETE", f"/users/{login}", headers=ADMIN).status == 200
+    create(projecting, login, fullName="An Heir")
+    heir = owner  # the same login and password
+    assert readers(projecting, f"{pay}-2", heir) == [200]
+    assert readers(projecting, f"$projections-{pay}-result", heir) == [401]
+
+
+def test_results_of_an_unknown_projection_are_for_admins(projecting: Node, name: str, staff: Headers) -> None:
+    """As a move brings them, of one that was deleted before."""
+    stream = f"$projections-{name}-result"
+    set_metadata(projecting, stream, {"$acl": {"$r": "$all", "$mr": "$all"}}, ADMIN)
+    write(projecting, stream, [event(SECRET, "Result")], ADMIN)
+    assert readers(projecting, stream, staff) == [401]
