@@ -211,6 +211,19 @@ grpc_print_message(struct buf *b, const struct request *r)
 	buf_fail_with(b, &f->sentence);
 }
 
+/* TCP's clients add the names themselves. */
+static void
+print_group_failure(struct buf *b, const struct request *r)
+{
+	buf_add_str(b, "Subscription group ");
+	buf_add_slice(b, r->failure.group);
+	buf_add_str(b, " on stream ");
+	buf_add_slice(b, r->failure.stream);
+	buf_add_str(b, " failed: '");
+	grpc_print_message(b, r);
+	buf_add_char(b, '\'');
+}
+
 static enum tally_call
 counted_as(enum grpc_code code)
 {
@@ -260,7 +273,10 @@ grpc_report(struct request *r)
 	if (r->failure.err == ERR_OK || r->failure.is_reported)
 		return;
 	is_v2 = status_details_are_due(r) && e->code != UNAUTHENTICATED;
-	grpc_print_message(&message, r);
+	if (r->failure.err == ERR_GROUP_SETTINGS)
+		print_group_failure(&message, r);
+	else
+		grpc_print_message(&message, r);
 	if (r->failure.err == ERR_DENIED && r->who == NULL)
 		buf_add_str(&message, INSECURE_HINT);
 	status =

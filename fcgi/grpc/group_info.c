@@ -67,6 +67,7 @@ set_counts(Pb__GroupInfo *m, const struct status *s)
 	m->delivered = (int64_t)s->delivered;
 	m->delivered_lately = s->recent.count;
 	m->behind = fit(s->behind);
+	m->behind_live = s->live;
 	m->waiting = fit(s->waiting);
 	m->out = fit(s->out);
 	m->unanswered = m->out;

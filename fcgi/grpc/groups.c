@@ -12,7 +12,6 @@
 #include "fcgi/server/server.h"
 #include "fcgi/service/groups.h"
 #include "protocol/groups.pb-c.h"
-#include "store/base/identity.h"
 #include "store/events/message.h"
 #include "store/node/submit.h"
 #include "store/subscriptions/status.h"
@@ -73,7 +72,9 @@ configure_group(struct request *r, struct task *t)
 		name_group(t, o->stream->stream, o->group);
 	else if (o->feed_case == PB__GROUP_OPTIONS__FEED_ALL)
 		name_group(t, NULL, o->group);
-	if (group_settings_read(r, o, t))
+	if (t->stream.n == 0)
+		groups_refuse(r, t, "The stream name is empty.");
+	else if (group_settings_read(r, o, t))
 		run_task(r, t);
 }
 
@@ -114,8 +115,8 @@ empty_parked(struct request *r, enum task_kind kind)
 		return;
 	if (m->options->end_case == PB__PARKED_OPTIONS__END_STOP_AT) {
 		if (m->options->stop_at < 0) {
-			fail_because(r, ERR_INVALID,
-			    "The number to stop at must be 0 or more.");
+			groups_refuse(r, &t,
+			    "The number to stop at must not be negative.");
 			return;
 		}
 		if (m->options->stop_at < TASK_MOST_MS)
@@ -143,6 +144,7 @@ print_groups(struct request *r, const struct task *of)
 	struct status_query q = {.stream = of->stream,
 	    .name = of->name,
 	    .who = r->who,
+	    .wants_live = true,
 	    .begin = group_info_begin,
 	    .each = group_info_add,
 	    .arg = &r->reply.body};
@@ -197,18 +199,12 @@ list_groups(struct request *r)
 	print_groups(r, &t);
 }
 
-/* There is nothing to restart: all of a group's state is in the store. */
 static void
 restart_subsystem(struct request *r)
 {
-	Pb__Nothing *m = call_message(r, &pb__nothing__descriptor, MOST_BYTES);
-
-	if (m == NULL)
-		return;
-	if (identity_is_operator(r->who))
+	if (call_message(r, &pb__nothing__descriptor, MOST_BYTES) != NULL &&
+	    groups_restart(r))
 		message_add_nothing(&r->reply.body);
-	else
-		fail_with(r, ERR_DENIED);
 }
 
 const struct grpc_method grpc_groups_methods[] = {

@@ -9,6 +9,7 @@
 #include "fcgi/grpc/call.h"
 #include "fcgi/grpc/services.h"
 #include "fcgi/server/request.h"
+#include "fcgi/service/groups.h"
 #include "fcgi/service/operations.h"
 #include "fcgi/service/statistics.h"
 #include "protocol/operations.pb-c.h"
@@ -62,10 +63,14 @@ stop_scavenge(struct request *r)
 		add_scavenge(r, PB__SCAVENGE_STATE__SCAVENGE_STOPPED, pass.id);
 }
 
-/*
- * For what is always done already: groups have no state outside the store to
- * restart from, and indexes no parts to merge.
- */
+static void
+restart_groups(struct request *r)
+{
+	if (call_read_only(r, MOST_BYTES) && groups_restart(r))
+		message_add_nothing(&r->reply.body);
+}
+
+/* Indexes have no parts to merge. */
 static void
 confirm(struct request *r)
 {
@@ -154,7 +159,7 @@ stream_statistics(struct request *r)
 
 const struct grpc_method grpc_operations_methods[] = {
     {OPERATIONS "StartScavenge", start_scavenge, HANDLER_WAITS, false},
-    {OPERATIONS "RestartPersistentSubscriptions", confirm, HANDLER_READS,
+    {OPERATIONS "RestartPersistentSubscriptions", restart_groups, HANDLER_WAITS,
 	false},
     {OPERATIONS "ResignNode", resign, HANDLER_WAITS, false},
     {OPERATIONS "SetNodePriority", set_priority, HANDLER_WAITS, false},

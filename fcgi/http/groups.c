@@ -18,6 +18,7 @@
 #include "fcgi/server/poll.h"
 #include "fcgi/server/request.h"
 #include "fcgi/server/server.h"
+#include "fcgi/service/groups.h"
 #include "fcgi/service/pending.h"
 #include "store/base/alloc.h"
 #include "store/events/name.h"
@@ -191,6 +192,7 @@ show_status(struct request *r)
 	    .name = r->args[1],
 	    .who = r->who,
 	    .wants_oldest = !sh.is_list,
+	    .wants_live = !sh.is_list,
 	    .begin = begin_reading,
 	    .each = add_status,
 	    .arg = &sh};
@@ -207,6 +209,95 @@ show_status(struct request *r)
 		group_reply_error(r, e);
 	else if (e != ERR_OK)
 		fail_with(r, e);
+}
+
+/* Groups come by stream, but those on $all with a filter come last. */
+struct paging {
+	struct request *request;
+	struct subscription_doc doc;
+	struct subscription_page page;
+	struct buf stream; /* of the last group */
+	int64_t all_index; /* of $all among the streams; -1: none yet */
+};
+
+static void
+begin_page(void *arg)
+{
+	struct paging *p = arg;
+
+	buf_reset(&p->request->reply.body);
+	buf_reset(&p->stream);
+	p->page.total = 0;
+	p->all_index = -1;
+	p->doc = group_reply_document(p->request);
+	subscription_doc_begin_page(&p->doc);
+}
+
+static enum err
+add_to_page(void *arg, const struct status *s)
+{
+	struct paging *p = arg;
+	int64_t index;
+
+	if (slice_is(s->stream, "$all")) {
+		if (p->all_index < 0)
+			p->all_index = p->page.total++;
+		index = p->all_index;
+	} else {
+		p->page.total += !slice_eq(s->stream, buf_slice(&p->stream));
+		index = p->page.total - 1;
+	}
+	if (index >= p->page.offset && index - p->page.offset < p->page.count)
+		subscription_doc_add(&p->doc, s);
+	buf_reset(&p->stream);
+	buf_add_slice(&p->stream, s->stream);
+	return buf_error(&p->stream);
+}
+
+static void
+list_groups(struct request *r)
+{
+	struct slice offset = request_query(r, "offset"),
+		     count = request_query(r, "count");
+	struct paging p = {.request = r};
+	struct status_query q = {
+	    .who = r->who, .begin = begin_page, .each = add_to_page, .arg = &p};
+	enum err e;
+
+	if (offset.n == 0 && count.n == 0) {
+		show_status(r);
+		return;
+	}
+	caching_never(r);
+	if (offset.n > 0 && !header_number(offset, &p.page.offset))
+		fail_because(r, ERR_INVALID, "\"offset\" must be 0 or more.");
+	else if (!header_positive(count, &p.page.count))
+		fail_because(r, ERR_INVALID, "\"count\" must be 1 or more.");
+	else if ((e = submit_query(r->server->store, &q)) != ERR_OK)
+		fail_with(r, e);
+	else
+		subscription_doc_end_page(&p.doc, &p.page);
+	buf_fini(&p.stream);
+}
+
+static void
+restart_groups(struct request *r)
+{
+	struct subscription_doc d;
+
+	if (!groups_restart(r))
+		return;
+	caching_never(r);
+	d = group_reply_document(r);
+	subscription_doc_string(&d, "Restarting");
+}
+
+/* A stream may have that name. */
+static void
+list_groups_of_restart(struct request *r)
+{
+	r->args[0] = r->uri.segments[1];
+	show_status(r);
 }
 
 /* The ids of all messages, in the order in which they are to be handled. */
@@ -307,6 +398,8 @@ take_messages(struct request *r, int64_t count)
 
 	if (!options_for_poll(r, &o))
 		return;
+	if (slice_is(request_query(r, "rules"), OPTIONS_KURRENTDB_RULES))
+		t.named = 1u << SUBSCRIPTION_AS_KURRENTDB;
 	callers_describe(r, &t.consumer.profile);
 	poll_look(r, source_wakes(t.stream));
 	poll_look_also(r, task_parked_stream(&t));
@@ -442,7 +535,10 @@ no_count(struct request *r)
 }
 
 const struct resource http_groups_routes[] = {
-    {"/subscriptions", "GET, OPTIONS", {ASK(&media_jx, show_status)}},
+    {"/subscriptions", "GET, OPTIONS", {ASK(&media_jx, list_groups)}},
+    {"/subscriptions/restart", "GET, POST, OPTIONS",
+	{ASK(&media_jx, list_groups_of_restart),
+	    POST(NULL, &media_jx, restart_groups)}},
     {"/subscriptions/*", "GET, OPTIONS", {ASK(&media_jx, show_status)}},
     {"/subscriptions/*/*", "GET, PUT, POST, DELETE, OPTIONS",
 	{ASK(&media_competing, take_one), PUT(&media_jx, &media_jx, make_group),

@@ -6,6 +6,7 @@
 
 #include "fcgi/http/caching.h"
 #include "fcgi/http/errors.h"
+#include "fcgi/http/feed.h"
 #include "fcgi/http/group_reply.h"
 #include "fcgi/http/json_out.h"
 #include "fcgi/http/options.h"
@@ -18,6 +19,7 @@
 #include "store/base/clock.h"
 #include "store/base/json.h"
 #include "store/base/json_string.h"
+#include "store/subscriptions/parked.h"
 #include "store/subscriptions/parked_list.h"
 #include "store/subscriptions/task.h"
 
@@ -143,6 +145,35 @@ list_parked(struct request *r)
 	json_out_close(&l.out, '}');
 }
 
+/* The parked stream's feed under another path, with that stream's ACL. */
+static void
+view_page(struct request *r, struct feed_query q)
+{
+	struct subscription_key key;
+
+	if (!subscription_key_make(&key, r->args[0], r->args[1])) {
+		group_reply_error(r, ERR_NO_EVENT);
+		return;
+	}
+	q.stream = parked_stream(r->meta_name, &key);
+	groups_settle_parked(r, q.stream);
+	if (feed_read_from(r, &q, r->args[2]) &&
+	    feed_read_count(r, &q.count, r->args[3]))
+		feed_serve(r, &q);
+}
+
+static void
+view_backward(struct request *r)
+{
+	view_page(r, (struct feed_query){.forward = false});
+}
+
+static void
+view_forward(struct request *r)
+{
+	view_page(r, (struct feed_query){.forward = true});
+}
+
 /*
  * What is parked meanwhile stays there, and what has the number stopAt in the
  * stream of parked messages, or a higher one.
@@ -220,6 +251,12 @@ refuse_get(struct request *r)
 const struct resource http_parked_routes[] = {
     {"/subscriptions/*/*/replayParked", "POST, GET, OPTIONS",
 	{POST(NULL, &media_jx, replay_all), GET(&media_jx, refuse_get)}},
+    {"/subscriptions/*/*/truncateParked", "POST, OPTIONS",
+	{POST(NULL, &media_jx, discard_all)}},
+    {"/subscriptions/viewparkedmessages/*/*/*/backward/*", "GET, OPTIONS",
+	{GET(&media_feed, view_backward)}},
+    {"/subscriptions/viewparkedmessages/*/*/*/forward/*", "GET, OPTIONS",
+	{GET(&media_feed, view_forward)}},
     {"/subscriptions/*/*/parked", "GET, DELETE, OPTIONS",
 	{ASK(&media_json, list_parked), DELETE(&media_jx, discard_all)}},
     {"/subscriptions/*/*/parked/*", "DELETE, OPTIONS",

@@ -1,5 +1,6 @@
 #include "config.h"
 
+#include <inttypes.h>
 #include <stdio.h>
 
 #include "fcgi/http/subscription_doc.h"
@@ -116,25 +117,34 @@ add_parked_url(struct subscription_doc *d, const struct status *s)
 }
 
 static void
-add_link(struct subscription_doc *d, const struct status *s, const char *path,
-    const char *relation)
+add_relation(struct subscription_doc *d, struct slice url, const char *relation)
 {
 	struct buf *b = d->out.buf;
 
 	if (!d->is_xml) {
 		json_out_open_item(&d->out, '{');
-		add_url(d, "href", s, path);
+		add_text(d, "href", url);
 		add_text(d, "rel", slice_str(relation));
 		json_out_close(&d->out, '}');
 		return;
 	}
 	buf_add_str(b, "<RelLink><link href=\"");
-	xml_out_text(b, d->base);
-	subscription_doc_url(b, slice("", 0), s->stream, s->name);
-	buf_add_str(b, path);
+	xml_out_text(b, url);
 	buf_add_str(b, "\" rel=\"");
 	buf_add_str(b, relation);
 	buf_add_str(b, "\" /></RelLink>");
+}
+
+static void
+add_link(struct subscription_doc *d, const struct status *s, const char *path,
+    const char *relation)
+{
+	struct buf url = {0};
+
+	subscription_doc_url(&url, d->base, s->stream, s->name);
+	buf_add_str(&url, path);
+	add_relation(d, buf_slice(&url), relation);
+	buf_fini_part(&url, d->out.buf);
 }
 
 static void
@@ -349,7 +359,7 @@ subscription_doc_detail(struct subscription_doc *d, const struct status *s)
 	add_number(d, "countSinceLastMeasurement", s->recent.count);
 	add_places(d, s);
 	add_number(d, "readBufferCount", (int64_t)s->behind);
-	add_number(d, "liveBufferCount", 0);
+	add_number(d, "liveBufferCount", s->live);
 	add_number(d, "retryBufferCount", s->waiting);
 	add_number(d, "totalInFlightMessages", s->out);
 	add_more(d, s);
@@ -389,6 +399,53 @@ void
 subscription_doc_end_list(struct subscription_doc *d)
 {
 	close_part(d, "ArrayOfSubscriptionSummary", ']');
+}
+
+void
+subscription_doc_begin_page(struct subscription_doc *d)
+{
+	open_document(d, "PagedSubscriptionInfo", '{');
+	open_member(d, "subscriptions", '[');
+}
+
+static void
+add_page_link(struct subscription_doc *d, int64_t offset, int64_t count,
+    const char *relation)
+{
+	struct buf url = {0};
+
+	buf_add_slice(&url, d->base);
+	buf_printf(&url, "/subscriptions?offset=%" PRId64 "&count=%" PRId64,
+	    offset < 0 ? 0 : offset, count);
+	add_relation(d, buf_slice(&url), relation);
+	buf_fini_part(&url, d->out.buf);
+}
+
+void
+subscription_doc_end_page(
+    struct subscription_doc *d, const struct subscription_page *p)
+{
+	close_part(d, "subscriptions", ']');
+	open_member(d, "links", '[');
+	add_page_link(d, p->offset, p->count, "self");
+	add_page_link(d, 0, p->count, "first");
+	if (p->offset > 0)
+		add_page_link(d, p->offset - p->count, p->count, "previous");
+	if (p->count < p->total - p->offset)
+		add_page_link(d, p->offset + p->count, p->count, "next");
+	close_part(d, "links", ']');
+	add_number(d, "offset", p->offset);
+	add_number(d, "count", p->count);
+	add_number(d, "total", p->total);
+	close_part(d, "PagedSubscriptionInfo", '}');
+}
+
+void
+subscription_doc_string(struct subscription_doc *d, const char *word)
+{
+	buf_printf(d->out.buf,
+	    d->is_xml ? XML_OUT_DECLARATION "<string>%s</string>" : "\"%s\"",
+	    word);
 }
 
 void

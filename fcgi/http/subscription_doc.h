@@ -34,6 +34,17 @@ void subscription_doc_begin_list(struct subscription_doc *);
 void subscription_doc_add(struct subscription_doc *, const struct status *);
 void subscription_doc_end_list(struct subscription_doc *);
 
+/* The same list as a page, which counts streams, not groups. */
+struct subscription_page {
+	int64_t offset, count, total;
+};
+void subscription_doc_begin_page(struct subscription_doc *);
+void subscription_doc_end_page(
+    struct subscription_doc *, const struct subscription_page *);
+
+/* A document that is one string. */
+void subscription_doc_string(struct subscription_doc *, const char *word);
+
 /* What came of a command: the reference's name for it, and a sentence. */
 void subscription_doc_result(
     struct subscription_doc *, const char *result, const char *reason);

@@ -5,13 +5,15 @@
 #include "fcgi/server/request.h"
 #include "fcgi/server/server.h"
 #include "fcgi/service/groups.h"
+#include "fcgi/service/operations.h"
 #include "fcgi/service/read.h"
 #include "store/node/role.h"
 #include "store/node/store.h"
 #include "store/base/json.h"
 #include "store/node/submit.h"
+#include "store/subscriptions/status.h"
 
-#define NAME_SHOWN 200 /* bytes, in a sentence */
+#define NAME_SHOWN 200 /* bytes, of a name that is invalid */
 
 enum err
 groups_run(struct request *r, struct task *t)
@@ -38,8 +40,10 @@ name_group(struct failure *f, struct slice stream, struct slice group)
 static bool
 fail_named(struct request *r, enum err e, const char *before, const char *after)
 {
-	struct slice stream = json_utf8_prefix(r->failure.stream, NAME_SHOWN),
-		     group = json_utf8_prefix(r->failure.group, NAME_SHOWN);
+	size_t n = r->failure.stream.n + r->failure.group.n,
+	       shown = n <= SUBSCRIPTION_KEY_MOST ? n : NAME_SHOWN;
+	struct slice stream = json_utf8_prefix(r->failure.stream, shown),
+		     group = json_utf8_prefix(r->failure.group, shown);
 
 	return fail_format(r, e, "%s group %.*s on stream %.*s%s.", before,
 	    (int)group.n, group.p, (int)stream.n, stream.p, after);
@@ -62,8 +66,9 @@ groups_fail(
 		return fail_named(
 		    r, e, "Maximum subscriptions reached for subscription", "");
 	if (e == ERR_GROUP_SETTINGS)
-		return fail_named(
-		    r, e, "Subscription", " cannot start beyond the end");
+		return fail_because(r, e,
+		    "The position to start from is beyond the last commit "
+		    "position.");
 	if (e == ERR_INVALID)
 		return fail_because(r, e,
 		    "The names of the group and its stream must be UTF-8 "
@@ -79,21 +84,84 @@ groups_fail(
 	return read_fail(r, e);
 }
 
+bool
+groups_refuse(struct request *r, const struct task *t, const char *sentence)
+{
+	name_group(&r->failure, t->stream, t->name);
+	return fail_because(r, ERR_GROUP_SETTINGS, sentence);
+}
+
+static void
+forget_keys(void *keys)
+{
+	buf_reset(keys);
+}
+
+/* A status_each_f.  A restart would change nothing in an idle group. */
+static enum err
+add_key_if_active(void *keys, const struct status *s)
+{
+	struct subscription_key key;
+
+	if (s->nconsumers + s->out + s->waiting > 0 &&
+	    subscription_key_make(&key, s->stream, s->name))
+		buf_add(keys, &key, sizeof(key));
+	return ERR_OK;
+}
+
+static enum err
+restart_group(struct request *r, const struct subscription_key *key)
+{
+	struct task t = {.kind = TASK_RESTART,
+	    .stream = subscription_key_stream(key),
+	    .name = subscription_key_name(key)};
+	enum err e = groups_run(r, &t);
+
+	return e == ERR_NO_EVENT ? ERR_OK : e; /* it has just been deleted */
+}
+
+bool
+groups_restart(struct request *r)
+{
+	struct buf keys = {0};
+	struct status_query all = {.who = r->who,
+	    .begin = forget_keys,
+	    .each = add_key_if_active,
+	    .arg = &keys};
+	size_t at;
+	enum err e;
+
+	if (!operations_check_right(r))
+		return false;
+	if ((e = submit_query(r->server->store, &all)) == ERR_OK)
+		e = buf_error(&keys);
+	for (at = 0; e == ERR_OK && at < keys.n;
+	     at += sizeof(struct subscription_key))
+		e = restart_group(r, (const void *)(keys.p + at));
+	buf_fini(&keys);
+	return e == ERR_OK || fail_with(r, e);
+}
+
 static bool
 check_strategy(
     struct request *r, struct subscription_settings *s, struct slice name)
 {
-	if (name.n > 0)
+	struct slice shown = slice_str("with that number");
+
+	if (name.n > 0) {
+		shown = json_utf8_prefix(name, NAME_SHOWN);
 		s->strategy = 0;
+	}
 	while (name.n > 0 && s->strategy < SUBSCRIPTION_STRATEGIES &&
 	       !slice_is(name, subscription_strategy_name(s->strategy)))
 		s->strategy++;
 	s->numbers[SUBSCRIPTION_ROUND_ROBIN] =
 	    s->strategy == SUBSCRIPTION_BY_TURNS;
 	return s->strategy < SUBSCRIPTION_STRATEGIES ||
-	       fail_because(r, ERR_GROUP_SETTINGS,
-		   "The strategy must be RoundRobin, DispatchToSingle, Pinned "
-		   "or PinnedByCorrelation.");
+	       fail_format(r, ERR_GROUP_SETTINGS,
+		   "Consumer strategy %.*s does not exist. Use RoundRobin, "
+		   "DispatchToSingle, Pinned or PinnedByCorrelation.",
+		   (int)shown.n, shown.p);
 }
 
 static bool
@@ -112,9 +180,10 @@ check_numbers(struct request *r, const int64_t *n)
 			    m->name, n[i], m->least, INT32_MAX);
 	}
 	return n[SUBSCRIPTION_BUFFER] > n[SUBSCRIPTION_BATCH] ||
-	       fail_because(r, ERR_GROUP_SETTINGS,
-		   "The group's buffer size must be greater than its read "
-		   "batch size.");
+	       fail_format(r, ERR_GROUP_SETTINGS,
+		   "BufferSize is %" PRId64 ", but must be greater than "
+		   "ReadBatchSize, which is %" PRId64 ".",
+		   n[SUBSCRIPTION_BUFFER], n[SUBSCRIPTION_BATCH]);
 }
 
 bool

@@ -27,6 +27,16 @@ enum err groups_run(struct request *, struct task *);
 bool groups_fail(
     struct request *, struct slice stream, struct slice group, enum err);
 
+/* Fail a task that was not run with ERR_GROUP_SETTINGS.  Returns false. */
+bool groups_refuse(struct request *, const struct task *, const char *sentence);
+
+/*
+ * Restart all groups, each in its own transaction: see managing_restart().
+ * Fails with ERR_DENIED unless the client is in $admins or $ops, or as
+ * submit_change(); some may have been restarted then.
+ */
+bool groups_restart(struct request *);
+
 /*
  * Complete and check the settings of a task, for protocols that send them as
  * plain numbers and follow KurrentDB's rules.  A strategy's name, unless empty,

@@ -15,6 +15,9 @@
 #define CONSUMER_NUMBERS 6
 #define MESSAGE_NUMBERS  5
 
+/* The live count is sent above out, in bits that older nodes discard. */
+#define LIVE_SHIFT 32
+
 #define LATEST_MS (INT64_C(1) << 47) /* a time that can still be printed */
 
 void
@@ -47,6 +50,7 @@ status_msg_decode_query(
 	q->messages = n[0];
 	q->messages_from = n[1];
 	q->wants_oldest = n[2] != 0;
+	q->wants_live = true;
 	q->who = *who;
 	return ERR_OK;
 }
@@ -130,9 +134,9 @@ status_msg_add(void *b, const struct status *s)
 {
 	const int64_t n[GROUP_NUMBERS] = {s->processed + 1, s->known + 1,
 	    (int64_t)s->behind, (int64_t)s->delivered, (int64_t)s->answered,
-	    s->out, s->waiting, (int64_t)s->parked, s->recent.count,
-	    s->recent.ms, s->is_paused, s->next_message, (int64_t)s->nconsumers,
-	    (int64_t)s->nmessages};
+	    (int64_t)s->live << LIVE_SHIFT | s->out, s->waiting,
+	    (int64_t)s->parked, s->recent.count, s->recent.ms, s->is_paused,
+	    s->next_message, (int64_t)s->nconsumers, (int64_t)s->nmessages};
 	size_t i;
 
 	msg_add_part(b, s->stream);
@@ -159,6 +163,7 @@ take_counts(struct slice *rest, struct status *s)
 	s->delivered = (uint64_t)n[3];
 	s->answered = (uint64_t)n[4];
 	s->out = (uint32_t)n[5];
+	s->live = (uint32_t)(n[5] >> LIVE_SHIFT);
 	s->waiting = (uint32_t)n[6];
 	s->parked = (uint64_t)n[7];
 	s->recent = (struct rate_sample){n[8], n[9]};

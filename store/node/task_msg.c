@@ -34,7 +34,7 @@ enum {
 };
 
 /* 0: any. */
-static const int64_t greatest[REQUEST_NUMBERS] = {[KIND] = TASK_SETTLE,
+static const int64_t greatest[REQUEST_NUMBERS] = {[KIND] = TASK_RESTART,
     [COUNT] = TASK_MOST_MESSAGES,
     [ANSWER] = TASK_PARK,
     [AFTER] = TASK_MOST_MS,

@@ -55,6 +55,8 @@ checkpoint_is_due(struct handling *h, bool *is_due)
 	enum err e;
 
 	*is_due = false;
+	if (n[SUBSCRIPTION_AS_KURRENTDB] && n[SUBSCRIPTION_STORED_AFTER] == 0)
+		return ERR_OK; /* there, 0 means never */
 	if (s->finished == 0 || s->finished < n[SUBSCRIPTION_STORED_LEAST] ||
 	    (age >= 0 && age < n[SUBSCRIPTION_STORED_AFTER]))
 		return ERR_OK;

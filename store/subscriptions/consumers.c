@@ -231,6 +231,13 @@ fetch(struct handling *h)
 		   : e;
 }
 
+bool
+consumers_want_links(const struct task *t)
+{
+	return t->consumer.seat != 0 ||
+	       (t->named & 1u << SUBSCRIPTION_AS_KURRENTDB) != 0;
+}
+
 enum err
 consumers_take(struct handling *h)
 {

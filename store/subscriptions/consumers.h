@@ -14,6 +14,7 @@
 #include "store/bdb/tbl_consumers.h"
 
 struct handling;
+struct task;
 
 enum consumer_state {
 	CONSUMER_SEATED,
@@ -52,6 +53,9 @@ enum err consumers_join(struct handling *);
 
 /* TASK_TAKE. */
 enum err consumers_take(struct handling *);
+
+/* Whether its consumer wants bare links: see origin.h. */
+bool consumers_want_links(const struct task *);
 
 /* TASK_LEAVE, TASK_EVICT. */
 enum err consumers_leave(struct handling *);

@@ -30,6 +30,45 @@ dispatch_expect_soon(struct dispatch *d)
 		d->next = d->h->now + SOON_MS;
 }
 
+static bool
+is_in_own_buffer(const struct dispatch *d, const struct message *m)
+{
+	return m->state == MESSAGE_OUT && d->h->seat != NULL &&
+	       m->holder == d->holder;
+}
+
+/*
+ * If an earlier message was retried after this one was sent, the consumer is
+ * likely to reject this one too, and nothing new may get ahead of it.
+ */
+static void
+note_own(struct dispatch *d, const struct message *m)
+{
+	int64_t *retry_due = &d->retry_due[m->source % PIN_BUCKETS];
+
+	if (m->place < d->noted)
+		return; /* a block is scanned twice */
+	d->noted = m->place + 1;
+	if (m->due < *retry_due)
+		source_set_add(&d->held, m->source);
+	else if (m->retries > 0)
+		*retry_due = m->due;
+}
+
+/* note_own() needs a retry to be sent in a later millisecond. */
+void
+dispatch_note_later(struct dispatch *d, const struct message *m)
+{
+	int64_t sent = m->due - expiry_timeout(d->h);
+
+	if (is_in_own_buffer(d, m)) {
+		if (sent < d->h->now)
+			return;
+		dispatch_expect_at(d, sent + 1);
+	}
+	source_set_add(&d->held, m->source);
+}
+
 void
 dispatch_hand_out(struct dispatch *d, struct message *m, struct entry *entry)
 {
@@ -53,6 +92,8 @@ dispatch_hand_out(struct dispatch *d, struct message *m, struct entry *entry)
 	}
 	if (d->is_pinned && !h->task->keeps_order)
 		source_set_add(&d->held, m->source);
+	else if (d->is_pinned)
+		note_own(d, m);
 }
 
 void
@@ -61,9 +102,9 @@ dispatch_leave(struct dispatch *d, const struct message *m)
 	const struct handling *h = d->h;
 	bool is_out = m->state == MESSAGE_OUT;
 
-	if (d->is_pinned &&
-	    !(is_out && h->origin.by_correlation && h->seat != NULL &&
-		m->holder == d->holder && m->retries == 0))
+	if (d->is_pinned && is_in_own_buffer(d, m))
+		note_own(d, m);
+	else if (d->is_pinned)
 		source_set_add(&d->held, m->source);
 	if (is_out ? expiry_timeout(h) > 0 : m->holder == 0)
 		dispatch_expect_at(d, m->due);
@@ -118,7 +159,7 @@ dispatch_claim(struct dispatch *d, struct message *m)
 }
 
 enum err
-dispatch_check_right(struct dispatch *d, const struct entry *entry)
+dispatch_check_right(struct dispatch *d, struct entry *entry)
 {
 	struct origin *s = &d->h->origin;
 	uint64_t number = origin_number(entry);
@@ -126,8 +167,13 @@ dispatch_check_right(struct dispatch *d, const struct entry *entry)
 
 	if (source_set_has(&d->closed, number))
 		return ERR_DENIED;
+	if (origin_is_bare_link(s, entry) &&
+	    !consumers_want_links(d->h->task)) {
+		source_set_add(&d->held, origin_order_key(s, entry));
+		return ERR_DENIED;
+	}
 	e = origin_lets(s, entry);
-	if (e == ERR_DENIED && !origin_is_linked(s, entry))
+	if (e == ERR_DENIED && origin_needs_one_right(s, entry))
 		source_set_add(&d->closed, number);
 	return e;
 }

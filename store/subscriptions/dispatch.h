@@ -13,7 +13,7 @@ struct dispatch {
 	struct page *page;
 	size_t wanted;
 	bool is_pinned;
-	bool knows_out;  /* held has all streams with messages in flight */
+	bool knows_out;  /* dispatch_note_later() has seen all in flight */
 	bool is_blocked; /* all that follows is behind a held message */
 	uint32_t holder;
 	int64_t first_own;   /* the lowest place that may be pinned to it */
@@ -29,6 +29,11 @@ struct dispatch {
 				       message that comes first */
 	struct message_block block; /* the newest */
 	bool is_changed;
+	/*
+	 * Pinned: of the consumer's retries in flight below the place noted,
+	 * the latest due in each bucket of order keys.
+	 */
+	int64_t retry_due[PIN_BUCKETS], noted;
 };
 
 /* Whether messages with this order key are held back. */
@@ -46,6 +51,12 @@ void dispatch_hand_out(struct dispatch *, struct message *, struct entry *);
 /* It is not for this consumer, or not yet. */
 void dispatch_leave(struct dispatch *, const struct message *);
 
+/*
+ * A message is in flight, and an earlier one of its order key may be due for
+ * redelivery.  Hold that back, unless it would go to the same connection.
+ */
+void dispatch_note_later(struct dispatch *, const struct message *);
+
 /* The consumer may not read it, so it goes to the first that may. */
 void dispatch_leave_unreadable(struct dispatch *, struct message *);
 
@@ -56,9 +67,9 @@ uint32_t dispatch_other_owner(struct dispatch *, const struct message *);
 bool dispatch_claim(struct dispatch *, struct message *);
 
 /*
- * ERR_DENIED: the consumer may not have it, nor any other of its stream, unless
- * it is only the link to it that they may not read.
+ * As origin_lets().  Also ERR_DENIED: it is a bare link, and the consumer wants
+ * none.
  */
-enum err dispatch_check_right(struct dispatch *, const struct entry *);
+enum err dispatch_check_right(struct dispatch *, struct entry *);
 
 #endif

@@ -26,6 +26,7 @@ handling_open(struct handling *h, struct slice stream,
 	    .filter = s->filter_len > 0 ? &h->filter : NULL,
 	    .resolves_links = s->numbers[SUBSCRIPTION_RESOLVES_LINKS] != 0,
 	    .as_kurrentdb = s->numbers[SUBSCRIPTION_AS_KURRENTDB] != 0,
+	    .keeps_links = h->keeps_links,
 	    .by_correlation = s->strategy == SUBSCRIPTION_BY_CORRELATION};
 	return origin_open(&h->origin, h->tx, is_free);
 }

@@ -23,8 +23,9 @@ struct handling {
 	int64_t now; /* ms since 1970 */
 	struct subscription_key key;
 	struct subscription sub;
-	struct origin origin; /* open, but for TASK_DELETE */
+	struct origin origin; /* open, except to delete or restart */
 	struct filter filter; /* of the settings; the origin has it */
+	bool keeps_links;     /* for the origin, when it is opened */
 	bool is_only_judged;  /* nothing may be written */
 	bool is_changed;      /* sub and roster are to be written */
 

@@ -111,6 +111,7 @@ open_as_consumer(struct listing *l)
 			 ? access_check_alone(l->h->tx, &subject, who)
 			 : ERR_OK;
 
+	l->h->keeps_links = true;
 	if (e == ERR_OK)
 		e = handling_open(l->h, subject.name, who, s->acl_len > 0);
 	l->may_consume = e == ERR_OK;

@@ -231,6 +231,26 @@ managing_delete(struct handling *h)
 	return handling_delete_stream(h, task_parked_stream(h->task));
 }
 
+/* A handling_visit_f.  A consumer may use a delay as a timer. */
+static enum err
+restart_message(struct handling *h, struct message *m, bool *stays)
+{
+	int64_t due = m->state == MESSAGE_WAITS ? m->due : 0;
+	enum err e = begin_anew(h, m, stays);
+
+	m->due = due;
+	return e;
+}
+
+enum err
+managing_restart(struct handling *h)
+{
+	enum err e = handling_visit(h, restart_message, UINT64_MAX);
+
+	h->sub.changes++;
+	return e == ERR_OK ? consumers_drop(h) : e;
+}
+
 /* A handling_visit_f. */
 static enum err
 cancel_reservation(struct handling *h, struct message *m, bool *stays)

@@ -1,5 +1,5 @@
 /*
- * managing - creating, changing, pausing and deleting a group.
+ * managing - creating, changing, pausing, restarting and deleting a group.
  *
  * The caller has checked that a manager asks.  task.h has the outcomes.
  */
@@ -19,6 +19,12 @@ enum err managing_make(struct handling *);
  */
 enum err managing_change(struct handling *);
 enum err managing_delete(struct handling *);
+
+/*
+ * Drop the consumers, take back all messages, and reset their retry counts.  A
+ * pause and the delays of waiting messages stay.
+ */
+enum err managing_restart(struct handling *);
 
 /* TASK_PAUSE, TASK_RESUME. */
 enum err managing_pause(struct handling *);

@@ -30,7 +30,9 @@ limit_scope(struct origin *o)
 enum err
 origin_open(struct origin *o, struct txn *tx, bool with_right)
 {
-	static const struct filter everything = {.with_system = true};
+	static const struct filter everything = {.with_system = true},
+				   with_links = {.keeps_links = true};
+	struct index_name unused;
 	struct source *s = &o->source;
 	enum err e;
 
@@ -46,6 +48,8 @@ origin_open(struct origin *o, struct txn *tx, bool with_right)
 	    .is_ordinary = true};
 	if (o->filter == NULL && o->as_kurrentdb && slice_is(o->name, "$all"))
 		s->filter = &everything;
+	else if (o->keeps_links && index_name_parse(o->name, &unused))
+		s->filter = &with_links;
 	e = source_open(tx, s);
 	if (e == ERR_OK && s->filter == &everything && s->scope != VIEW_ALL)
 		e = ERR_DENIED;
@@ -201,16 +205,52 @@ origin_is_linked(const struct origin *s, const struct entry *entry)
 	return origin_is_index(s) && entry->via_stream.n > 0;
 }
 
+/* An index resolves its other entries itself; these are followed later. */
+bool
+origin_is_bare_link(const struct origin *o, const struct entry *entry)
+{
+	return origin_is_index(o) && (entry->link == LINK_BROKEN ||
+					 slice_eq(entry->via_stream, o->name));
+}
+
+bool
+origin_needs_one_right(const struct origin *o, const struct entry *entry)
+{
+	return !origin_is_index(o) ||
+	       (entry->link == LINK_RESOLVED && !origin_is_linked(o, entry));
+}
+
+/* For an entry that names streams only in its data and metadata. */
+static enum err
+compare_with_read(const struct origin *o, struct entry *entry)
+{
+	struct source reader = o->source;
+	struct page *pg = page_new();
+	enum err e;
+
+	reader.who = o->who;
+	e = source_event(o->tx, &reader, origin_place(o, entry), pg);
+	if (e == ERR_OK && page_entry(pg, 0)->link == LINK_BROKEN) {
+		entry->link = LINK_BROKEN;
+		entry->target = (struct event){0};
+	}
+	page_free(&pg);
+	return e == ERR_NO_EVENT ? ERR_DENIED : e;
+}
+
 enum err
-origin_lets(struct origin *s, const struct entry *entry)
+origin_lets(struct origin *s, struct entry *entry)
 {
 	enum err e;
 
 	/* A stream itself may be read by who asks for its messages. */
-	if (!s->source.is_all && entry->link == LINK_NONE)
+	if (s->source.is_own && entry->link == LINK_NONE)
 		return ERR_OK;
 	if (!s->source.is_own && s->source.stream.is_public)
 		return ERR_OK;
+	if (origin_is_index(s) &&
+	    (entry->link == LINK_NONE || origin_is_bare_link(s, entry)))
+		return compare_with_read(s, entry);
 	if (s->as_kurrentdb && s->source.scope == VIEW_ALL &&
 	    entry->link == LINK_NONE && !view_needs_right(entry->stream))
 		return ERR_OK;
@@ -286,6 +326,8 @@ origin_order_key(const struct origin *o, const struct entry *e)
 
 	if (n != 0)
 		return n;
+	if (origin_is_bare_link(o, e) && name_is_meta(e->target_stream))
+		return origin_hash(name_base(e->target_stream));
 	if (o->as_kurrentdb && e->link == LINK_NONE &&
 	    link_parse(&e->event, &unused, &target))
 		return origin_hash(target);

@@ -30,6 +30,7 @@ struct origin {
 	const struct filter *filter; /* takes no others; NULL: takes all */
 	bool resolves_links;
 	bool as_kurrentdb;
+	bool keeps_links;    /* an index has bare links too */
 	bool by_correlation; /* see origin_order_key() */
 	struct index_rule correlation;
 	struct source source; /* open, as the server sees it */
@@ -80,8 +81,20 @@ bool origin_may_lead_on(const struct origin *);
  */
 bool origin_is_linked(const struct origin *, const struct entry *);
 
-/* ERR_DENIED: who asks may not read what this entry shows. */
-enum err origin_lets(struct origin *, const struct entry *);
+/*
+ * Whether it is an entry that an index has only for KurrentDB's readers: that
+ * of a deletion, of metadata, or of an event that is hidden or gone.
+ */
+bool origin_is_bare_link(const struct origin *, const struct entry *);
+
+/*
+ * ERR_DENIED: who asks may not read what this entry shows.  A bare link whose
+ * target alone is closed becomes unresolved, as in a read.
+ */
+enum err origin_lets(struct origin *, struct entry *);
+
+/* Whether that depends on the stream of origin_number() alone. */
+bool origin_needs_one_right(const struct origin *, const struct entry *);
 
 /* The place of what comes next, also if nothing is there now. */
 int64_t origin_end(const struct origin *);
@@ -101,7 +114,7 @@ uint64_t origin_hash(struct slice name); /* the same for any name */
 /*
  * Such a number for what a pinned group keeps in order: the event's correlation
  * id, or else its stream.  By KurrentDB's rules that of an unresolved link is
- * the stream that it points to.
+ * the stream that it points to.  A deletion has that of the deleted stream.
  */
 uint64_t origin_order_key(const struct origin *, const struct entry *);
 

@@ -49,6 +49,10 @@ matches(const struct search *s, const struct entry *e)
 	if (e->link == LINK_RESOLVED && e->target_number == s->number &&
 	    slice_eq(e->target_stream, s->stream))
 		return true;
+	/* In $streams, a fetcher gets the first event that is left. */
+	if (origin_is_bare_link(s->origin, e) &&
+	    index_lists_streams(s->origin->source.index.kind))
+		return slice_eq(e->target_stream, s->stream);
 	return slice_is(e->event.type, LINK_TYPE) &&
 	       slice_eq(e->event.data, s->link->data);
 }

@@ -31,6 +31,8 @@ open_group(struct walk *w)
 	    .acl = slice(s->acl, s->acl_len)};
 	enum err e = ERR_OK;
 
+	h->keeps_links =
+	    h->sub.has_roster || s->numbers[SUBSCRIPTION_AS_KURRENTDB] != 0;
 	if (s->acl_len > 0 &&
 	    (e = access_check_alone(h->tx, &subject, w->who)) == ERR_DENIED)
 		e = access_check_settings(h->tx, w->who);
@@ -53,6 +55,30 @@ find_processed(struct handling *h, struct status *st)
 	st->processed--;
 	if (status_backlog(st) + st->out == 0 && st->known > st->processed)
 		st->processed = st->known;
+	return e;
+}
+
+/* A group that began at the end needs no clock to know what is new. */
+static enum err
+count_live(struct walk *w, struct status *st)
+{
+	const struct subscription *s = &w->h.sub;
+	const struct reposition creation = {
+	    REPOSITION_TIME, s->made * (CLOCK_TICKS_PER_S / 1000)};
+	uint64_t n = 0,
+		 maximum =
+		     (uint64_t)s->settings.numbers[SUBSCRIPTION_LIVE_BUFFER];
+	int64_t first = 0;
+	enum err e = ERR_OK;
+
+	if (!w->query->wants_live || st->known < 0)
+		return ERR_OK;
+	if (s->settings.numbers[SUBSCRIPTION_START] >= 0)
+		e = reposition_find(&w->h.origin, &creation, &first);
+	if (e == ERR_OK)
+		e = backlog_count(
+		    &w->h.origin, first > s->start ? first : s->start, &n);
+	st->live = (uint32_t)(n < maximum ? n : maximum);
 	return e;
 }
 
@@ -124,6 +150,7 @@ tell_of_group(struct walk *w)
 	w->found++;
 	if ((e = backlog_count(&h->origin, s->next, &st.behind)) == ERR_OK &&
 	    (e = find_processed(h, &st)) == ERR_OK &&
+	    (e = count_live(w, &st)) == ERR_OK &&
 	    (e = count_parked(w, &st)) == ERR_OK &&
 	    (e = holders_read(h, w->query, &st, pg)) == ERR_OK)
 		e = w->query->each(w->query->arg, &st);

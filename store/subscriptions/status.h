@@ -48,6 +48,11 @@ struct status {
 	uint64_t answered;
 	uint32_t out, waiting; /* messages now */
 	uint64_t parked;
+	/*
+	 * If the query wants it: the events since the group was created, done
+	 * or not, up to its live buffer size.  Estimated as behind is.
+	 */
+	uint32_t live;
 	/* These three if the query wants the parked history. */
 	int64_t parked_since; /* when the oldest was, in ticks; 0: none is */
 	uint64_t ever_parked;
@@ -105,6 +110,7 @@ struct status_query {
 	int64_t messages, messages_from;
 	bool wants_oldest;
 	bool wants_parked_history;
+	bool wants_live;
 	void (*begin)(void *arg); /* called before, and again if what was read
 				     does not count: forget it */
 	status_each_f *each;

@@ -139,7 +139,7 @@ note_held(void *arg, const struct message_block *b)
 
 	for (i = 0; i < b->n; i++)
 		if (b->messages[i].state == MESSAGE_OUT)
-			source_set_add(&d->held, b->messages[i].source);
+			dispatch_note_later(d, &b->messages[i]);
 	return false;
 }
 

@@ -7,8 +7,9 @@
  * whatever is not reserved.
  *
  * In a pinned group a message is held back while another of its order key is in
- * flight, or an earlier one waits.  By correlation, a connected consumer's own
- * first deliveries hold nothing back.
+ * flight, or an earlier one waits.  What a connected consumer has itself holds
+ * nothing back, except that new messages wait for those that a retry has
+ * overtaken.
  */
 #ifndef STORE_SUBSCRIPTIONS_TAKING_H
 #define STORE_SUBSCRIPTIONS_TAKING_H

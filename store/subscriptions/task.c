@@ -22,7 +22,7 @@
 bool
 task_is_management(enum task_kind kind)
 {
-	return kind < TASK_TAKE;
+	return kind < TASK_TAKE || kind == TASK_RESTART;
 }
 
 static enum err
@@ -54,6 +54,9 @@ open_origin(struct handling *h)
 
 	if (!is_manager && has_acl && (e = check_consumer(h)) != ERR_OK)
 		return e;
+	/* A fetcher skips bare links, or leaves them to connected consumers. */
+	if (h->task->kind == TASK_TAKE && !h->sub.has_roster)
+		h->keeps_links = consumers_want_links(h->task);
 	return handling_open(
 	    h, h->task->stream, h->task->who, is_manager || has_acl);
 }
@@ -113,7 +116,8 @@ carry_out(struct handling *h)
 	    [TASK_ANSWER] = answering_run,
 	    [TASK_JOIN] = consumers_join,
 	    [TASK_LEAVE] = consumers_leave,
-	    [TASK_EVICT] = consumers_leave};
+	    [TASK_EVICT] = consumers_leave,
+	    [TASK_RESTART] = managing_restart};
 	const struct task *t = h->task;
 	enum err e;
 
@@ -131,7 +135,8 @@ carry_out(struct handling *h)
 	if (e == ERR_NO_EVENT && !task_is_management(t->kind))
 		return tell_missing(h);
 	if (e != ERR_OK || (e = handling_load(h)) != ERR_OK ||
-	    (t->kind != TASK_DELETE && (e = open_origin(h)) != ERR_OK))
+	    (t->kind != TASK_DELETE && t->kind != TASK_RESTART &&
+		(e = open_origin(h)) != ERR_OK))
 		return e;
 	if (h->sub.is_replaceable && !h->is_only_judged) {
 		h->sub.is_replaceable = false;
@@ -206,6 +211,7 @@ task_apply(struct task *t, struct append_batch *batch, bool is_only_judged)
 	    .batch = batch,
 	    .tx = batch->rows->tx,
 	    .now = batch->now / TICKS_PER_MS,
+	    .keeps_links = true,
 	    .is_only_judged = is_only_judged};
 
 	assert(!is_only_judged || t->kind == TASK_ANSWER);

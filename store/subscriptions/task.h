@@ -46,7 +46,9 @@ enum task_kind {
 	 * For everybody: carry out timeouts, and write a checkpoint that is
 	 * due.  It names only the stream of the group's parked messages.
 	 */
-	TASK_SETTLE
+	TASK_SETTLE,
+
+	TASK_RESTART /* for managers */
 };
 
 #define TASK_MOST_MESSAGES CONSUMER_BATCH      /* to take at a time */
@@ -69,7 +71,7 @@ struct task {
 	bool removes_acl;   /* else the acl stays if the settings have none */
 	bool has_progress;  /* the start is where it stood in another store */
 
-	/* TASK_TAKE */
+	/* TASK_TAKE.  A fetcher may have named SUBSCRIPTION_AS_KURRENTDB. */
 	size_t n;          /* messages at most */
 	struct page *page; /* gets them, in the order of delivery */
 	bool keeps_order;  /* it may get several of one pinned stream */

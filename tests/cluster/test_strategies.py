@@ -53,6 +53,22 @@ def test_turns_and_the_limit_span_the_cluster(three, join):
             join(node)
 
 
+def test_a_restart_at_a_replica_drops_the_consumers_of_all_nodes(three, join) -> None:
+    make(three.master, "work", messageTimeoutMilliseconds=0)
+    consumers = [join(node) for node in three.nodes]
+    fill(three.master, "work", 3)
+    for consumer in consumers:
+        consumer.take()
+    replica = three.followers[0]
+    told = info(replica, "work")
+    assert (told["totalInFlightMessages"], told["liveBufferCount"]) == (3, 3)
+    assert replica.request("POST", "/subscriptions/restart", "", ADMIN).status == 200
+    for consumer in consumers:
+        with pytest.raises(grpc.RpcError, match="was dropped"):
+            consumer.take()
+    assert numbers(join(replica).take(3)) == [0, 1, 2]
+
+
 def test_standbys_get_nothing_until_the_first_consumers_node_is_lost(three, join):
     def handle(consumer, node):
         for _ in range(10):

@@ -1,13 +1,14 @@
 """What a group reports to clients and exporters, and where it starts."""
 
 import json
+import time
 
 import grpc
 import pytest
 
 from events import ADMIN, fill, get, new_name, path, set_metadata, started
 from group_calls import GroupClient, numbers
-from groups import group, info, make
+from groups import answer_for, group, info, make, take
 from node import Node, wait_until
 from test_consumers import SOON, await_info
 from test_write import refused, signed_in
@@ -120,3 +121,27 @@ def test_an_update_by_grpc_keeps_the_back_off(node, client, stream):
     make(node, stream, retryDelayMilliseconds=250)
     client.update(stream, headers=signed_in())
     assert info(node, stream)["config"]["retryDelayMilliseconds"] == 250
+
+
+@pytest.mark.parametrize("start", ["start", "end"])
+@pytest.mark.parametrize("source", ["{}-1", "$ce-{}"])
+def test_the_live_buffer_counts_events_since_the_group_was_created(
+        node: Node, client: GroupClient, stream: str, source: str, start: str) -> None:
+    word = stream.replace("-", "")
+    source = source.format(word)
+    fill(node, f"{word}-1", 1)
+    time.sleep(0.002)  # a group knows its age in milliseconds
+    client.create(source, headers=signed_in(), start=start, live_buffer=3)
+    for expected in 0, 2, 3:
+        assert client.info(source).behind_live == info(node, source)["liveBufferCount"] == expected
+        fill(node, f"{word}-1", 2)
+        answer_for(node, source, take(node, source))
+
+
+@pytest.mark.parametrize("settings, fact", [
+    ({"strategy": b"Fancy"}, "Fancy"), ({"buffer": 7, "batch": 9}, "ReadBatchSize")])
+def test_a_refusal_names_the_group_the_stream_and_the_cause(
+        client: GroupClient, stream: str, settings: dict[str, object], fact: str) -> None:
+    _, told, why = refused(lambda: client.create(stream, headers=signed_in(), **settings))
+    assert why == f"Subscription group billing on stream {stream} failed: '{told['reason']}'"
+    assert fact in why

@@ -148,6 +148,5 @@ def test_a_single_node_accepts_what_is_meant_for_a_cluster_and_stays_master(
     assert node.request("GET", "/info").json()["state"] == "master"
 
 
-@pytest.mark.parametrize("name", ["RestartPersistentSubscriptions", "MergeIndexes"])
-def test_there_is_nothing_to_restart_or_to_merge(client, name):
-    assert operate(client, name) == pb.Nothing()
+def test_there_is_nothing_to_merge(client):
+    assert operate(client, "MergeIndexes") == pb.Nothing()

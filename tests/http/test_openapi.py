@@ -181,7 +181,9 @@ def fill_in(node, path):
         made = node.request("PUT", f"/subscriptions/{stream}/billing", "{}", {
             "Content-Type": "application/json", **ADMIN})
         assert made.status == 201, made.body
-    if "{parked}" in path:
+    if path == "/subscriptions/restart":
+        node.request("PUT", path + "/billing", "{}", {"Content-Type": "application/json", **ADMIN})
+    if "{parked}" in path or "viewparked" in path:
         answer_for(node, stream, take(node, stream), "nack", action="park")
     values = {"stream": stream, "consumers": "billing", "login": login, "guid": new_id(), "event": 0,
               "count": 1, "position": 32 * "0", "group": "es", "group2": "queue",

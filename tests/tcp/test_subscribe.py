@@ -143,6 +143,16 @@ def test_a_consumer_gets_more_as_it_acknowledges(node, connection, name):
         b"0", b"1", b"2", b"3", b"4"]
 
 
+def test_a_consumer_of_a_category_hears_of_a_deletion(node, connection, name) -> None:
+    word = name.replace("-", "")
+    connection.append(f"{word}-1", event(b"0"))
+    node.request("DELETE", f"/streams/{word}-1", headers={"ES-HardDelete": "true"})
+    connection.group(tcp.CREATE_GROUP, f"$ce-{word}", resolve_links=True)
+    got = messages(connection, joined(connection, f"$ce-{word}"), 2)
+    assert [each.event.link.data.decode() for each in got] == [
+        f"0@{word}-1", f"{2 ** 63 - 1}@{word}-1"]
+
+
 def test_a_group_from_now_on_has_only_new_events(connection, name):
     connection.append(name, event(b"0"))
     connection.group(tcp.CREATE_GROUP, name, start=-1)

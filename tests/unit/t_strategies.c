@@ -224,8 +224,66 @@ a_retry_stops_the_flow_of_its_correlation(void **state)
 	assert_string_equal(answer(f, &c, TASK_DONE, 'a'), "c");
 	assert_string_equal(answer(f, &c, TASK_RETRY, 'b'), "");
 	assert_string_equal(answer(f, &c, TASK_RETRY, 'c'), "bc");
-	assert_string_equal(answer(f, &c, TASK_DONE, 'b'), "");
-	assert_string_equal(answer(f, &c, TASK_DONE, 'c'), "de");
+	assert_string_equal(answer(f, &c, TASK_DONE, 'b'), "d");
+}
+
+static void
+a_pinned_stream_fills_the_buffer(void **state)
+{
+	struct fixture *f = begin(state, STRATEGY("Pinned"));
+	struct task_consumer c = join(f, 7);
+
+	assert_string_equal(take(f, &c), "abcdef");
+	fixture_post(f, "s", EXPECT_ANY, "gh");
+	assert_string_equal(take(f, &c), "g");
+	assert_string_equal(answer(f, &c, TASK_DONE, 'c'), "h");
+}
+
+static void
+new_messages_wait_for_those_that_a_retry_has_overtaken(void **state)
+{
+	struct fixture *f = begin(state, STRATEGY("Pinned"));
+	struct task_consumer c = join(f, 9);
+
+	take(f, &c);
+	fixture_post(f, "s", EXPECT_ANY, "g");
+	at(f, 1);
+	assert_string_equal(answer(f, &c, TASK_RETRY, 'd'), "d");
+	at(f, 2);
+	assert_string_equal(answer(f, &c, TASK_RETRY, 'e'), "e");
+	at(f, 3);
+	assert_string_equal(answer(f, &c, TASK_RETRY, 'f'), "fg");
+}
+
+static void
+the_next_consumer_gets_new_messages_behind_its_retries(void **state)
+{
+	struct fixture *f = begin(state, STRATEGY("Pinned"));
+	struct task_consumer c = join(f, 2);
+
+	take(f, &c);
+	run(f, &(struct task){.kind = TASK_LEAVE, .consumer = c});
+	c = join(f, 9);
+	assert_string_equal(take(f, &c), "abcdef");
+	fixture_post(f, "s", EXPECT_ANY, "g");
+	assert_string_equal(take(f, &c), "g");
+}
+
+static void
+by_kurrentdbs_rules_a_checkpoint_interval_of_0_is_never(void **state)
+{
+	struct fixture *f = begin(state,
+	    "{\"checkPointAfterMilliseconds\": 0, \"minCheckPointCount\": 1, "
+	    "\"kurrentdbRules\": true}");
+	struct task_consumer c = join(f, 1);
+	struct task t = {.kind = TASK_SETTLE,
+	    .stream = slice_str("$persistentsubscription-s::g-parked")};
+
+	take(f, &c);
+	answer(f, &c, TASK_DONE, 'a');
+	fixture_change(f, &(struct change){.tasks = &t});
+	assert_int_equal(t.outcome, ERR_OK);
+	assert_false(t.wrote_checkpoint);
 }
 
 static void
@@ -274,6 +332,10 @@ main(void)
 	    IN_STORE(an_evicted_consumer_cannot_act_for_the_next_in_its_seat),
 	    IN_STORE(the_back_off_doubles_up_to_its_limit_and_keeps_the_order),
 	    IN_STORE(a_retry_stops_the_flow_of_its_correlation),
+	    IN_STORE(a_pinned_stream_fills_the_buffer),
+	    IN_STORE(new_messages_wait_for_those_that_a_retry_has_overtaken),
+	    IN_STORE(the_next_consumer_gets_new_messages_behind_its_retries),
+	    IN_STORE(by_kurrentdbs_rules_a_checkpoint_interval_of_0_is_never),
 	    IN_STORE(by_kurrentdbs_rules_a_timeout_is_at_least_a_second),
 	    cmocka_unit_test(a_rate_forgets_what_is_older_than_two_windows),
 	};
