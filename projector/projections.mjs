@@ -3,12 +3,14 @@
 
 import { randomUUID } from "node:crypto";
 
+import { keepSpare } from "./engine/pool.mjs";
 import { Feed } from "./feed.mjs";
 import { History } from "./moved/history.mjs";
 import { LINES, address, linesOf, pause } from "./node.mjs";
 import { check } from "./questions.mjs";
 import { Runner } from "./runner.mjs";
 import { say } from "./say.mjs";
+import { Turns } from "./turns.mjs";
 
 /**
  * @typedef {import("./runner.mjs").Stored & { maker?: string, sourceFault?: string | null, deleteEmitted?: boolean | string }} Stored
@@ -20,27 +22,10 @@ const PREFIX = "$projection-";
 const TOGETHER = 16; // requests at a time
 const PAUSE_MS = 1000;
 
-/** Those that anybody with an account may make wait for each other. */
-class Turns {
-  #free = 4;
-  /** @type {(() => void)[]} */
-  #waiting = [];
-
-  /** @returns {Promise<() => void>} to be called when it is over */
-  async take() {
-    if (this.#free > 0) this.#free--;
-    else await new Promise((resolve) => this.#waiting.push(() => resolve(undefined)));
-    return () => {
-      const next = this.#waiting.shift();
-      if (next) next();
-      else this.#free++;
-    };
-  }
-}
-
 export class Projections {
-  #turns = new Turns();
-  #checks = new Turns();
+  /** For transient ones, which anybody with an account may make. */
+  #turns = new Turns({ perOwner: 4, total: 8 });
+  #checks = new Turns({ perOwner: 4, total: 8 });
   #node;
   /** @type {Map<string, { number: number, runner: Runner | null, busy: Promise<void> }>} */
   #known = new Map();
@@ -53,6 +38,7 @@ export class Projections {
   /** @param {import("./node.mjs").Node} node */
   constructor(node) {
     this.#node = node;
+    keepSpare();
     this.begun = this.#begin();
   }
 
@@ -129,8 +115,9 @@ export class Projections {
   /** Check the source of one that rillctl has enabled. @param {string} name @param {number} number @param {Stored} stored */
   async #define(name, number, stored) {
     while (!this.#isStopped && number === this.#known.get(name)?.number) {
-      const leave = await this.#checks.take();
-      const { definition = null, fault = null, mayPass } = await check({ check: stored.query, dialect: stored.dialect }).finally(leave);
+      const as = stored.maker ?? null;
+      const leave = await this.#checks.take(as);
+      const { definition = null, fault = null, mayPass } = await check({ check: stored.query, dialect: stored.dialect, as }).finally(leave);
       if (mayPass) say(`${name}: ${fault}`);
       else if (await this.#replace(PREFIX + name, number, { ...stored, definition, sourceFault: fault })) return;
       await pause(PAUSE_MS);

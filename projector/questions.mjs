@@ -8,22 +8,24 @@ import { runDry } from "./dry_run.mjs";
 import { Ended, Engine } from "./engine/engine.mjs";
 import { explain } from "./say.mjs";
 import { feedOf } from "./source.mjs";
+import { Turns } from "./turns.mjs";
 
 /** @typedef {import("./engine/engine.mjs").Definition} Definition */
 /** @typedef {import("./engine/engine.mjs").Dialect} Dialect */
 
-const CHECKS = { most: 4, waiting: 28, patience: 20000 }; // at once, and for how many milliseconds others wait
-const TRIES = { most: 2, waiting: 4, patience: 10000 }; // they take longer, and somebody may want to make a projection
+const checks = new Turns({ perOwner: 4, total: 8, maxWaiting: 28, timeoutMs: 20000 });
+// They take longer, and somebody may want to make a projection.
+const tries = new Turns({ perOwner: 2, total: 4, maxWaiting: 4, timeoutMs: 10000 });
 const BEAT_MS = 5000; // a node waits for 15 s, from the last byte on
 const MOST_BYTES = 8 << 20;
 
 /**
  * Load a source, and answer with what follows.
- * @param {string} source @param {{ emits: boolean, dialect?: Dialect }} how
+ * @param {string} source @param {{ emits: boolean, dialect?: Dialect, owner?: string | null }} how owner: see Engine
  * @param {(engine: Engine, definition: Definition) => object | Promise<object>} next @returns {Promise<object>}
  */
-async function load(source, { emits, dialect }, next) {
-  const engine = new Engine();
+async function load(source, { emits, dialect, owner }, next) {
+  const engine = new Engine(owner);
   try {
     const { definition, fault } = await engine.load(source, { emits, dialect, isNew: true, ends: true });
     if (!definition) return { fault: fault ? explain(fault) : "The source cannot be run." };
@@ -35,10 +37,10 @@ async function load(source, { emits, dialect }, next) {
   }
 }
 
-/** @param {{ check: string, dialect?: Dialect }} question
+/** @param {{ check: string, dialect?: Dialect, as?: string | null }} question
  * @returns {Promise<{ definition?: Definition, fault?: string, mayPass?: boolean }>} mayPass: the source is not to blame */
 export function check(question) {
-  return load(String(question.check), { emits: true, dialect: question.dialect }, (_, definition) => {
+  return load(String(question.check), { emits: true, dialect: question.dialect, owner: question.as }, (_, definition) => {
     feedOf(definition);
     return { definition };
   });
@@ -46,6 +48,7 @@ export function check(question) {
 
 /** @param {import("./node.mjs").Node} node @param {{ try: string, emits: boolean, dialect?: Dialect, as: string | null }} question */
 function tryOut(node, question) {
+  // Code that is being tried out gets a process of its own.
   return load(question.try, question, async (engine, definition) => {
     // A text in the text: the node passes it on, with numbers as large as they may be.
     return { outcome: JSON.stringify(await runDry(node, engine, question.try, definition, question.as)) };
@@ -63,37 +66,12 @@ async function readLine(socket) {
   return text;
 }
 
-/** At most so many answers at a time: others wait for their turn, and get {} if there are too many, or it takes too long.
- * @param {typeof CHECKS} limits */
-function inTurn({ most, waiting: mostWaiting, patience }) {
-  let free = most;
-  /** @type {Set<() => void>} */
-  const waiting = new Set();
-  /** @returns {Promise<boolean>} */
-  const wait = () => new Promise((resolve) => {
-    const begin = () => {
-      clearTimeout(timer);
-      resolve(true);
-    };
-    const timer = setTimeout(() => resolve(!waiting.delete(begin)), patience);
-    waiting.add(begin);
-  });
-  return async (/** @type {() => Promise<object>} */ answer) => {
-    if (free > 0) free--;
-    else if (waiting.size === mostWaiting || !(await wait())) return {};
-    try {
-      return await answer();
-    } finally {
-      const [next] = waiting;
-      if (next) waiting.delete(next);
-      else free++;
-      next?.();
-    }
-  };
+/** Answer in the asker's turn; with {} if too many wait for theirs, or it takes too long.
+ * @param {Turns} turns @param {string | null} owner @param {() => Promise<object>} answer */
+async function inTurn(turns, owner, answer) {
+  const leave = await turns.take(owner);
+  return leave ? answer().finally(leave) : {};
 }
-
-const checks = inTurn(CHECKS);
-const tries = inTurn(TRIES);
 
 /** @param {import("./node.mjs").Node} node @param {net.Socket} socket */
 async function serve(node, socket) {
@@ -105,7 +83,8 @@ async function serve(node, socket) {
     if (text === "") return; // somebody looks whether anybody is here
     beat = setInterval(() => socket.write(" "), BEAT_MS);
     const question = JSON.parse(text);
-    const answer = "try" in question ? await tries(() => tryOut(node, question)) : await checks(() => check(question));
+    const owner = question.as ?? null;
+    const answer = await ("try" in question ? inTurn(tries, owner, () => tryOut(node, question)) : inTurn(checks, owner, () => check(question)));
     socket.end(JSON.stringify(answer));
   } catch {
     socket.destroy();

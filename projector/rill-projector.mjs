@@ -8,6 +8,7 @@ import { dirname, resolve } from "node:path";
 import { parseArgs } from "node:util";
 import { setFlagsFromString } from "node:v8";
 
+import { MAX_LIMIT, defaultLimits, isLimit } from "./engine/limits.mjs";
 import { readKey } from "./key.mjs";
 import { Node, pause } from "./node.mjs";
 import { Projections } from "./projections.mjs";
@@ -21,13 +22,18 @@ const FIRST_LOOK_MS = 200; // until it serves: clients may be waiting for that
 // For V8: keep the young generation at its first size, and collect before the heap has multiplied.  These work when set
 // after the start, so it does not matter who starts this program.
 const SMALL = ["--semi-space-growth-factor=1", "--heap-growing-percent=30"];
-const HELP = `usage: rill-projector [--config FILE] [--url URL]
+const HELP = `usage: rill-projector [--config FILE] [--url URL] [LIMIT...]
 
 Runs this node's user-defined projections while the node is master.
 
   --config FILE  the node's rill.json; default $RILL_CONFIG, or else
                  /etc/rill/rill.json
   --url URL      the node's address; default: the url setting in that file
+
+Limits of a projection:
+  --execution-timeout MS    CPU time for a call of a handler; default ${defaultLimits.executionTimeout}
+  --compilation-timeout MS  CPU time for loading the source; default ${defaultLimits.compilationTimeout}
+  --max-state-size N        characters of a state; default ${defaultLimits.maxStateSize}
 `;
 
 /** @param {string} why @returns {never} */
@@ -42,14 +48,29 @@ function lastOf(option, values = []) {
   return values.at(-1);
 }
 
+/** @param {Record<string, any>} values of all options @param {string} option @param {number} fallback */
+function readLimit(values, option, fallback) {
+  const text = lastOf(option, values[option]) ?? String(fallback);
+  if (/^\d+$/.test(text) && isLimit(Number(text))) return Number(text);
+  return fail(`--${option} must be a whole number from 1 to ${MAX_LIMIT}, not ${JSON.stringify(text)}`);
+}
+
 function readOptions() {
   try {
     const { values } = parseArgs({ options: {
       config: { type: "string", multiple: true },
       url: { type: "string", multiple: true },
+      "execution-timeout": { type: "string", multiple: true },
+      "compilation-timeout": { type: "string", multiple: true },
+      "max-state-size": { type: "string", multiple: true },
       help: { type: "boolean", short: "h" },
     } });
-    return { config: lastOf("config", values.config), url: lastOf("url", values.url), help: values.help };
+    const limits = {
+      executionTimeout: readLimit(values, "execution-timeout", defaultLimits.executionTimeout),
+      compilationTimeout: readLimit(values, "compilation-timeout", defaultLimits.compilationTimeout),
+      maxStateSize: readLimit(values, "max-state-size", defaultLimits.maxStateSize),
+    };
+    return { config: lastOf("config", values.config), url: lastOf("url", values.url), limits, help: values.help };
   } catch (error) {
     return fail(`${/** @type {Error} */ (error).message}; see --help`);
   }
@@ -104,6 +125,7 @@ if (options.help) {
   process.stdout.write(HELP);
   process.exit();
 }
+Object.assign(defaultLimits, options.limits);
 SMALL.forEach((flag) => setFlagsFromString(flag));
 process.umask(0o077);
 const config = readConfig(options.config ?? (process.env.RILL_CONFIG || "/etc/rill/rill.json"));

@@ -93,7 +93,7 @@ export class Runner {
   ended;
 
   /** @param {import("./node.mjs").Node} node @param {string} name @param {number} number of the definition's event
-   * @param {Stored} stored @param {{ take: () => Promise<() => void> }} turns of transient ones */
+   * @param {Stored} stored @param {import("./turns.mjs").Turns} turns of transient ones */
   constructor(node, name, number, stored, turns) {
     // Many requests at a time look whether it was stopped.
     setMaxListeners(0, this.#abort.signal);
@@ -107,9 +107,9 @@ export class Runner {
     this.ended = stored.mode === "Transient" ? this.#runInTurn(turns) : this.#run();
   }
 
-  /** @param {{ take: () => Promise<() => void> }} turns */
+  /** @param {import("./turns.mjs").Turns} turns */
   async #runInTurn(turns) {
-    const leave = await turns.take();
+    const leave = await turns.take(this.#stored.runAs);
     await this.#run().finally(leave);
   }
 
@@ -158,10 +158,10 @@ export class Runner {
   /** From what the store knows to the end, or a fault. */
   async #attempt() {
     const { run, config, mode, definition, runAs } = this.#stored;
-    const found = await this.#node.newest(`$projected-${run}`, this.#abort.signal);
+    const [found, categoryOf] = await Promise.all([
+      this.#node.newest(`$projected-${run}`, this.#abort.signal), readCategoryRule(this.#node, this.#abort.signal)]);
     this.#progress = found?.data ?? null;
     if (this.#progress?.completed || (this.#progress?.fault && this.#progress.definition === this.#number)) return;
-    const categoryOf = await readCategoryRule(this.#node, this.#abort.signal);
     this.#feedOf = feedOf(definition, { isTransient: mode === "Transient", categoryOf });
     this.#handledBefore ??= this.#progress?.handled ?? 0;
     this.#writing = Promise.resolve();
@@ -228,9 +228,10 @@ export class Runner {
 
   async #load() {
     const isNew = this.#progress === null;
-    this.#engine = new Engine();
+    this.#engine = this.#engine?.successor() ?? new Engine(this.#stored.runAs);
     const how = { name: this.#name, dialect: this.#stored.dialect, feed: this.#feedOf.stream,
-      emits: this.#stored.config.emitEnabled === true, isNew, ends: this.#ends };
+      emits: this.#stored.config.emitEnabled === true, isNew, ends: this.#ends,
+      executionTimeout: this.#stored.config.projectionExecutionTimeout };
     const { fault } = await this.#engine.load(this.#stored.query, how).catch((error) => {
       throw error instanceof Exhausted ? new Failed(`The source cannot be run: ${error.message}`) : error;
     });
@@ -446,7 +447,7 @@ export class Runner {
   async #finish() {
     const engine = /** @type {Engine} */ (this.#engine);
     const { dialect, options } = this.#stored.definition;
-    const hasResults = options.producesResults || dialect === "kurrentdb";
+    const hasResults = this.#stored.mode !== "Transient" && (options.producesResults || dialect === "kurrentdb");
     const { results = [], fault } = hasResults ? await engine.results() : {};
     if (fault) throw new Failed(explain(fault));
     const eof = { stream: "", type: "$Eof", data: "", metadata: { $cp: true } };

@@ -531,6 +531,15 @@ check_names(struct request *r)
 	return are;
 }
 
+static bool
+is_setting(const char *name, const json_t *value)
+{
+	if (json_is_null(value))
+		return slice_is(slice_str(name), "projectionExecutionTimeout");
+	return json_is_boolean(value) ||
+	       (json_is_integer(value) && json_integer_value(value) >= 0);
+}
+
 /*
  * Read the body, settings that are to be changed; the caller drops them.  NULL:
  * the reply says what is wrong with them.
@@ -547,9 +556,7 @@ read_config(struct request *r)
 	config = json_loadb(r->body.p, r->body.n, JSON_REJECT_DUPLICATES, NULL);
 	fits = json_is_object(config);
 	json_object_foreach(config, name, value)
-		fits = fits && (json_is_boolean(value) ||
-				   (json_is_integer(value) &&
-				       json_integer_value(value) >= 0));
+		fits = fits && is_setting(name, value);
 	if (fits && check_names(r))
 		return config;
 	if (!fits)

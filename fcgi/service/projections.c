@@ -79,17 +79,19 @@ is_fit(const json_t *definition)
 
 /*
  * Have rill-projector check a definition's source, and record what it reads,
- * or why it cannot be run.
+ * or why it cannot be run.  It runs beside the other sources of its author
+ * (maker.h), or alone if that is NULL.
  */
 static bool
-check_source(struct request *r, json_t *definition, bool may_be_faulty)
+check_source(
+    struct request *r, json_t *definition, json_t *author, bool may_be_faulty)
 {
 	struct slice source = projection_text(definition, "query");
 	json_t *answer = NULL, *found, *fault;
 	enum err e = projector_ask(r->server->conf->data,
-	    json_pack("{s:O, s:O?}", "check",
+	    json_pack("{s:O, s:O?, s:O?}", "check",
 		json_object_get(definition, "query"), "dialect",
-		json_object_get(definition, "dialect")),
+		json_object_get(definition, "dialect"), "as", author),
 	    &answer);
 	bool is_taken;
 
@@ -119,6 +121,8 @@ take_source(
 		? json_null()
 		: json_loadb(s->properties.p, s->properties.n,
 		      JSON_ALLOW_NUL | JSON_DECODE_INT_AS_REAL, NULL);
+	json_t *author;
+	bool is_taken;
 
 	if (json_object_set_new(definition, "properties", properties) != 0)
 		return fail_because(r, ERR_INVALID,
@@ -126,7 +130,10 @@ take_source(
 	/* jansson refuses NULL, which an empty slice may have. */
 	json_object_set_new(definition, "query",
 	    json_stringn(s->text.n > 0 ? s->text.p : "", s->text.n));
-	return check_source(r, definition, s->may_be_faulty);
+	author = projection_asker(r);
+	is_taken = check_source(r, definition, author, s->may_be_faulty);
+	json_decref(author);
+	return is_taken;
 }
 
 bool
@@ -441,7 +448,8 @@ start(struct edit *c, const struct projection *p)
 	if (json_is_true(json_object_get(d, "enabled")) && !end.is_faulted)
 		return true;
 	/* The source of an imported one is not yet checked. */
-	if (!is_fit(d) && !check_source(c->request, d, end.is_faulted))
+	if (!is_fit(d) && !check_source(c->request, d,
+			      json_object_get(d, "maker"), end.is_faulted))
 		return false;
 	c->enabled = d;
 	c->reloads = c->adopts = true;

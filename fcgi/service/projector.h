@@ -6,7 +6,7 @@
  * empty file there, to announce it.  A connection carries one question, a line
  * of JSON with a "dialect" as in projection.h,
  *
- *   {"check": "fromAll().when(...)"}
+ *   {"check": "fromAll().when(...)", "as": "$account;7;ann"}
  *   {"try": "fromAll().when(...)", "emits": false, "as": "$account;7;ann"}
  *
  * and one answer, up to the connection's end:

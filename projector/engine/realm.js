@@ -21,7 +21,6 @@
   const MOST_MS = 200;
   const MOST_EVENTS = 19000; // to be written, of the 20000 that the node takes
   const MOST_CHARACTERS = 3 << 20;
-  const MOST_STATE = 15 << 20; // characters; a request to the node has 16 MiB by default
   // States that are remembered, in characters; beyond it all are asked for again.
   const MOST_REMEMBERED = 64 << 20;
   const ENTRY = 40; // what a partition counts beside its name and state
@@ -48,6 +47,7 @@
   let notJson; // the data of an event that is not JSON
   let feed = null; // the stream that numbers the lines
   let emits = false;
+  let maxStateSize = 0; // characters
   let ends = false; // results are asked for in the end
   /** @type {Map<string, string | null>} partitions' states as JSON; null: there is none */
   let states = new Map();
@@ -67,6 +67,7 @@
   let isSharedStored = false;
   let current = null; // the item in hand: see makeItem()
   let working = ""; // which function of the source is at work
+  let longestCallMs = 0; // of these, for the question in hand
 
   /* What the source calls. */
 
@@ -310,8 +311,7 @@
   /** The partition that partitionBy() chooses; null: the event is skipped. */
   function choosePartition(event) {
     if (!isEventStore4 && !takesType(event.eventType)) return null;
-    working = "partitionBy";
-    const chosen = partitionOf(event);
+    const chosen = timed("partitionBy", () => partitionOf(event));
     if (isEventStore4) return String(chosen ?? "") || null;
     return typeof chosen === "string" || typeof chosen === "number" ? String(chosen) : null;
   }
@@ -358,13 +358,29 @@
       throw new Error("handlers cannot be asynchronous");
     const text = toJson(value === undefined ? null : value);
     if (text === undefined) throw new Error(`${what} cannot be converted to JSON`);
-    if (text.length > MOST_STATE) throw new Error(`${what} has more than ${MOST_STATE} characters`);
+    checkSize(text.length, what);
     return text;
   }
 
-  function call(name, ...given) {
+  /** @param {number} size @param {string} what */
+  function checkSize(size, what) {
+    if (size <= maxStateSize) return;
+    const detail = isEventStore4 ? "" : `: its size of ${size} exceeds the configured MaxProjectionStateSize`;
+    throw new Error(`${what} has more than ${maxStateSize} characters${detail}`);
+  }
+
+  /** @param {string} name of a function of the source @param {() => unknown} run calls it */
+  function timed(name, run) {
     working = name;
-    return handlers[name](...given);
+    const begun = now();
+    const value = run();
+    const took = now() - begun;
+    if (took > longestCallMs) longestCallMs = took;
+    return value;
+  }
+
+  function call(name, ...given) {
+    return timed(name, () => handlers[name](...given));
   }
 
   function initial(name) {
@@ -429,8 +445,7 @@
   function resultOf(state) {
     let value = state;
     for (const change of transforms) {
-      working = "transformBy";
-      value = change(value);
+      value = timed("transformBy", () => change(value));
       if (value === null || value === undefined) return null;
     }
     return toText(value, "the result");
@@ -495,6 +510,7 @@
     const state = isEventStore4 ? foldAsEventStore4(item) : foldAsKurrentDB(item);
     const [text, all] = printState(state);
     const result = transformed(partition, state, text);
+    if (!isEventStore4 && result) checkSize(text.length + result.length, "the state with its result");
     if (hasOutput && !ends) {
       if (text !== "null") addPartition(partition);
       addResult(partition, result === undefined ? text : result);
@@ -637,7 +653,7 @@
       }
       handled++;
     }
-    if (pending.mayKeep && fault === null && !isFull() && !remembersTooMuch()) return stringify({ handled, isKept: true });
+    if (pending.mayKeep && fault === null && !isFull() && !remembersTooMuch()) return stringify({ handled, isKept: true, longestCallMs });
     return print(handled, fault);
   }
 
@@ -655,12 +671,12 @@
     const gone = [...touched.keys()].filter((partition) => deleted.has(partition));
     out = nothing();
     return `{"handled":${handled},"cached":${states.size},"fault":${stringify(fault)},"logs":${stringify(logs)},"states":[${parts.join(",")}],` +
-      `"fresh":${stringify([...fresh])},"deleted":${stringify(gone)},"writes":[${writes.join(",")}],"results":[${results.join(",")}]}`;
+      `"longestCallMs":${longestCallMs},"fresh":${stringify([...fresh])},"deleted":${stringify(gone)},"writes":[${writes.join(",")}],"results":[${results.join(",")}]}`;
   }
 
   function goOn() {
     const need = missing();
-    return need.length > 0 ? stringify({ need }) : work();
+    return need.length > 0 ? stringify({ need, longestCallMs }) : work();
   }
 
   const commands = {
@@ -672,9 +688,11 @@
       emits = question.emits;
       ends = question.ends;
       knowsAll = question.isNew;
+      maxStateSize = question.maxStateSize;
+      if (isEventStore4) delete globalThis.SharedArrayBuffer;
       return "{}";
     },
-    define: () => stringify({ definition: define(), logs: out.logs }),
+    define: ({ tookMs }) => stringify({ definition: define(), logs: out.logs, longestCallMs: tookMs }),
     handle(question, lines) {
       if (out.touched.size === 0) forgetSome();
       pending = { lines, links: question.links, ids: question.ids, after: question.after, mayKeep: question.mayKeep, items: [] };
@@ -710,7 +728,7 @@
 
   for (const name of Object.keys(functions))
     Object.defineProperty(globalThis, name, { value: functions[name], writable: true, configurable: true });
-  for (const name of ["Atomics", "SharedArrayBuffer", "WebAssembly", "console"]) delete globalThis[name];
+  for (const name of ["Atomics", "WebAssembly", "console"]) delete globalThis[name];
   // Through this one a source could see the functions that call it.
   Object.defineProperty(Error, "prepareStackTrace", { value: undefined, writable: false, configurable: false });
   Object.defineProperty(globalThis, "Error", { value: Error, writable: false, configurable: false });
@@ -720,6 +738,7 @@
     if (text === "describe") return stringify({ fault: describe(error) });
     const [first, ...lines] = text.split("\n");
     const question = parse(first);
+    longestCallMs = 0;
     try {
       return commands[question.do](question, lines);
     } catch (thrown) {

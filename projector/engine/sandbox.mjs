@@ -1,14 +1,21 @@
-// The process that a projection's source runs in.  It reads questions from its
-// standard input and writes answers to its standard output, each with its length
-// (4 bytes, little-endian) before it, and needs nothing else of the system; who
-// starts it takes the rest away (engine.mjs).  An empty question has no answer: it
-// says that this is a good time to collect garbage.
+// The process that one owner's sources run in, each in a realm of its own.  It reads
+// requests from its standard input and writes replies to its standard output, and
+// needs nothing else of the system; who starts it takes the rest away (process.mjs).
+//
+// Each is a text behind numbers of 4 bytes, little-endian:
+//
+//   request   the text's length; the realm
+//   reply     the text's length; MiB in use; milliseconds spent without a CPU
+//
+// A realm's first request loads its source.  An empty request has no reply: it closes
+// the realm, or with realm 0 says that this is a good time to collect garbage.  An
+// empty reply says that the process is ready, or that SIGINT has ended a request.
 //
 // Node's vm is no wall by itself.  Only text goes over this border, no text can be
 // made code behind it, and what is built in on this side cannot be changed.
 
 import { readFileSync, readSync, writeSync } from "node:fs";
-import { setFlagsFromString } from "node:v8";
+import { getHeapStatistics, setFlagsFromString } from "node:v8";
 import vm from "node:vm";
 
 const MOST_BYTES = 256 << 20;
@@ -23,21 +30,24 @@ function fill(buffer) {
   return true;
 }
 
-/** @returns {string | null} */
+/** @returns {{ realm: number, text: string } | null} */
 function read() {
-  const head = Buffer.alloc(4);
+  const head = Buffer.alloc(8);
   if (!fill(head) || head.readUInt32LE() > MOST_BYTES) return null;
   const body = Buffer.allocUnsafe(head.readUInt32LE());
-  return fill(body) ? body.toString() : null;
+  return fill(body) ? { realm: head.readUInt32LE(4), text: body.toString() } : null;
 }
 
-/** @param {string} text */
-function write(text) {
-  const body = Buffer.from(text);
-  const head = Buffer.alloc(4);
-  head.writeUInt32LE(body.length);
-  for (const part of [head, body])
-    for (let at = 0; at < part.length; ) at += writeSync(1, part, at);
+/** @param {string} text @param {number} waitedMs */
+function write(text, waitedMs) {
+  const { used_heap_size: objects, external_memory: buffers } = getHeapStatistics();
+  const length = Buffer.byteLength(text);
+  const reply = Buffer.allocUnsafe(12 + length);
+  reply.writeUInt32LE(length);
+  reply.writeUInt32LE((objects + buffers) >>> 20, 4);
+  reply.writeUInt32LE(Math.max(0, Math.round(waitedMs)), 8);
+  reply.write(text, 12);
+  for (let at = 0; at < reply.length; ) at += writeSync(1, reply, at);
 }
 
 /** @param {string} source @returns {{ script?: vm.Script, fault?: object }} */
@@ -52,28 +62,71 @@ function compile(source) {
 
 // The source does not get gc().
 setFlagsFromString("--no-expose-gc");
-const realm = vm.createContext(Object.create(null), { codeGeneration: { strings: false, wasm: false } });
-const valueOf = (/** @type {string} */ filename) =>
-  vm.runInContext(readFileSync(new URL(filename, import.meta.url), "utf8"), realm, { filename });
-/** @type {(text: string, error?: unknown) => string} */
-const answer = valueOf("realm.js")(valueOf("events.js"));
+const [BUILTINS, EVENTS, REALM] = ["builtins.js", "events.js", "realm.js"].map((filename) =>
+  new vm.Script(readFileSync(new URL(filename, import.meta.url), "utf8"), { filename }));
 
-/** @param {{ source: string }} question @returns {string} */
-function load({ source }) {
+/** @type {Map<number, (text: string, error?: unknown) => string>} */
+const realms = new Map();
+
+/** @param {number} realm @param {{ source: string, how: { dialect: string } }} question @returns {string} */
+function load(realm, { source, how }) {
+  const context = vm.createContext(Object.create(null), { codeGeneration: { strings: false, wasm: false } });
+  if (how.dialect !== "eventstore4") BUILTINS.runInContext(context);
+  const answer = REALM.runInContext(context)(EVENTS.runInContext(context));
+  realms.set(realm, answer);
+  answer(JSON.stringify({ do: "prepare", ...how }));
+  const begun = Date.now();
   const { script, fault } = compile(source);
   if (!script) return JSON.stringify({ fault });
   try {
-    script.runInContext(realm);
+    script.runInContext(context);
   } catch (error) {
     return answer("describe", error);
   }
-  return answer('{"do":"define"}');
+  return answer(JSON.stringify({ do: "define", tookMs: Date.now() - begun }));
 }
 
 /** It waits without an event loop, so V8 never does this by itself.  The second time frees what the first has emptied. */
 function collect() {
   globalThis.gc?.();
   globalThis.gc?.();
+}
+
+const caller = vm.createContext({ work: null });
+const CALL = new vm.Script("work()");
+
+/** SIGINT ends the innermost of these calls, which then returns "". @param {() => string | void} work @returns {string} */
+function interruptibly(work) {
+  caller.work = work;
+  try {
+    return CALL.runInContext(caller, { breakOnSigint: true });
+  } catch (error) {
+    if (Object(error).code === "ERR_SCRIPT_EXECUTION_INTERRUPTED") return "";
+    throw error;
+  } finally {
+    caller.work = null;
+  }
+}
+
+/** A clock in milliseconds that stands still while this process has a CPU.  It follows Date, by which realms measure. */
+function waitClock() {
+  const { user, system } = process.cpuUsage();
+  return Date.now() - (user + system) / 1000;
+}
+
+/** @param {number} realm @param {string} text */
+function reply(realm, text) {
+  const answer = realms.get(realm);
+  const before = waitClock();
+  write(interruptibly(() => String(answer ? answer(text) : load(realm, JSON.parse(text)))), waitClock() - before);
+}
+
+function serve() {
+  write("", 0);
+  for (let request = read(); request !== null; request = read())
+    if (request.text !== "") reply(request.realm, request.text);
+    else if (request.realm === 0) collect();
+    else realms.delete(request.realm);
 }
 
 for (const name of Object.getOwnPropertyNames(globalThis)) {
@@ -83,7 +136,6 @@ for (const name of Object.getOwnPropertyNames(globalThis)) {
   Object.freeze(value);
 }
 
-for (let text = read(); text !== null; text = read())
-  if (text === "") collect();
-  else write(text.startsWith('{"do":"load"') ? load(JSON.parse(text)) : String(answer(text)));
+// Node starts a thread for the outermost of such calls, which it could not do once the process is confined.
+interruptibly(serve);
 process.exit();

@@ -30,7 +30,7 @@ ctl_settings_of_projection(size_t i)
 	    "trackEmittedStreams", "checkpointHandledThreshold",
 	    "checkpointAfterMs", "checkpointUnhandledBytesThreshold",
 	    "pendingEventsThreshold", "maxWriteBatchLength",
-	    "maxAllowedWritesInFlight", NULL};
+	    "maxAllowedWritesInFlight", "projectionExecutionTimeout", NULL};
 
 	return names[i];
 }

@@ -31,6 +31,7 @@ TITLES = {
     "polls": "Long polls: delay from sending an append until the poll returns",
     "groups": "Consumer groups: messages fetched and acknowledged",
     "projections": "JavaScript projections",
+    "projection-starts": "Starting projections, and idle ones",
     "moving": "Migration",
     "moving-grpc": "Migration over gRPC and over HTTP",
     "sizes": "Memory and disk space",

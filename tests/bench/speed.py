@@ -37,8 +37,8 @@ from events import await_accounts  # noqa: E402
 from load import Missing, fill  # noqa: E402
 from node import SOURCE, Node  # noqa: E402
 from parts import appends, calls, cluster, dialogues, fronts, gateway, groups, growth, \
-    indexes, live, moving, packages, polls, projections, reads, release, sizes, tags, \
-    umadb  # noqa: E402
+    indexes, live, moving, packages, polls, projection_starts, projections, reads, \
+    release, sizes, tags, umadb  # noqa: E402
 
 MEASURES = {
     "release": release.measure, "umadb": umadb.measure, "gateway": gateway.measure_share,
@@ -50,6 +50,7 @@ MEASURES = {
     "tcp": packages.measure,
     "indexes": indexes.measure, "live": live.measure, "polls": polls.measure,
     "groups": groups.measure, "projections": projections.measure,
+    "projection-starts": projection_starts.measure,
     "moving": moving.measure, "moving-grpc": moving.measure_grpc,
     "sizes": sizes.measure,
     "stream": growth.measure_stream, "growth": growth.measure,

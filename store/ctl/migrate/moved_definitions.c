@@ -31,7 +31,7 @@
 static const char *const settings[] = {"emitEnabled", "trackEmittedStreams",
     "checkpointHandledThreshold", "checkpointUnhandledBytesThreshold",
     "pendingEventsThreshold", "maxWriteBatchLength", "checkpointAfterMs",
-    "maxAllowedWritesInFlight"};
+    "maxAllowedWritesInFlight", "projectionExecutionTimeout"};
 
 /* What one event of the source does to one definition. */
 struct conversion {

@@ -38,8 +38,6 @@ SOURCES = {
 
 
 def measure(bench, part):
-    if not (shutil.which("nodejs") or shutil.which("node")):
-        raise Missing("nodejs is not installed")
     with started(bench) as node:
         fill(node, range(1, STREAMS + 1), EVENTS, EVENTS)
         measure_one(bench, part, node)
@@ -52,6 +50,8 @@ def measure(bench, part):
 
 @contextlib.contextmanager
 def started(bench):
+    if not (shutil.which("nodejs") or shutil.which("node")):
+        raise Missing("nodejs is not installed")
     folder = bench.new_folder()
     node = Node(folder / "node", projector=True)
     node.start()
@@ -81,24 +81,22 @@ def measure_another(part, node):
     """The pages of Node.js itself count in each process's resident memory, but the
     machine has them once.  So what a projection adds is its private memory."""
     what = "another projection"
-    others = set(engines(node))
+    time.sleep(IDLE_SECONDS)
+    before = sum(map(private_mb, engines(node)))
     make(node, "another", SOURCES[BY_STREAM])
     samples = []
 
+    def added_mb():
+        return sum(map(private_mb, engines(node))) - before
+
     def is_done():
-        samples.extend(map(private_mb, set(engines(node)) - others))
+        samples.append(added_mb())
         return handled(node, "another") >= STREAMS * EVENTS
 
     wait_until(is_done, 600, what)
     time.sleep(IDLE_SECONDS)
-    [engine] = set(engines(node)) - others
     at_most(part, f"{what}, busy: private memory", " MB", max(samples), MOST_ADDED_MB)
-    at_most(part, f"{what}, idle: private memory", " MB", private_mb(engine),
-            MOST_ADDED_MB // 2)
-    part.add_figure(f"{what}, busy: resident memory", " MB",
-                    memory_mb(engine, "status", "VmHWM"))
-    part.add_figure(f"{what}, idle: resident memory", " MB",
-                    memory_mb(engine, "status", "VmRSS"))
+    at_most(part, f"{what}, idle: private memory", " MB", added_mb(), MOST_ADDED_MB // 2)
 
 
 def measure_many(part, node):
@@ -106,7 +104,8 @@ def measure_many(part, node):
     names = [f"p{n}" for n in range(MANY)]
     for name in names:
         make(node, name, by_stream("load"))
-    wait_until(lambda: len(engines(node)) == MANY, 60, "all have started")
+    wait_until(lambda: all(node.request("GET", f"/projection/{name}").json()["progress"] == 100
+                           for name in names), 60, "all have started")
     with stopped(node):
         fill(node, range(MANY_STREAMS), EVENTS, EVENTS)
     count = MANY_STREAMS * EVENTS

@@ -1,0 +1,52 @@
+// Which process a source runs in.
+//
+// The process is the security boundary: it never runs the sources of two owners, not
+// even one after the other.  One owner's sources share processes, since a realm costs
+// about a fiftieth of the time and memory.
+
+import { SandboxProcess } from "./process.mjs";
+
+const IDLE_MS = 30000; // for which an empty process waits for its owner's next source
+const SPARE_DELAY_MS = 1000; // starting a process would slow down the projection that has just taken the spare
+
+/** @type {Map<SandboxProcess, { owner: string, idle?: NodeJS.Timeout }>} */
+const shared = new Map();
+/** It has run no source yet. @type {SandboxProcess | null} */
+let spare = null;
+
+/** From now on, have a process ready for whoever needs one next. */
+export function keepSpare() {
+  spare ??= new SandboxProcess();
+}
+
+function unusedProcess() {
+  const taken = spare;
+  spare = null;
+  if (taken) setTimeout(keepSpare, SPARE_DELAY_MS).unref();
+  return taken && !taken.hasEnded ? taken : new SandboxProcess();
+}
+
+/** The caller opens a realm in it at once, and calls release() when it has closed that.
+ * @param {string | null} owner null: a process that is not shared @returns {SandboxProcess} */
+export function acquire(owner) {
+  for (const [sandbox, use] of shared)
+    if (use.owner === owner && sandbox.hasRoom) {
+      clearTimeout(use.idle);
+      return sandbox;
+    }
+  const sandbox = unusedProcess();
+  if (owner !== null) shared.set(sandbox, { owner });
+  return sandbox;
+}
+
+/** @param {SandboxProcess} sandbox */
+export function release(sandbox) {
+  if (!sandbox.isEmpty) return;
+  const use = shared.get(sandbox);
+  const discard = () => {
+    shared.delete(sandbox);
+    sandbox.kill();
+  };
+  if (use && sandbox.hasRoom && !sandbox.isBusy) use.idle = setTimeout(discard, IDLE_MS).unref();
+  else discard();
+}

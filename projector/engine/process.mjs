@@ -1,0 +1,248 @@
+// A confined process that runs sandbox.mjs: its realms take turns to answer, and one
+// that takes too long is interrupted.
+
+import { execFile, spawn } from "node:child_process";
+import { readFile } from "node:fs/promises";
+import { fileURLToPath } from "node:url";
+
+/**
+ * @typedef {{ text: string, waitedMs: number }} Reply waitedMs: for how long the process had no CPU meanwhile
+ * @typedef {{ cpuMs: number, bytes: number, timedOut: () => Error }} Budget of one request; bytes: of its reply
+ * @typedef {{ realm: number, body: Buffer, budget: Budget, resolve: (reply: Reply) => void,
+ *   reject: (error: Error) => void, isSlow?: boolean, isInterrupted?: boolean }} Request
+ */
+
+const REQUEST_HEAD = 8; // bytes: see sandbox.mjs
+const REPLY_HEAD = 12;
+const NO_REALM = 0;
+const EMPTY = Buffer.alloc(0);
+
+const WATCH_MS = 250;
+const INTERRUPT_MS = 1000; // of CPU time, after which a process that has ignored an interrupt is killed
+const MAX_SLOWDOWN = 20; // of the clock's time to CPU time
+const MAX_REALMS = 256;
+const MEMORY_MB = 256; // for objects
+const MOST_DATA = (MEMORY_MB + 256) << 20; // bytes that node itself, and buffers, take as well
+const TICKS = 100; // of /proc/PID/stat, a second
+// For V8: a small young generation, and no threads that would each have memory of their own.
+const SMALL = ["--max-semi-space-size=1", "--single-threaded", "--expose-gc"];
+/** It collects its garbage when it has had no question for so long, after so many bytes of them. */
+const REST_MS = 1000;
+const REST_BYTES = 256 << 10;
+const REALM_BYTES = 64 << 10; // what a closed realm counts towards them
+
+const PROGRAM = fileURLToPath(new URL("sandbox.mjs", import.meta.url));
+const FOLDER = fileURLToPath(new URL(".", import.meta.url));
+
+/** The source has used more than it may: nobody knows with which event. */
+export class Exhausted extends Error {}
+
+/** Somebody else has ended the process, or it was stopped: it is no fault of the source. */
+export class Ended extends Error {}
+
+/** The process has ended by itself, as it does when its memory runs out. */
+export class Crashed extends Exhausted {}
+
+/** What of the system node itself can deny the process. @returns {string[]} */
+function permissions() {
+  const major = Number(process.versions.node.split(".")[0]);
+  if (major < 20) return [];
+  return [major < 24 ? "--experimental-permission" : "--permission", `--allow-fs-read=${FOLDER}*`];
+}
+
+/**
+ * Take from a process what it does not need any more: to open a file or a socket, to start a process, to write to a
+ * disk, to take all memory.  (A process of root's may still start others.)
+ * @param {number} pid @returns {Promise<void>}
+ */
+function confine(pid) {
+  const limits = ["--nofile=0", "--nproc=0", "--fsize=0", "--core=0", `--data=${MOST_DATA}`];
+  return new Promise((resolve, reject) => {
+    execFile("prlimit", ["--pid", String(pid), ...limits], (error) => (error ? reject(error) : resolve()));
+  });
+}
+
+/** @param {number} pid @returns {Promise<number>} seconds of the processor's time so far */
+async function workOf(pid) {
+  const text = await readFile(`/proc/${pid}/stat`, "utf8").catch(() => "");
+  const fields = text.slice(text.lastIndexOf(")") + 2).split(" ");
+  return (Number(fields[11]) + Number(fields[12])) / TICKS || 0;
+}
+
+export class SandboxProcess {
+  /** @type {import("node:child_process").ChildProcess} */
+  #child;
+  /** @type {Set<number>} */
+  #realms = new Set();
+  #lastRealm = NO_REALM;
+  /** @type {Request[]} */
+  #queue = [];
+  /** @type {Request | null} */
+  #running = null;
+  #isConfined = false;
+  /** @type {Buffer[]} */
+  #received = [];
+  #size = 0;
+  /** @type {Error | null} */
+  #ended = null;
+  #usedMb = 0;
+  #garbage = 0; // bytes since it has rested
+  /** @type {NodeJS.Timeout | undefined} */
+  #resting;
+  /** @type {NodeJS.Timeout | undefined} */
+  #watchdog;
+
+  constructor() {
+    const node = [...permissions(), "--no-warnings", "--disallow-code-generation-from-strings",
+      `--max-old-space-size=${MEMORY_MB}`, ...SMALL, PROGRAM];
+    this.#child = spawn("setpriv", ["--no-new-privs", "--pdeathsig", "KILL", process.execPath, ...node],
+      { cwd: "/", env: {}, stdio: ["pipe", "pipe", "ignore"] });
+    // Only the watchdog keeps this program alive, while a reply is due.
+    for (const handle of /** @type {any[]} */ ([this.#child, this.#child.stdin, this.#child.stdout])) handle?.unref();
+    const fail = (/** @type {Error} */ error) => this.kill(new Ended(`the engine cannot be started: ${error.message}`));
+    this.#child.stdout?.on("data", (part) => this.#receive(part));
+    this.#child.stdin?.on("error", () => {}); // it has ended: that is told below
+    this.#child.on("error", fail);
+    this.#child.on("close", (status, signal) => {
+      const how = `the engine exited (${signal ?? status})`;
+      this.kill(signal === "SIGKILL" || signal === "SIGTERM" ? new Ended(how) : new Crashed(how));
+    });
+    this.#start().catch(fail);
+  }
+
+  /** No request is sent before the process is confined, which has to wait until it has read its files. */
+  async #start() {
+    const budget = { cpuMs: 3000, bytes: 0, timedOut: () => new Error("it is not responding") };
+    await new Promise((resolve, reject) => this.#watch({ realm: NO_REALM, body: EMPTY, budget, resolve, reject }));
+    await confine(this.#child.pid ?? 0);
+    this.#isConfined = true;
+    this.#sendNext();
+  }
+
+  get hasEnded() {
+    return this.#ended !== null;
+  }
+
+  get isEmpty() {
+    return this.#realms.size === 0;
+  }
+
+  get isBusy() {
+    return this.#running !== null;
+  }
+
+  /** Whether another realm would find memory, and would not wait behind a slow one. */
+  get hasRoom() {
+    const isHeldUp = this.#isConfined && this.#running?.isSlow;
+    return !this.hasEnded && !isHeldUp && this.#realms.size < MAX_REALMS && this.#usedMb < MEMORY_MB / 2;
+  }
+
+  /** @returns {number} a new realm */
+  open() {
+    this.#realms.add(++this.#lastRealm);
+    return this.#lastRealm;
+  }
+
+  /** @param {number} realm @param {Error} why its unanswered requests fail */
+  close(realm, why) {
+    this.#realms.delete(realm);
+    for (const request of [this.#running, ...this.#queue]) if (request?.realm === realm) request.reject(why);
+    this.#queue = this.#queue.filter((request) => request.realm !== realm);
+    this.#garbage += REALM_BYTES;
+    this.#send(realm, EMPTY);
+  }
+
+  /** After a failure the realm can only be closed.
+   * @param {number} realm @param {Buffer} body @param {Budget} budget @returns {Promise<Reply>} */
+  ask(realm, body, budget) {
+    return new Promise((resolve, reject) => {
+      if (this.#ended) return reject(this.#ended);
+      this.#queue.push({ realm, body, budget, resolve, reject });
+      this.#sendNext();
+    });
+  }
+
+  /** @param {Error} [why] for the request that is running; the others fail with Ended */
+  kill(why = new Ended("the engine was stopped")) {
+    if (this.#ended) return;
+    this.#ended = why instanceof Ended ? why : new Ended("its process ended, which it shared with other projections");
+    clearInterval(this.#watchdog);
+    if (this.#child.pid !== undefined) this.#child.kill("SIGKILL");
+    this.#running?.reject(why);
+    this.#running = null;
+    this.#received = [];
+    for (const request of this.#queue.splice(0)) request.reject(this.#isConfined ? this.#ended : why);
+  }
+
+  /** @param {number} realm @param {Buffer} body */
+  #send(realm, body) {
+    const { stdin } = this.#child;
+    if (this.#ended || !stdin) return;
+    const head = Buffer.allocUnsafe(REQUEST_HEAD);
+    head.writeUInt32LE(body.length);
+    head.writeUInt32LE(realm, 4);
+    stdin.cork();
+    stdin.write(head);
+    stdin.write(body);
+    stdin.uncork();
+  }
+
+  #sendNext() {
+    if (this.#running || !this.#isConfined) return;
+    clearTimeout(this.#resting);
+    const request = this.#queue.shift();
+    if (request) {
+      this.#garbage += request.body.length;
+      this.#watch(request);
+      this.#send(request.realm, request.body);
+    } else if (this.#garbage > REST_BYTES) this.#resting = setTimeout(() => this.#rest(), REST_MS).unref();
+  }
+
+  #rest() {
+    this.#garbage = 0;
+    this.#send(NO_REALM, EMPTY);
+  }
+
+  /** @param {Request} request whose reply comes next */
+  #watch(request) {
+    const { cpuMs, timedOut } = request.budget;
+    const deadline = performance.now() + MAX_SLOWDOWN * cpuMs;
+    let before = -1;
+    this.#running = request;
+    this.#watchdog = setInterval(async () => {
+      const used = 1000 * (await workOf(this.#child.pid ?? 0));
+      if (this.#running !== request) return;
+      if (before < 0) before = used;
+      else request.isSlow = true;
+      if (used - before > cpuMs + INTERRUPT_MS || performance.now() > deadline) this.kill(timedOut());
+      else if (used - before > cpuMs) request.isInterrupted ||= this.#child.kill("SIGINT");
+    }, WATCH_MS);
+  }
+
+  /** @param {Buffer} part */
+  #receive(part) {
+    const request = this.#running;
+    if (!request) return this.kill(new Ended("the engine replied without a request"));
+    this.#received.push(part);
+    this.#size += part.length;
+    if (this.#size < REPLY_HEAD) return;
+    if (this.#received[0].length < REPLY_HEAD) this.#received = [Buffer.concat(this.#received)];
+    const length = this.#received[0].readUInt32LE();
+    if (length > request.budget.bytes) this.kill(new Exhausted(`its output has more than ${request.budget.bytes} bytes`));
+    // The reply has overtaken the signal, which would hit the next realm.
+    else if (request.isInterrupted && length > 0) this.kill(request.budget.timedOut());
+    else if (this.#size >= REPLY_HEAD + length) this.#finish(request, Buffer.concat(this.#received));
+  }
+
+  /** @param {Request} request @param {Buffer} reply */
+  #finish(request, reply) {
+    clearInterval(this.#watchdog);
+    this.#running = null;
+    this.#received = [];
+    this.#size = 0;
+    this.#usedMb = reply.readUInt32LE(4);
+    if (request.isInterrupted) request.reject(request.budget.timedOut());
+    else request.resolve({ text: reply.toString("utf8", REPLY_HEAD), waitedMs: reply.readUInt32LE(8) });
+    this.#sendNext();
+  }
+}
