@@ -26,14 +26,15 @@
 	"extforward.hap-PROXY-ssl-client-verify = \"enable\""
 
 /* bin-path cannot have blanks, so it is a link in lighttpd's current folder. */
-#define SPAWN                                      \
-	"\"bin-path\" => \"./worker\",\n"          \
-	"        \"bin-environment\" => (\n"       \
-	"            \"RILL_WORKER\" => \"%s\",\n" \
-	"            \"RILL_CONFIG\" => \"%s\"\n"  \
-	"        ),\n"                             \
-	"        \"min-procs\" => %d,\n"           \
-	"        \"max-procs\" => %d,\n"           \
+#define SPAWN                                           \
+	"\"bin-path\" => \"./worker\",\n"               \
+	"        \"bin-environment\" => (\n"            \
+	"            \"" CONF_LAUNCHED "\" => \"1\",\n" \
+	"            \"RILL_WORKER\" => \"%s\",\n"      \
+	"            \"RILL_CONFIG\" => \"%s\"\n"       \
+	"        ),\n"                                  \
+	"        \"min-procs\" => %d,\n"                \
+	"        \"max-procs\" => %d,\n"                \
 	"        \"kill-signal\" => 15,"
 
 /* The caller frees it. */

@@ -136,6 +136,7 @@ enum kind {
 	BYTES,
 	FLAG,
 	ADDRESSES,
+	NAMES,
 	HOSTS,
 	ROUTES,
 	NODES,
@@ -229,6 +230,10 @@ static const struct option {
 	"Addresses whose ES-TrustedAuth header is trusted."),
     OPTION(trusted_proxies, ADDRESSES, "access",
 	"Addresses whose X-Forwarded-For header is trusted."),
+    OPTION(trusted_web_servers, NAMES, "access",
+	"Users and addresses that may report a client's address."),
+    OPTION(trusted_gateways, NAMES, "access",
+	"Users and addresses that may also sign clients in."),
     {"sign_in", "access", "Whether callers must sign in.", WORD,
 	offsetof(struct conf, sign_in), sign_ins},
     {"anonymous_access", "access",
@@ -264,6 +269,15 @@ add_addresses(struct buf *b, const struct address_list *all)
 }
 
 static void
+add_names(struct buf *b, const struct conf_names *names)
+{
+	size_t i;
+
+	for (i = 0; i < names->n; i++)
+		add_to_list(b, names->items[i]);
+}
+
+static void
 add_nodes(struct buf *b, const struct request *r)
 {
 	struct member members[MEMBERS_MOST];
@@ -286,7 +300,6 @@ add_value(struct buf *b, const struct option *o, const struct request *r)
 	const struct conf *c = r->server->conf;
 	const void *p = (const char *)c + o->at;
 	const char *text;
-	size_t i;
 
 	switch (o->kind) {
 	case TEXT:
@@ -305,9 +318,11 @@ add_value(struct buf *b, const struct option *o, const struct request *r)
 	case ADDRESSES:
 		add_addresses(b, p);
 		break;
+	case NAMES:
+		add_names(b, p);
+		break;
 	case HOSTS:
-		for (i = 0; i < c->nhosts; i++)
-			add_to_list(b, c->hosts[i]);
+		add_names(b, &(struct conf_names){c->hosts, c->nhosts});
 		break;
 	case ROUTES:
 		for (i = 0; i < c->ndisabled_routes; i++)

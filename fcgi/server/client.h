@@ -12,7 +12,7 @@ struct request;
 
 /*
  * The address that is connected to the web server.  False: the web server did
- * not say, and the address is all zero.
+ * not say or is not trusted (front_trust.h), and the address is all zero.
  */
 bool client_peer(const struct request *, struct address *);
 

@@ -11,6 +11,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
+#include "fcgi/server/front_trust.h"
 #include "fcgi/server/mux.h"
 #include "fcgi/server/mux_call.h"
 #include "fcgi/server/records.h"
@@ -40,6 +41,7 @@ struct mux {
 	struct watcher heard, room;
 	struct muxes *all;
 	LIST_ENTRY(mux) link;
+	struct front_peer peer;
 	int fd;
 	int room_fd; /* a duplicate, which epoll can watch independently */
 
@@ -212,6 +214,7 @@ take_calls(struct mux *m, struct mux_calls *calls)
 		if ((c = mux_call_new(slice(rest.p, size))) == NULL)
 			return -1;
 		c->mux = m;
+		c->peer = &m->peer;
 		STAILQ_INSERT_TAIL(calls, c, link);
 		rest = slice_from(rest, size);
 	}
@@ -368,6 +371,7 @@ muxes_add(struct muxes *all, int fd)
 	m->room.is_ready = on_room;
 	m->all = all;
 	m->fd = fd;
+	m->peer = front_peer_of(fd);
 	m->room_fd = fcntl(fd, F_DUPFD_CLOEXEC, 0);
 	mutex_lock(&all->mutex);
 	if (begin_mux(all, m)) {

@@ -13,10 +13,12 @@
 
 #include "store/base/slice.h"
 
+struct front_peer;
 struct mux;
 
 struct mux_call {
-	struct mux *mux; /* on which it came */
+	struct mux *mux;               /* on which it came */
+	const struct front_peer *peer; /* of the mux */
 	STAILQ_ENTRY(mux_call) link;
 	int id;
 	bool has_company;  /* more were in the inbox when it was taken */

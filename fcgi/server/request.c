@@ -247,6 +247,7 @@ greet(struct request *r)
 		meter_note_wait(r);
 	r->wait = (struct waiting){0};
 	r->poll = (struct polling){0};
+	r->front_level = front_trust_check(r);
 	choose_id(r);
 }
 
@@ -274,6 +275,7 @@ request_begin(struct request *r)
 	print_base(r);
 	if (r->state != REQUEST_DUE)
 		greet(r);
+	front_trust_filter(r);
 	request_resume(r);
 }
 

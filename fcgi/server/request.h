@@ -13,6 +13,7 @@
 
 #include "fcgi/server/duplex.h"
 #include "fcgi/server/failure.h"
+#include "fcgi/server/front_trust.h"
 #include "fcgi/server/headers.h"
 #include "fcgi/server/input_budget.h"
 #include "fcgi/server/meter.h"
@@ -59,9 +60,10 @@ struct request {
 	bool is_whole;             /* all of it has come */
 	struct slice headers[HEADERS]; /* p NULL: was not sent */
 	struct headers_notes notes;    /* on them */
-	struct account_mark account;   /* of who asks; number -1: none */
-	struct identity *who;          /* asks; NULL: anybody */
-	bool has_non_ascii_login;      /* or such a password */
+	enum front_level front_level;
+	struct account_mark account; /* of who asks; number -1: none */
+	struct identity *who;        /* asks; NULL: anybody */
+	bool has_non_ascii_login;    /* or such a password */
 	struct uri uri;
 	struct slice args[REQUEST_MAX_ARGS];  /* the route's placeholders */
 	char meta_name[STREAM_MAX_META_NAME]; /* room for a name */
@@ -148,10 +150,7 @@ struct slice request_header(const struct request *, enum request_header);
 /* Whether it was sent under its newer name, Kurrent-* for ES-*. */
 bool request_is_newer(const struct request *, enum request_header);
 
-/*
- * Overwrite a header that nobody reads again and that must be in no core file.
- * To be called before the body is read.
- */
+/* Keep a header out of core files.  To be called before the body is read. */
 void request_wipe_header(struct request *, enum request_header);
 
 /* The value of a query parameter; empty when it is not there. */

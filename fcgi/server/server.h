@@ -13,6 +13,7 @@ struct auth;
 struct clients;
 struct conf;
 struct connections;
+struct front_trust;
 struct output_budget;
 struct parking;
 struct pending_writes;
@@ -38,6 +39,7 @@ struct server {
 	struct response_cache *responses;
 	struct connections *connections;
 	struct refusals *refusals;
+	struct front_trust *front_trust; /* NULL: nobody is trusted */
 };
 
 #endif

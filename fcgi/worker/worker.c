@@ -386,6 +386,7 @@ worker_run(const struct conf *conf, int listen_fd)
 		log_error(
 		    "worker", "consumers cannot connect: %s", strerror(errno));
 	w.server.auth = auth_new(conf);
+	w.server.front_trust = front_trust_new(conf);
 	w.server.refusals = refusals_new();
 	w.server.responses = response_cache_new();
 	w.server.output_budget = output_budget_new(
@@ -398,6 +399,7 @@ worker_run(const struct conf *conf, int listen_fd)
 	if (w.server.consumer_locks >= 0)
 		close(w.server.consumer_locks);
 	auth_free(&w.server.auth);
+	free(w.server.front_trust);
 	refusals_free(&w.server.refusals);
 	response_cache_free(&w.server.responses);
 	log_info("worker", "stopped");

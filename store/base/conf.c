@@ -22,7 +22,8 @@
 #define FOLDER \
 	"the path of a folder, of 1 to 1023 bytes without control characters"
 #define ADDRESSES "an array of at most 100 IP addresses, as in [\"127.0.0.1\"]"
-#define MEMBERS   42       /* rows of members[] */
+#define PEERS "an array of at most 100 users or IP addresses, as in [\"www-data\"]"
+#define MEMBERS 44       /* rows of members[] */
 #define A_YEAR    31536000 /* seconds */
 
 /* A file while it is read. */
@@ -61,6 +62,14 @@ read_texts(
 		if (!conf_read_text(&(*texts)[*n], m, item))
 			return false;
 	return true;
+}
+
+static bool
+read_names(void *field, const struct conf_member *m, struct json_value v)
+{
+	struct conf_names *names = field;
+
+	return read_texts(&names->items, &names->n, m, v);
 }
 
 /* This and the next set two fields, so they get the whole struct. */
@@ -178,6 +187,8 @@ static const struct conf_member members[MEMBERS] = {
 	.max = 100},
     {FIELD(trusted_proxies), .read = read_addresses, .must = ADDRESSES,
 	.max = 100},
+    {FIELD(trusted_web_servers), .read = read_names, .must = PEERS, .max = 100},
+    {FIELD(trusted_gateways), .read = read_names, .must = PEERS, .max = 100},
     {FIELD(sign_in), .read = conf_read_word,
 	.must = "\"optional\", \"required\" or \"off\"",
 	.words = {"optional", "required", "off"}},
@@ -430,19 +441,23 @@ set_url(struct conf *c)
 }
 
 static void
+free_names(struct conf_names names)
+{
+	while (names.n > 0)
+		free(names.items[--names.n]);
+	free(names.items);
+}
+
+static void
 free_members(struct conf *c)
 {
-	size_t i;
-
 	free(c->data);
 	free(c->url);
 	free(c->backup_folder);
-	for (i = 0; i < c->ndisabled_routes; i++)
-		free(c->disabled_routes[i]);
-	free(c->disabled_routes);
-	for (i = 0; i < c->nhosts; i++)
-		free(c->hosts[i]);
-	free(c->hosts);
+	free_names((struct conf_names){c->disabled_routes, c->ndisabled_routes});
+	free_names((struct conf_names){c->hosts, c->nhosts});
+	free_names(c->trusted_web_servers);
+	free_names(c->trusted_gateways);
 	free(c->trusted_auth.items);
 	free(c->trusted_proxies.items);
 	conf_tls_free(&c->tls);

@@ -21,6 +21,9 @@
 #define CONF_ADMIN_PASSWORD "RILL_ADMIN_PASSWORD"
 #define CONF_OPS_PASSWORD   "RILL_OPS_PASSWORD"
 
+/* Set for the workers of rill(1), whose lighttpd leads their process group. */
+#define CONF_LAUNCHED "RILL_LAUNCHED"
+
 /* When an append is answered. */
 enum conf_durability {
 	CONF_DISK, /* after fdatasync */
@@ -61,6 +64,11 @@ enum conf_permissions { CONF_PERMISSIONS_RILL, CONF_PERMISSIONS_KURRENTDB };
 
 #define CONF_MAX_HISTORY_DAYS 24000 /* in seconds, it fits 31 bits */
 
+struct conf_names {
+	char **items;
+	size_t n;
+};
+
 struct conf_cluster;
 struct conf_tls;
 
@@ -97,6 +105,8 @@ struct conf {
 	 * these at most 100 each, and none if the file does not say. */
 	struct address_list trusted_auth;
 	struct address_list trusted_proxies;
+	/* Users or IP addresses, likewise: see fcgi/server/front_trust.h. */
+	struct conf_names trusted_web_servers, trusted_gateways;
 	enum conf_sign_in sign_in;            /* "optional" */
 	enum conf_anonymous anonymous_access; /* "none" */
 	enum conf_permissions

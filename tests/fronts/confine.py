@@ -38,9 +38,9 @@ ELSEWHERE = {"AmbientCapabilities", "EnvironmentFile", "ExecReload",
              "ExecStartPost", "ExecStartPre", "FileDescriptorStoreMax", "Group",
              "KillSignal", "NotifyAccess",
              "Restart", "RestartPreventExitStatus", "RestartSec",
-             "RuntimeDirectory", "StandardError", "StandardInput",
+             "RuntimeDirectory", "RuntimeDirectoryMode", "StandardError", "StandardInput",
              "StandardOutput", "StateDirectoryMode", "SuccessExitStatus",
-             "TimeoutStopSec", "Type"}
+             "SupplementaryGroups", "TimeoutStopSec", "Type"}
 
 libc = ctypes.CDLL(None, use_errno=True)
 

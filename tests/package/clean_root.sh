@@ -147,8 +147,8 @@ try_installation() {
     claim "a node answers and takes a first event" writes
     claim "clients that speak gRPC use the same port" speaks_grpc 2113
     claim "the UI is served" serves_ui
-    claim "its web server is not root" test \
-        "$(inside ps -C lighttpd -o user= | sort -u)" = www-data
+    claim "its web server and its gateway have a user of their own" test \
+        "$(inside ps -C lighttpd,rill-gateway -o user:20= | sort -u)" = rill-gateway
     claim "the data are the user's alone" test \
         "$(inside stat -c '%U %G %a' /var/lib/rill)" = 'rill rill 750'
     claim "a projection counts" counts 1
@@ -230,7 +230,7 @@ try_gateway_config() {
     inside sh -c 'chgrp rill /etc/rill/rill.json && chmod 640 /etc/rill/rill.json'
     claim "it starts although it cannot read the file" keeps_ports restart
     claim "and survives a reload" keeps_ports reload
-    KEY_OWNER=$(inside id -u www-data) "$pages/../deploy/make-certificates.sh" \
+    KEY_OWNER=$(inside id -u rill-gateway) "$pages/../deploy/make-certificates.sh" \
         "$machine/root$certs" node
     cat >"$machine/root/etc/rill/rill.json" <<JSON
 {"data": "/var/lib/rill",
@@ -241,9 +241,46 @@ JSON
     inside systemctl restart rill-gateway
     claim "it serves TLS once it can" inside curl -s --fail -o /dev/null \
         --cacert "$certs/ca/ca.crt" https://localhost:2113/ping
+    claim "other sites cannot read its key" \
+        inside runuser -u www-data -- test ! -r "$certs/node/node.key"
     inside mv /root/plain.json /etc/rill/rill.json
     inside rm -r "$certs"
     inside systemctl restart rill-gateway
+}
+
+# A ReadReq for the first event of $user-admin.
+account_read='\0\0\0\0\x1d\x0a\x1b\x0a\x11\x0a\x0d\x1a\x0b\x24user-admin\x1a\0\x28\x01\x42\0\x4a\x02\x12\0'
+
+reading_an_account_gives() { # PORT STATUS
+    printf %b "$account_read" | inside curl -si --http2-prior-knowledge --data-binary @- \
+        -H 'Content-Type: application/grpc' -H 'TE: trailers' --output - \
+        "http://127.0.0.1:$1/event_store.client.streams.Streams/Read" >"$machine/log" &&
+        grep -aq "grpc-status: $2" "$machine/log"
+}
+
+try_trust() {
+    echo "== whom the worker trusts"
+    inside sed -i 's/^OPTIONS=.*/OPTIONS=--insecure/' /etc/default/rill-gateway
+    inside systemctl restart rill-gateway
+    claim "the gateway can be insecure" reading_an_account_gives 2113 0
+    claim "nothing that it or lighttpd said was ignored" \
+        not grep 'trust: ' <(inside journalctl -u rill-fcgi)
+    inside systemd-run -q --unit other-site --uid www-data rill-gateway --insecure \
+        --listen 127.0.0.1:2300 --tcp off --workers /run/rill/fcgi.socket
+    claim "one that www-data runs cannot" within 30 reading_an_account_gives 2300 7
+    claim "nor can that user reach lighttpd" \
+        inside runuser -u www-data -- test ! -w /run/rill-lighttpd/http.socket
+    inside sed -i 's/^OPTIONS=.*/OPTIONS=/' /etc/default/rill-gateway
+    inside systemctl stop other-site rill-gateway rill-lighttpd
+
+    # As an installation was before the gateway had its user.
+    inside deluser --quiet --system rill-gateway
+    inside install -m 640 -g www-data /dev/null /etc/rill/rill.key
+    install_inside --reinstall /root/next.deb
+    claim "an upgrade takes a key away from www-data" test \
+        "$(inside stat -c '%U %G %a' /etc/rill/rill.key)" = 'root rill-gateway 640'
+    claim "and the node answers" reads
+    inside rm /etc/rill/rill.key
 }
 
 # Two nodes on the loopback address that share a secret.
@@ -413,6 +450,7 @@ try_removal() {
     inside sh -c 'systemctl stop rill-agent rill-fcgi; rm -rf /var/lib/rill/*'
     inside apt-get -q -y purge rill >/dev/null 2>&1
     claim "without events the user goes as well" not inside id -u rill
+    claim "and the gateway's" not inside id -u rill-gateway
 }
 
 try_taken_port() {
@@ -498,6 +536,7 @@ try_installation
 try_readiness
 try_socket_unit
 try_gateway_config
+try_trust
 try_cluster
 try_backup
 try_erasure

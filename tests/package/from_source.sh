@@ -280,7 +280,8 @@ answers_tcp() { # HOST:PORT
 install_node() {
     local -A section=([apache2]=Apache [lighttpd]=lighttpd)
     new_machine
-    old_site_works && follow "Start the services.1" && follow "${section[$server]}.1" &&
+    old_site_works && follow "Start the services.1" &&
+        follow "Add Rill to your web server.1" && follow "${section[$server]}.1" &&
         within 30 gives . http://127.0.0.1:2113/ping && old_site_works
 }
 
@@ -293,6 +294,7 @@ try_alone() {
     claim "by that web server" grep -q "\"$server\"" <(inside ss -Hltnp 'sport = 2113')
     claim "the old site works" old_site_works
     claim "and its rules stay out of Rill's" serves_all_paths
+    claim "the worker trusts the web server" not grep 'trust: ' <(inside journalctl -u rill-fcgi)
     claim "a live feed is not held back" feeds
     follow "Check the node.2" <<<"$password"
     follow "Run projections.1"
@@ -374,6 +376,8 @@ try_tls() {
     local trusting=(--cacert /etc/ssl/certs/rill.pem --location-trusted -u "admin:$password")
     echo "== TLS with $server ($SECONDS s)"
     claim "it is turned on" on_each turn_on_tls
+    claim "other sites cannot read the key" \
+        inside runuser -u www-data -- test ! -r /usr/local/etc/rill/rill.key
     claim "the cluster is whole" within 60 has_formed
     claim "an event is appended by https" within 30 gives '^HTTP/.* 201' "${trusting[@]}" \
         https://10.0.0.3:2113/streams/hello -d '{}' -H 'Content-Type: application/json' \
