@@ -1,10 +1,55 @@
 #include "config.h"
 
+#include "gateway/fastcgi.h"
 #include "gateway/gateway.h"
 #include "store/base/clock.h"
 
 /* A connection that holds more of all room gets none of its last half. */
 #define MODEST_SHARE 16 /* the 16th part */
+
+/* Listeners, idle connections to workers and the like. */
+#define OTHER_FILES 128
+
+static uint64_t
+count_usable_files(const struct gateway *g)
+{
+	return g->max_files - (g->max_files / 2 < OTHER_FILES ? g->max_files / 2 : OTHER_FILES);
+}
+
+/*
+ * Each connection takes a descriptor for itself, and one for the web server or
+ * its next call.
+ */
+static uint64_t
+count_taken_files(const struct gateway *g)
+{
+	return 2 * (g->metrics.connections + g->metrics.proxies) +
+	       worker_pool_count_busy(&g->workers, false) +
+	       worker_pool_count_busy(&g->workers, true);
+}
+
+bool
+gateway_has_files(const struct gateway *g)
+{
+	return count_taken_files(g) < count_usable_files(g);
+}
+
+/* The last quarter is for a kind that has little, and for short calls. */
+void
+gateway_add_file_limit(const struct gateway *g, struct asker *a)
+{
+	uint64_t usable = count_usable_files(g);
+	char text[BUF_INT_SIZE];
+	struct buf pair = {0};
+
+	if (a->channel == NULL || count_taken_files(g) <= usable - usable / 4 ||
+	    worker_pool_count_busy(&g->workers, a->is_two_way) <= usable / 16)
+		return;
+	fastcgi_add_pair(&pair, slice_str("RILL_FILE_LIMIT"),
+	    slice(text, buf_print_int(text, (int64_t)g->max_files)));
+	fastcgi_add_content(asker_out(a), FASTCGI_PARAMS, buf_slice(&pair));
+	buf_fini_part(&pair, asker_out(a));
+}
 
 void
 gateway_note_limit(struct gateway *g, enum limit limit)

@@ -16,6 +16,8 @@
 #include "gateway/worker_pool.h"
 #include "store/base/log.h"
 
+#define GATEWAY_NO_FILES "The gateway has reached its limit of open files."
+
 /* The memory for large answers to TCP clients: see tcp/reservation.h. */
 struct reservations {
 	uint64_t bytes; /* that are granted */
@@ -58,5 +60,16 @@ void gateway_note_limit(struct gateway *, enum limit);
  * not, that is counted and logged.  Answers never take this room.
  */
 bool gateway_has_room(struct gateway *, size_t held, size_t more);
+
+/* Whether there are descriptors for one more client connection. */
+bool gateway_has_files(const struct gateway *);
+
+/*
+ * Add to the parameters that an asker is writing to its worker.  If its kind of
+ * call has used up its share of the open files, they get RILL_FILE_LIMIT, with
+ * the limit as the value.  Only the worker can tell whether the call would stay
+ * open, and it then refuses such a one.
+ */
+void gateway_add_file_limit(const struct gateway *, struct asker *);
 
 #endif

@@ -19,8 +19,6 @@
 #include "store/base/clock.h"
 
 #define KEEPALIVE_S 60
-#define OTHER_FILES \
-	128 /* listeners, idle connections to workers and the like */
 
 /* Tickets are ids of transactions, too, which JavaScript must hold exactly. */
 #define FIRST_TICKET_BITS 52
@@ -34,17 +32,22 @@ free_handle(uv_handle_t *h)
 	transport_free(h);
 }
 
-/*
- * Each connection takes a descriptor for itself, and one for the web server or
- * its first call.
- */
 static bool
 has_room(const struct gateway *g)
 {
 	uint64_t n = g->metrics.connections + g->metrics.proxies;
 
 	return n < g->options->max_connections &&
-	       2 * n + g->metrics.calls + OTHER_FILES < g->max_files;
+	       gateway_has_files(g);
+}
+
+/* The one that keeps a connection waiting. */
+static enum limit
+reached_limit(const struct gateway *g)
+{
+	if (!gateway_has_files(g))
+		return LIMIT_FILES;
+	return has_room(g) ? LIMIT_HANDSHAKES : LIMIT_CONNECTIONS;
 }
 
 static bool
@@ -122,7 +125,7 @@ on_connection(uv_stream_t *listener, int status)
 		take_connection(g, (uv_tcp_t *)listener);
 	} else if (!uv_is_active((uv_handle_t *)&g->full)) {
 		gateway_note_limit(
-		    g, has_room(g) ? LIMIT_HANDSHAKES : LIMIT_CONNECTIONS);
+		    g, reached_limit(g));
 		uv_prepare_start(&g->full, go_on_if_there_is_room);
 	}
 }

@@ -26,7 +26,7 @@ metrics_limit_name(enum limit limit)
 {
 	static const char *const names[LIMITS] = {"connections", "bytes",
 	    "head", "silence", "request_time", "stall", "handshakes",
-	    "handshake_time"};
+	    "handshake_time", "open_files"};
 
 	return names[limit];
 }

@@ -26,6 +26,7 @@ enum limit {
 	LIMIT_STALL, /* a client read nothing while others waited */
 	LIMIT_HANDSHAKES,
 	LIMIT_HANDSHAKE_TIME,
+	LIMIT_FILES,
 	LIMITS
 };
 

@@ -30,6 +30,7 @@
 struct worker {
 	const char *path;
 	size_t busy;      /* channels with a request */
+	size_t two_way; /* of these */
 	int64_t again_ms; /* no new connection before; by uv_now() */
 	/* Without a request; that which was used last comes first. */
 	TAILQ_HEAD(channels_idle, channel) idle;
@@ -125,6 +126,7 @@ part_from_asker(struct channel *c)
 	c->asker = NULL;
 	a->channel = NULL;
 	c->worker->busy--;
+	c->worker->two_way -= a->is_two_way;
 	return a;
 }
 
@@ -280,7 +282,11 @@ open_channel(struct worker_pool *w, struct worker *worker)
 {
 	int fd = worker_pool_connect(worker->path);
 	struct channel *c;
+	size_t i;
 
+	w->lacks_files = fd < 0 && (errno == EMFILE || errno == ENFILE);
+	for (i = 0; w->lacks_files && i < w->n; i++)
+		close_idle(&w->all[i], 0);
 	if (fd < 0)
 		return NULL;
 	c = xcalloc(1, sizeof(*c));
@@ -348,6 +354,7 @@ begin_request(struct channel *c, struct asker *a)
 {
 	uv_ref((uv_handle_t *)&c->pipe);
 	c->worker->busy++;
+	c->worker->two_way += a->is_two_way;
 	c->asker = a;
 	a->channel = c;
 	c->has_answered = false;
@@ -382,7 +389,7 @@ try_again(uv_timer_t *again)
 		if (c != NULL)
 			begin_request(c, a);
 		else
-			a->events->failed(a->owner, WORKER_ABSENT);
+			a->events->failed(a->owner, w->lacks_files ? WORKER_NO_FILES : WORKER_ABSENT);
 	}
 }
 
@@ -454,6 +461,17 @@ worker_pool_check(struct worker_pool *w, int64_t now)
 	for (worker = w->all; worker < w->all + w->n; worker++)
 		while (worker->nidle > 0 && is_oldest_unused(worker, now))
 			close_idle(worker, worker->nidle - 1);
+}
+
+size_t
+worker_pool_count_busy(const struct worker_pool *w, bool is_two_way)
+{
+	const struct worker *each;
+	size_t n = 0;
+
+	for (each = w->all; each < w->all + w->n; each++)
+		n += is_two_way ? each->two_way : each->busy - each->two_way;
+	return n;
 }
 
 void

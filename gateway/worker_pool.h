@@ -31,6 +31,7 @@ struct worker_pool {
 	size_t first; /* that is looked at: so all have their turn */
 	TAILQ_HEAD(askers_waiting, asker) waiting;
 	uv_timer_t again;
+	bool lacks_files; /* that is why the last attempt to connect failed */
 	bool
 	    speaks_http; /* an answer has no records, and ends its connection */
 };
@@ -38,6 +39,9 @@ struct worker_pool {
 /* The paths of their sockets are borrowed. */
 void worker_pool_init(
     struct worker_pool *, struct output_queue *, char *const *paths, size_t n);
+
+/* The connections that are in use by calls of two ways, or by the others. */
+size_t worker_pool_count_busy(const struct worker_pool *, bool is_two_way);
 
 /* Close connections that were not used for some seconds; now by uv_now(). */
 void worker_pool_check(struct worker_pool *, int64_t now);

@@ -26,6 +26,9 @@
 /* Connections that are accepted in a row while others may be waiting. */
 #define ACCEPTS_IN_A_ROW 8
 
+/* For the first bytes on a new connection while room to keep it is scarce. */
+#define FIRST_BYTES_MS 100
+
 #define LOOKED_AT 4096 /* bytes of a request; most are shorter */
 
 static const struct connection none = {.fd = -1};
@@ -266,7 +269,11 @@ take_call(struct connections *c)
 static struct connection
 take_request(struct connections *c, int fd)
 {
-	return fd < 0 ? take_call(c) : leave_silent(c, fd);
+	if (fd < 0)
+		return take_call(c);
+	if (atomic_load(&c->n) >= c->max - c->max / 4)
+		poll(&(struct pollfd){fd, POLLIN, 0}, 1, FIRST_BYTES_MS);
+	return leave_silent(c, fd);
 }
 
 /*

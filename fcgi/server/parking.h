@@ -5,8 +5,8 @@
  * When what it waits for has come it is due, and a thread of its kind runs it.
  * To add a kind of waiting:
  *
- * 1.  Name it in enum parking_kind, and give it a line in the table of
- *    worker/worker.c: how many may wait at a time, who runs them, and how.
+ * 1.  Name it in enum parking_kind, and give it a line in file_shares.c, for
+ *    how many may wait at a time, and in worker/worker.c, for who runs them.
  * 2.  When a request is to wait for the first time, take a place; if there is
  *    none, answer it.  It has the place until it is answered.
  * 3.  Say in request->wait what makes it due, take the step to REQUEST_WAITING

@@ -8,6 +8,8 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "fcgi/server/file_shares.h"
+
 struct response_cache;
 struct auth;
 struct clients;
@@ -38,6 +40,7 @@ struct server {
 	atomic_uint held_threads;
 	struct response_cache *responses;
 	struct connections *connections;
+	struct file_shares files;
 	struct refusals *refusals;
 	struct front_trust *front_trust; /* NULL: nobody is trusted */
 };

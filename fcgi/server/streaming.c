@@ -1,8 +1,10 @@
 #include "config.h"
 
+#include <inttypes.h>
 #include <limits.h>
 #include <stdio.h>
 
+#include "fcgi/server/header.h"
 #include "fcgi/server/intake.h"
 #include "fcgi/server/mux_call.h"
 #include "fcgi/server/records.h"
@@ -186,24 +188,49 @@ streaming_reserve_or_wait(struct request *r, size_t bytes)
 	return false;
 }
 
+static const struct {
+	const char *name, *advice;
+} kinds[PARKING_KINDS] = {
+    [PARKING_LIVE] = {"live feeds and subscriptions", " (max_feeds in rill.json)"},
+    [PARKING_READ] = {"long reads", ": too many clients are reading slowly"},
+    [PARKING_DUPLEX] = {"consumers and batch appends", ""}};
+
+static bool
+refuse_place(struct request *r, enum parking_kind kind)
+{
+	const struct file_shares *files = &r->server->files;
+
+	if (!file_share_is_reduced(files->places[kind]))
+		return fail_format(r, ERR_OVER_LIMIT,
+		    "The worker has reached its limit of %s%s.", kinds[kind].name, kinds[kind].advice);
+	return fail_format(r, ERR_OVER_LIMIT,
+	    "The worker's limit of %" PRIu64 " open files allows only %u %s (" FILE_LIMIT_HINT ").",
+	    files->max_files, files->places[kind].granted, kinds[kind].name);
+}
+
+/* The gateway keeps its last files for calls that end by themselves. */
+static bool
+check_gateway_files(struct request *r, enum parking_kind kind)
+{
+	int64_t max;
+
+	if (kind == PARKING_READ || !header_number(request_header(r, HEADER_FILE_LIMIT), &max))
+		return true;
+	return fail_format(r, ERR_OVER_LIMIT,
+	    "The gateway's limit of %" PRId64 " open files allows no more %s (" FILE_LIMIT_HINT ").",
+	    max, kinds[kind].name);
+}
+
 static bool
 take_place(struct request *r, enum parking_kind kind)
 {
-	static const char *const full[PARKING_KINDS] = {
-	    [PARKING_LIVE] = "The worker has reached its limit of live feeds "
-			     "and subscriptions (max_feeds in rill.json).",
-	    [PARKING_READ] = "The worker has reached its limit of long reads: "
-			     "too many clients are reading slowly.",
-	    [PARKING_DUPLEX] = "The worker has reached its limit of consumers "
-			       "and batch appends."};
-
 	if (!streaming_need_connection(r))
 		return false;
 	if (!parking_may_wait(r))
 		return fail_because(
 		    r, ERR_UNAVAILABLE, "The node is restarting.");
-	return parking_take_place(r, kind) ||
-	       fail_because(r, ERR_OVER_LIMIT, full[kind]);
+	return check_gateway_files(r, kind) &&
+(parking_take_place(r, kind) || refuse_place(r, kind));
 }
 
 bool

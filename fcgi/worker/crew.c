@@ -1,6 +1,7 @@
 #include "config.h"
 
 #include <errno.h>
+#include <inttypes.h>
 #include <pthread.h>
 #include <signal.h>
 #include <stdlib.h>
@@ -110,10 +111,16 @@ receive(struct thread *t, struct request *r)
 static void
 turn_away(struct request *r)
 {
+	const struct file_shares *files = &r->server->files;
+
 	route_begin(r);
 	fail_because(r, ERR_BUSY,
 	    "Too many requests are queued. Nothing was done; it is safe to "
 	    "retry in a moment.");
+	if (file_share_is_reduced(files->queued))
+		buf_printf(&r->failure.sentence,
+		    " The worker's limit of %" PRIu64 " open files allows a queue of %u.",
+		    files->max_files, files->queued.granted);
 	intake_skip_here(r);
 	route_end(r);
 }

@@ -40,14 +40,6 @@
 
 #define GIVE_BACK_MS 1000 /* between two times that memory is given back */
 
-#define MOST_KEPT   4096 /* connections, between their requests */
-#define MOST_READS  1024 /* that go on for as long as their clients take */
-#define MOST_DUPLEX 4096
-#define OTHER_FILES 64 /* open besides the requests' connections */
-
-/* Appends that wait for the disk, for each thread. */
-#define PARKED_PER_THREAD 8
-
 /*
  * Threads that run long polls, and as many for live feeds and for long reads,
  * so that many due at once do not take the threads of those that come fresh:
@@ -148,42 +140,18 @@ await_signal(struct worker *w)
 	}
 }
 
-/* Connections that may be open besides those that are served. */
-static rlim_t
-count_room(const struct conf *c)
+/* Returns the limit that is then in force. */
+static uint64_t
+raise_file_limit(void)
 {
-	rlim_t others = c->threads + OTHER_FILES;
 	struct rlimit files;
+	rlim_t before;
 
 	if (getrlimit(RLIMIT_NOFILE, &files) != 0)
 		return RLIM_INFINITY;
+	before = files.rlim_cur;
 	files.rlim_cur = files.rlim_max;
-	setrlimit(RLIMIT_NOFILE, &files);
-	return files.rlim_max > others ? files.rlim_max - others : 0;
-}
-
-/* How many may wait: each has a connection of its own. */
-static unsigned int
-count_places(const char *setting, unsigned int wanted, rlim_t room)
-{
-	if (room >= wanted)
-		return wanted;
-	log_warn("worker",
-	    "only %u requests can wait, not %s=%u: the limit of open files is "
-	    "too low",
-	    (unsigned int)room, setting, wanted);
-	return (unsigned int)room;
-}
-
-/* Take places whose number is no setting: at most a quarter of the room. */
-static unsigned int
-take_room(rlim_t *room, unsigned int wanted)
-{
-	unsigned int n =
-	    *room / 4 < wanted ? (unsigned int)(*room / 4) : wanted;
-
-	*room -= n;
-	return n;
+	return setrlimit(RLIMIT_NOFILE, &files) == 0 ? files.rlim_cur : before;
 }
 
 static unsigned int
@@ -226,32 +194,26 @@ answer_write(struct request *r)
 	route_end(r);
 }
 
-/* room: the open files that are left for the reserves. */
 static enum err
-make_parking(struct server *server, const unsigned int places[PARKING_KINDS],
-    rlim_t room)
+make_parking(struct server *server)
 {
+	const struct file_shares *files = &server->files;
 	struct parking_rules rules[PARKING_KINDS] = {
 	    [PARKING_POLL] = {.run = run_again,
 		.threads = count_runners(server->conf->threads),
-		.places = places[PARKING_POLL],
 		.gauge = TALLY_WAITING},
 	    [PARKING_LIVE] = {.run = run_again,
 		.threads = count_runners(server->conf->threads),
-		.places = places[PARKING_LIVE],
 		.gauge = TALLY_GAUGES},
 	    [PARKING_READ] = {.run = run_again,
 		.threads = count_runners(server->conf->threads),
-		.places = places[PARKING_READ],
 		.gauge = TALLY_GAUGES},
 	    [PARKING_DUPLEX] = {.run = run_again,
 		.threads = 1 + server->conf->threads / SERVING_PER_TALKER,
-		.places = places[PARKING_DUPLEX],
 		.gauge = TALLY_GAUGES},
 	    [PARKING_APPEND] = {.run = answer_write,
 		.threads = 1,
-		.places = places[PARKING_APPEND],
-		.spares = places[PARKING_APPEND],
+		.spares = files->places[PARKING_APPEND].granted,
 		.gauge = TALLY_GAUGES},
 	    [PARKING_RETRY] = {.run = answer_write,
 		.threads = count_runners(server->conf->threads),
@@ -259,10 +221,10 @@ make_parking(struct server *server, const unsigned int places[PARKING_KINDS],
 	};
 	enum parking_kind k;
 
-	/* An append needs none: without a place it waits in its thread. */
-	for (k = 0; k < PARKING_KINDS; k++)
-		if (k != PARKING_APPEND)
-			rules[k].reserve = take_room(&room, places[k]);
+	for (k = 0; k < PARKING_KINDS; k++) {
+		rules[k].places = files->places[k].granted;
+		rules[k].reserve = files->reserves[k].granted;
+	}
 	return parking_new(&server->parking, server, rules);
 }
 
@@ -274,29 +236,13 @@ make_parking(struct server *server, const unsigned int places[PARKING_KINDS],
 static enum err
 make_places(struct server *server, struct queue **queue, int listen_fd)
 {
-	const struct conf *c = server->conf;
-	rlim_t room = count_room(c);
-	unsigned int places[PARKING_KINDS] = {0}, kept, queued;
+	struct file_shares *files = &server->files;
 	enum err e;
 
-	kept = take_room(&room, MOST_KEPT);
-	places[PARKING_APPEND] =
-	    take_room(&room, PARKED_PER_THREAD * c->threads);
-	places[PARKING_READ] = take_room(&room, MOST_READS);
-	places[PARKING_DUPLEX] = take_room(&room, MOST_DUPLEX);
-
-	queued = count_places("max_queued", c->max_queued, room / 2);
-	*queue = queue_new(queued);
-	e = connections_new(&server->connections, listen_fd, kept);
-	if (e != ERR_OK)
-		return e;
-	room -= queued;
-	places[PARKING_POLL] =
-	    count_places("max_waiting", c->max_waiting, room);
-	places[PARKING_LIVE] = count_places(
-	    "max_feeds", c->max_feeds, room - places[PARKING_POLL]);
-	room -= places[PARKING_POLL] + places[PARKING_LIVE];
-	return make_parking(server, places, room);
+	file_shares_init(files, server->conf, raise_file_limit());
+	*queue = queue_new(files->queued.granted);
+	e = connections_new(&server->connections, listen_fd, files->idle.granted);
+	return e == ERR_OK ? make_parking(server) : e;
 }
 
 /* When the last request has been accepted: have all that wait answered. */

@@ -46,6 +46,7 @@ static const struct asker_events asker_events;
 /* Why the gateway ends a call. */
 enum cause {
 	NO_WORKER,
+	NO_FILES,
 	LOST_WORKER,
 	BAD_ANSWER,
 	TOO_LATE,
@@ -64,6 +65,7 @@ static const struct failure {
 	const char *sentence;
 } failures[] = {
     [NO_WORKER] = {14, 503, OUTCOME_FAILED, "No worker can be reached."},
+    [NO_FILES] = {8, 503, OUTCOME_REFUSED, GATEWAY_NO_FILES},
     [LOST_WORKER] = {14, 502, OUTCOME_FAILED,
 	"The worker exited before it completed the response."},
     [BAD_ANSWER] = {13, 502, OUTCOME_FAILED,
@@ -413,6 +415,7 @@ pass_on_request(struct call *c)
 	add_last_parameters(c);
 	c->asker.wants_new = !is_short(c);
 	c->asker.may_share = may_share(c);
+	c->asker.is_two_way = c->request.is_two_way;
 	c->asker.talks = c->holds_back = c->request.is_two_way;
 	if (buf_failed(&c->request.parameters) || buf_failed(&c->body))
 		end_call(c, NO_ROOM);
@@ -533,6 +536,7 @@ on_ready(void *owner)
 	    out, FASTCGI_PARAMS, buf_slice(&c->session->parameters));
 	fastcgi_add_content(
 	    out, FASTCGI_PARAMS, buf_slice(&c->request.parameters));
+	gateway_add_file_limit(c->session->gateway, &c->asker);
 	fastcgi_add_end(out, FASTCGI_PARAMS);
 	if (!c->holds_back)
 		tell_body(c);
@@ -616,6 +620,10 @@ on_failed(void *owner, enum worker_failure why)
 		break;
 	case WORKER_ABSENT:
 		end_call(c, NO_WORKER);
+		break;
+	case WORKER_NO_FILES:
+		gateway_note_limit(c->session->gateway, LIMIT_FILES);
+		end_call(c, NO_FILES);
 		break;
 	case WORKER_STALLED:
 		gateway_note_limit(c->session->gateway, LIMIT_STALL);

@@ -124,6 +124,7 @@ tcp_call_new(
 	c->kind = kind;
 	c->since_ms = (int64_t)uv_now(&s->gateway->loop);
 	c->asker = (struct asker){.events = &asker_events, .owner = c};
+	c->asker.is_two_way = is_two_way(c);
 	c->asker.talks = kind == TCP_CALL_CONSUME;
 	buf_add_slice(&c->who, q->who);
 	TAILQ_INIT(&c->requests);
@@ -272,6 +273,8 @@ on_ready(void *owner)
 	add_parameters(&parameters, c);
 	fastcgi_add_begin(out);
 	fastcgi_add_content(out, FASTCGI_PARAMS, buf_slice(&parameters));
+	if (c->kind != TCP_CALL_WRITE) /* that one ends when it is idle */
+	gateway_add_file_limit(gateway_of(c), &c->asker);
 	fastcgi_add_end(out, FASTCGI_PARAMS);
 	buf_fini_part(&parameters, out);
 	if (is_two_way(c))
@@ -571,6 +574,9 @@ on_failed(void *owner, enum worker_failure why)
 
 	if (why == WORKER_ABSENT) {
 		log_failure(c, "No worker can be reached.");
+		give_up(c);
+	} else if (why == WORKER_NO_FILES) {
+		log_failure(c, GATEWAY_NO_FILES);
 		give_up(c);
 	} else if (c->response.part == CGI_DONE) {
 		on_ended(c);

@@ -191,5 +191,5 @@ def test_a_line_leaves_descriptors_to_the_store(cramped, tmp_path):
     assert held.finish().status == 201
     assert cramped.request("GET", path(stream) + "/0").status == 200
     said = (tmp_path / "log").read_text()
-    assert "requests can wait, not max_queued=1000" in said
+    assert f"{FILES} open files allows only" in said and "(max_queued)" in said
     assert "recovery" not in said
