@@ -16,7 +16,7 @@ struct channel;
 struct mux;
 
 enum worker_failure {
-	WORKER_ABSENT, /* none could be reached for some seconds */
+	WORKER_ABSENT,   /* none could be reached for some seconds */
 	WORKER_NO_FILES, /* likewise, for lack of a descriptor */
 	WORKER_LOST,   /* it ended the connection, or said what is no answer */
 	WORKER_UNREAD, /* likewise, but before it read the request: ask again */
@@ -47,7 +47,7 @@ struct asker {
 	 * closing it, and the request cannot be told again.
 	 */
 	bool wants_new;
-	bool may_share; /* its request is short, and its answer probably too */
+	bool may_share;  /* its request is short, and its answer probably too */
 	bool is_two_way; /* must not change while it asks */
 	bool has_said_all; /* its request is written to the end */
 	bool talks; /* what it said counts, though it leaves without an end */

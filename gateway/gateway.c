@@ -13,7 +13,8 @@
 static uint64_t
 count_usable_files(const struct gateway *g)
 {
-	return g->max_files - (g->max_files / 2 < OTHER_FILES ? g->max_files / 2 : OTHER_FILES);
+	return g->max_files - (g->max_files / 2 < OTHER_FILES ? g->max_files / 2
+							      : OTHER_FILES);
 }
 
 /*

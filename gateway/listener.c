@@ -37,8 +37,7 @@ has_room(const struct gateway *g)
 {
 	uint64_t n = g->metrics.connections + g->metrics.proxies;
 
-	return n < g->options->max_connections &&
-	       gateway_has_files(g);
+	return n < g->options->max_connections && gateway_has_files(g);
 }
 
 /* The one that keeps a connection waiting. */
@@ -124,8 +123,7 @@ on_connection(uv_stream_t *listener, int status)
 	if (may_accept(g, (uv_tcp_t *)listener)) {
 		take_connection(g, (uv_tcp_t *)listener);
 	} else if (!uv_is_active((uv_handle_t *)&g->full)) {
-		gateway_note_limit(
-		    g, reached_limit(g));
+		gateway_note_limit(g, reached_limit(g));
 		uv_prepare_start(&g->full, go_on_if_there_is_room);
 	}
 }

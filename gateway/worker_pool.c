@@ -30,7 +30,7 @@
 struct worker {
 	const char *path;
 	size_t busy;      /* channels with a request */
-	size_t two_way; /* of these */
+	size_t two_way;   /* of these */
 	int64_t again_ms; /* no new connection before; by uv_now() */
 	/* Without a request; that which was used last comes first. */
 	TAILQ_HEAD(channels_idle, channel) idle;
@@ -389,7 +389,8 @@ try_again(uv_timer_t *again)
 		if (c != NULL)
 			begin_request(c, a);
 		else
-			a->events->failed(a->owner, w->lacks_files ? WORKER_NO_FILES : WORKER_ABSENT);
+			a->events->failed(a->owner,
+			    w->lacks_files ? WORKER_NO_FILES : WORKER_ABSENT);
 	}
 }
 

@@ -5,6 +5,7 @@
 #include "fcgi/grpc/call.h"
 #include "fcgi/grpc/compression.h"
 #include "fcgi/grpc/errors.h"
+#include "fcgi/grpc/response_gzip.h"
 #include "fcgi/server/callers.h"
 #include "fcgi/server/header.h"
 #include "fcgi/server/intake.h"
@@ -340,12 +341,17 @@ count_call(const struct request *r)
 static struct answer
 print_reply(struct request *r)
 {
-	struct slice none = slice("", 0), body = buf_slice(&r->reply.body);
+	struct slice none = slice("", 0), body;
 	struct buf *out = &r->out;
 	size_t head;
 
 	count_call(r);
+	if (!r->reply.is_streamed)
+		response_gzip_compress(r);
+	body = buf_slice(&r->reply.body);
 	buf_add_str(out, HEAD);
+	if (response_gzip_is_wanted(r))
+		buf_add_str(out, "grpc-encoding: gzip\r\n");
 	if (body.n == 0 && !r->reply.is_streamed)
 		print_status(&r->reply, out);
 	else
@@ -377,6 +383,7 @@ const struct protocol grpc_protocol = {.finish = grpc_report,
     .print = print_reply,
     .may_wait = may_wait,
     .is_rpc = true,
+    .compress = response_gzip_compress,
     .print_trailers = print_trailers,
     .receive = receive_message,
     .peek = peek_message,

@@ -127,6 +127,8 @@ static const char *const readers[] = {"all", "ops", NULL};
 static const char *const anonymous[] = {
     "none", "streams", "endpoints", "both", NULL};
 static const char *const state_names[] = {"master", "leader", NULL};
+static const char *const compressions[] = {
+    "auto", "off", "fastest", "optimal", "smallest", NULL};
 static const char *const dashboards[] = {
     "kurrentdb", "eventstore", "both", "off", NULL};
 
@@ -221,6 +223,8 @@ static const struct option {
     OPTION(scavenge_history_days, NUMBER, "store",
 	"Days for which the record of a scavenge is kept."),
     OPTION(tls, TLS, "http", "The node's certificate file; empty: no TLS."),
+    {"grpc_compression", "http", "Whether gRPC responses are compressed.", WORD,
+	offsetof(struct conf, grpc_compression), compressions},
     OPTION(tcp_port, NUMBER, "tcp", "TCP port advertised to clients; 0: none."),
     OPTION(secure_tcp_port, NUMBER, "tcp",
 	"TCP port with TLS advertised to clients; 0: none."),
@@ -325,8 +329,8 @@ add_value(struct buf *b, const struct option *o, const struct request *r)
 		add_names(b, &(struct conf_names){c->hosts, c->nhosts});
 		break;
 	case ROUTES:
-		for (i = 0; i < c->ndisabled_routes; i++)
-			add_to_list(b, c->disabled_routes[i]);
+		add_names(b, &(struct conf_names){
+				 c->disabled_routes, c->ndisabled_routes});
 		break;
 	case NODES:
 		add_nodes(b, r);

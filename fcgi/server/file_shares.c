@@ -46,13 +46,17 @@ file_shares_init(
     struct file_shares *s, const struct conf *c, uint64_t max_files)
 {
 	const struct use uses[] = {
-	    {&s->places[PARKING_LIVE], c->max_feeds, 12, 1, "subscriptions and live feeds (max_feeds)"},
-	    {&s->places[PARKING_DUPLEX], MAX_DUPLEX, 6, DUPLEX_FILES, "consumers and batch appends"},
+	    {&s->places[PARKING_LIVE], c->max_feeds, 12, 1,
+		"subscriptions and live feeds (max_feeds)"},
+	    {&s->places[PARKING_DUPLEX], MAX_DUPLEX, 6, DUPLEX_FILES,
+		"consumers and batch appends"},
 	    {&s->places[PARKING_READ], MAX_READS, 3, 1, "long reads"},
-	    {&s->places[PARKING_POLL], c->max_waiting, 6, 1, "long polls (max_waiting)"},
+	    {&s->places[PARKING_POLL], c->max_waiting, 6, 1,
+		"long polls (max_waiting)"},
 	    {&s->queued, c->max_queued, 5, 1, "queued requests (max_queued)"},
 	    {&s->idle, MAX_IDLE, 4, 1, NULL},
-	    {&s->places[PARKING_APPEND], APPENDS_PER_THREAD * c->threads, 2, 1, NULL},
+	    {&s->places[PARKING_APPEND], APPENDS_PER_THREAD * c->threads, 2, 1,
+		NULL},
 	    {&s->reserves[PARKING_LIVE], c->max_feeds, 1, 1, NULL},
 	    {&s->reserves[PARKING_DUPLEX], MAX_DUPLEX, 1, DUPLEX_FILES, NULL},
 	    {&s->reserves[PARKING_READ], MAX_READS, 1, 1, NULL},
@@ -70,7 +74,8 @@ file_shares_init(
 		u->share->wanted = u->wanted;
 		if (u->name != NULL && file_share_is_reduced(*u->share))
 			log_warn("worker",
-			    "the limit of %" PRIu64 " open files allows only %u of %u %s",
+			    "the limit of %" PRIu64
+			    " open files allows only %u of %u %s",
 			    max_files, u->share->granted, u->wanted, u->name);
 	}
 }

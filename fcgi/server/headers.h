@@ -48,6 +48,8 @@ enum request_header {
 	HEADER_REQUIRES_LEADER, /* of gRPC clients */
 	HEADER_REQUESTED_WITH,
 	HEADER_USER_AGENT,
+	HEADER_GRPC_ENCODING,
+	HEADER_GRPC_ACCEPT_ENCODING,
 	HEADER_METHOD, /* not a header on the wire, and the next ones */
 	HEADER_URI,
 	HEADER_SCHEME,
@@ -58,7 +60,7 @@ enum request_header {
 	HEADER_SSL_COMMON_NAME,
 	HEADER_INSECURE,      /* 1: whoever makes a gRPC call may do all */
 	HEADER_TWO_WAY,       /* 1: see gateway/http2/call.h */
-	HEADER_FILE_LIMIT, /* see gateway_add_file_limit() */
+	HEADER_FILE_LIMIT,    /* see gateway_add_file_limit() */
 	HEADER_LOCATION_NAME, /* what to call Location beside a 200 */
 	HEADER_FORWARDED_FOR,
 	HEADER_FORWARDED_HOST,

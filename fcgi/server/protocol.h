@@ -50,6 +50,9 @@ struct protocol {
 	 * end with trailers.  Only it has the functions below.
 	 */
 	bool is_rpc;
+	/* Before each piece of a streamed reply: compress its body, if wanted.
+	 */
+	void (*compress)(struct request *);
 	void (*print_trailers)(const struct request *, struct buf *);
 	/*
 	 * Take the next message of a duplex call, without waiting.  It is

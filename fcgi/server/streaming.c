@@ -158,6 +158,8 @@ streaming_send(struct request *r)
 
 	if (!p->has_begun && !send_headers(r))
 		return false;
+	if (r->protocol->compress != NULL)
+		r->protocol->compress(r);
 	add_piece(r, buf_slice(body));
 	buf_fail_with(&p->backlog, body);
 	buf_reset(body);
@@ -190,8 +192,8 @@ streaming_reserve_or_wait(struct request *r, size_t bytes)
 
 static const struct {
 	const char *name, *advice;
-} kinds[PARKING_KINDS] = {
-    [PARKING_LIVE] = {"live feeds and subscriptions", " (max_feeds in rill.json)"},
+} kinds[PARKING_KINDS] = {[PARKING_LIVE] = {"live feeds and subscriptions",
+			      " (max_feeds in rill.json)"},
     [PARKING_READ] = {"long reads", ": too many clients are reading slowly"},
     [PARKING_DUPLEX] = {"consumers and batch appends", ""}};
 
@@ -202,9 +204,11 @@ refuse_place(struct request *r, enum parking_kind kind)
 
 	if (!file_share_is_reduced(files->places[kind]))
 		return fail_format(r, ERR_OVER_LIMIT,
-		    "The worker has reached its limit of %s%s.", kinds[kind].name, kinds[kind].advice);
+		    "The worker has reached its limit of %s%s.",
+		    kinds[kind].name, kinds[kind].advice);
 	return fail_format(r, ERR_OVER_LIMIT,
-	    "The worker's limit of %" PRIu64 " open files allows only %u %s (" FILE_LIMIT_HINT ").",
+	    "The worker's limit of %" PRIu64
+	    " open files allows only %u %s (" FILE_LIMIT_HINT ").",
 	    files->max_files, files->places[kind].granted, kinds[kind].name);
 }
 
@@ -214,10 +218,12 @@ check_gateway_files(struct request *r, enum parking_kind kind)
 {
 	int64_t max;
 
-	if (kind == PARKING_READ || !header_number(request_header(r, HEADER_FILE_LIMIT), &max))
+	if (kind == PARKING_READ ||
+	    !header_number(request_header(r, HEADER_FILE_LIMIT), &max))
 		return true;
 	return fail_format(r, ERR_OVER_LIMIT,
-	    "The gateway's limit of %" PRId64 " open files allows no more %s (" FILE_LIMIT_HINT ").",
+	    "The gateway's limit of %" PRId64
+	    " open files allows no more %s (" FILE_LIMIT_HINT ").",
 	    max, kinds[kind].name);
 }
 
@@ -230,7 +236,7 @@ take_place(struct request *r, enum parking_kind kind)
 		return fail_because(
 		    r, ERR_UNAVAILABLE, "The node is restarting.");
 	return check_gateway_files(r, kind) &&
-(parking_take_place(r, kind) || refuse_place(r, kind));
+	       (parking_take_place(r, kind) || refuse_place(r, kind));
 }
 
 bool

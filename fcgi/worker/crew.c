@@ -119,7 +119,8 @@ turn_away(struct request *r)
 	    "retry in a moment.");
 	if (file_share_is_reduced(files->queued))
 		buf_printf(&r->failure.sentence,
-		    " The worker's limit of %" PRIu64 " open files allows a queue of %u.",
+		    " The worker's limit of %" PRIu64
+		    " open files allows a queue of %u.",
 		    files->max_files, files->queued.granted);
 	intake_skip_here(r);
 	route_end(r);

@@ -241,7 +241,8 @@ make_places(struct server *server, struct queue **queue, int listen_fd)
 
 	file_shares_init(files, server->conf, raise_file_limit());
 	*queue = queue_new(files->queued.granted);
-	e = connections_new(&server->connections, listen_fd, files->idle.granted);
+	e = connections_new(
+	    &server->connections, listen_fd, files->idle.granted);
 	return e == ERR_OK ? make_parking(server) : e;
 }
 

@@ -274,7 +274,7 @@ on_ready(void *owner)
 	fastcgi_add_begin(out);
 	fastcgi_add_content(out, FASTCGI_PARAMS, buf_slice(&parameters));
 	if (c->kind != TCP_CALL_WRITE) /* that one ends when it is idle */
-	gateway_add_file_limit(gateway_of(c), &c->asker);
+		gateway_add_file_limit(gateway_of(c), &c->asker);
 	fastcgi_add_end(out, FASTCGI_PARAMS);
 	buf_fini_part(&parameters, out);
 	if (is_two_way(c))

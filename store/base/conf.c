@@ -22,9 +22,10 @@
 #define FOLDER \
 	"the path of a folder, of 1 to 1023 bytes without control characters"
 #define ADDRESSES "an array of at most 100 IP addresses, as in [\"127.0.0.1\"]"
-#define PEERS "an array of at most 100 users or IP addresses, as in [\"www-data\"]"
-#define MEMBERS 44       /* rows of members[] */
-#define A_YEAR    31536000 /* seconds */
+#define PEERS \
+	"an array of at most 100 users or IP addresses, as in [\"www-data\"]"
+#define MEMBERS 45       /* rows of members[] */
+#define A_YEAR  31536000 /* seconds */
 
 /* A file while it is read. */
 struct file {
@@ -222,6 +223,9 @@ static const struct conf_member members[MEMBERS] = {
     {FIELD(anonymous_gossip), .read = conf_read_bool, .must = "true or false"},
     {FIELD(kurrentdb_limits), .read = conf_read_bool, .must = "true or false"},
     NUMBER(scavenge_history_days, 1, CONF_MAX_HISTORY_DAYS),
+    {FIELD(grpc_compression), .read = conf_read_word,
+	.must = "\"auto\", \"off\", \"fastest\", \"optimal\" or \"smallest\"",
+	.words = {"auto", "off", "fastest", "optimal", "smallest"}},
     NUMBER(tcp_port, 0, 65535),
     NUMBER(secure_tcp_port, 0, 65535),
     {.name = "tls", .read = read_tls},
@@ -454,7 +458,8 @@ free_members(struct conf *c)
 	free(c->data);
 	free(c->url);
 	free(c->backup_folder);
-	free_names((struct conf_names){c->disabled_routes, c->ndisabled_routes});
+	free_names(
+	    (struct conf_names){c->disabled_routes, c->ndisabled_routes});
 	free_names((struct conf_names){c->hosts, c->nhosts});
 	free_names(c->trusted_web_servers);
 	free_names(c->trusted_gateways);

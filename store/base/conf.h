@@ -10,6 +10,7 @@
 #include <stddef.h>
 
 #include "store/base/address.h"
+#include "store/base/conf_choices.h"
 #include "store/base/conf_text.h"
 #include "store/base/err.h"
 
@@ -23,46 +24,6 @@
 
 /* Set for the workers of rill(1), whose lighttpd leads their process group. */
 #define CONF_LAUNCHED "RILL_LAUNCHED"
-
-/* When an append is answered. */
-enum conf_durability {
-	CONF_DISK, /* after fdatasync */
-	CONF_OS    /* after write; the system writes back when it likes */
-};
-
-enum conf_sign_in {
-	CONF_SIGN_IN_OPTIONAL,
-	CONF_SIGN_IN_REQUIRED,
-	CONF_SIGN_IN_OFF /* every caller has all rights */
-};
-
-/* What needs no account although sign-in is required; a set of bits. */
-enum conf_anonymous {
-	CONF_ANONYMOUS_NONE,
-	CONF_ANONYMOUS_STREAMS,   /* those that their ACL opens to $all */
-	CONF_ANONYMOUS_ENDPOINTS, /* statistics and metrics */
-	CONF_ANONYMOUS_BOTH
-};
-
-/* What /info and /gossip call the roles of nodes. */
-enum conf_state_names { CONF_STATES_MASTER, CONF_STATES_LEADER };
-
-/* The prefixes under which /metrics feeds Kurrent's dashboards. */
-enum conf_dashboard_metrics {
-	CONF_DASHBOARD_KURRENTDB,
-	CONF_DASHBOARD_EVENTSTORE,
-	CONF_DASHBOARD_BOTH,
-	CONF_DASHBOARD_OFF
-};
-
-/* Whose rules apply where Rill's allow what KurrentDB's refuse. */
-enum conf_permissions { CONF_PERMISSIONS_RILL, CONF_PERMISSIONS_KURRENTDB };
-
-/* The default limits, which are KurrentDB's. */
-#define CONF_EVENT_BYTES  ((size_t)16 << 20)
-#define CONF_APPEND_BYTES ((size_t)256 << 20)
-
-#define CONF_MAX_HISTORY_DAYS 24000 /* in seconds, it fits 31 bits */
 
 struct conf_names {
 	char **items;
@@ -121,12 +82,13 @@ struct conf {
 	enum conf_dashboard_metrics dashboard_metrics; /* "kurrentdb" */
 	char **disabled_routes; /* prefixes of HTTP routes */
 	size_t ndisabled_routes;
-	bool anonymous_gossip;          /* true */
-	bool kurrentdb_limits;          /* see rill.json(5); false */
-	unsigned scavenge_history_days; /* 30 */
-	struct conf_tls *tls;           /* NULL: the gateway does not encrypt */
-	struct conf_cluster *cluster;   /* NULL: a lone node */
-	bool is_relocated;              /* not a setting: see conf_relocate.h */
+	bool anonymous_gossip;                  /* true */
+	bool kurrentdb_limits;                  /* see rill.json(5); false */
+	unsigned scavenge_history_days;         /* 30 */
+	enum conf_compression grpc_compression; /* "auto" */
+	struct conf_tls *tls;         /* NULL: the gateway does not encrypt */
+	struct conf_cluster *cluster; /* NULL: a lone node */
+	bool is_relocated;            /* not a setting: see conf_relocate.h */
 };
 
 /*
