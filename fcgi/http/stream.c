@@ -65,25 +65,13 @@ struct serving {
 	bool without_metadata; /* answered with 200 and an empty document */
 };
 
-static enum err
-read_newest(struct txn *tx, struct source *s, struct page *pg)
-{
-	struct source_walk w = {.from = s->stream.last,
-	    .n = 1,
-	    .is_back = true,
-	    .most_hidden = SOURCE_MOST_HIDDEN};
-	enum err e = source_read(tx, s, &w, pg);
-
-	return e == ERR_OK && page_count(pg) == 0 ? ERR_NO_EVENT : e;
-}
-
 /* Of a link, what it leads to is the event. */
 static enum err
 read_shown(struct txn *tx, struct serving *s)
 {
 	struct page *pg = s->request->page;
 	enum err e = s->query->at_head
-			 ? read_newest(tx, &s->source, pg)
+			 ? source_newest(tx, &s->source, pg)
 			 : source_event(tx, &s->source, s->query->from, pg);
 
 	if (e != ERR_OK)

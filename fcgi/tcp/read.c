@@ -383,6 +383,8 @@ find_event(struct txn *tx, void *reading)
 	page_reset(rd->page);
 	if ((e = source_open(tx, s)) != ERR_OK)
 		return e;
+	if (rd->at_end && !s->is_own && !s->is_all)
+		return source_newest(tx, s, rd->page);
 	return source_event(
 	    tx, s, rd->at_end ? s->stream.last : rd->from, rd->page);
 }

@@ -235,6 +235,18 @@ source_event(struct txn *tx, struct source *s, int64_t place, struct page *pg)
 	return ERR_NO_EVENT;
 }
 
+enum err
+source_newest(struct txn *tx, struct source *s, struct page *pg)
+{
+	struct source_walk w = {.from = s->stream.last,
+	    .n = 1,
+	    .is_back = true,
+	    .most_hidden = SOURCE_MOST_HIDDEN};
+	enum err e = source_read(tx, s, &w, pg);
+
+	return e == ERR_OK && page_count(pg) == 0 ? ERR_NO_EVENT : e;
+}
+
 /*
  * Whether the stream shows the event at this number.  In a gap, which has one
  * behind it, *at moves to that one.

@@ -112,6 +112,9 @@ enum err source_read(
 enum err source_event(
     struct txn *, struct source *, int64_t place, struct page *);
 
+/* Add the newest one that is shown to an empty page.  ERR_NO_EVENT. */
+enum err source_newest(struct txn *, struct source *, struct page *);
+
 /* Show entries of an index as the links that they are, from index first on. */
 void source_unfollow(struct page *, size_t first);
 
