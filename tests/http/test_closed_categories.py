@@ -65,7 +65,7 @@ def test_neither_feeds_nor_conditions_nor_lists_tell_of_it(closed, eve, name):
 
 def test_its_own_list_comes_first(closed, eve):
     set_metadata(closed, "$category-pay", {"$acl": {"$r": "others"}}, ADMIN)
-    assert get(closed, path("$category-pay"), headers=eve).status == 200
+    assert get(closed, path("$category-pay"), headers=eve).status == 404
     set_metadata(closed, "$category-pay", {}, ADMIN)
     assert get(closed, path("$category-pay"), headers=eve).status == 401
 

@@ -51,8 +51,8 @@ def read_feed(node, stream, parameters="", headers=None):
     return lines
 
 
-def set_rules(node, *rules):
+def set_rules(node, *rules, settings=None):
     """Replace $settings, and wait until the rules are filled."""
-    write(node, "$settings", [event({"$tagRules": rules})], ADMIN)
+    write(node, "$settings", [event({"$tagRules": rules, **(settings or {})})], ADMIN)
     wait_until(lambda: all(rule["complete"] for rule in get(
         node, "/indexes/tags", JSON, ADMIN).json()["rules"]), 60, "the rules are filled")

@@ -1,18 +1,22 @@
 /*
  * t_tags - tags and conditions while their indexes are behind, within one
- * transaction, and on the way to the master.
+ * transaction or several, and on the way to the master.
  */
 #include "config.h"
+
+#include <semaphore.h>
 
 #include "store/base/buf.h"
 #include "store/base/identity.h"
 #include "store/bdb/tbl_indexes.h"
 #include "store/events/query.h"
 #include "store/node/forward_msg.h"
+#include "store/node/store.h"
+#include "store/node/submit.h"
 #include "store/streams/condition.h"
 #include "store/streams/indexing.h"
 #include "store/streams/rows.h"
-#include "tests/unit/fixture_store.h"
+#include "tests/unit/fixture_agent.h"
 
 #define RULE       "{\"$tagRules\":[{\"tag\":\"id\",\"from\":\"/id\"}]}"
 #define TAGS(list) "{\"$tags\":\"" list "\"}"
@@ -219,6 +223,99 @@ a_forwarded_condition_comes_back_with_its_match(void **state)
 	buf_fini(&answer);
 }
 
+/* A condition on the tag x then needs more than its first transaction. */
+static void
+put_deleted_events(struct fixture *f)
+{
+	int i;
+
+	for (i = 0; i < 2 * CONDITION_FIRST_COST; i++)
+		put_event(f, "old", "{}", TAGS("x"));
+	put_event(f, "$$old", "{\"$tb\":1000}", "");
+}
+
+static void
+a_resumed_condition_sees_what_was_written_meanwhile(void **state)
+{
+	struct fixture *f = *state;
+	struct guarded g;
+
+	put_deleted_events(f);
+	guarded_init(&g, "x", "");
+	assert_int_equal(fixture_change(f, &g.change), ERR_BUSY);
+	condition_resume(g.change.condition);
+	put_event(f, "new", "{}", TAGS("x"));
+	assert_int_equal(fixture_change(f, &g.change), ERR_WRONG_VERSION);
+	guarded_fini(&g);
+}
+
+static void
+a_resumed_condition_skips_no_event(void **state)
+{
+	struct fixture *f = *state;
+	struct guarded g;
+	enum err e;
+	int i;
+
+	put_event(f, "first", "{}", TAGS("x"));
+	put_event(f, "$$old", "{\"$tb\":1000}", "");
+	for (i = 0; i < 2 * CONDITION_FIRST_COST; i++) {
+		put_event(f, "old", "{}", TAGS("x"));
+		guarded_init(&g, "x", "");
+		while ((e = fixture_change(f, &g.change)) == ERR_BUSY)
+			condition_resume(g.change.condition);
+		assert_int_equal(e, ERR_WRONG_VERSION);
+		guarded_fini(&g);
+	}
+}
+
+/* A writer_done_f: the writer takes nothing more until the test lets it. */
+static void
+hold_writer(void *semaphore, enum err e)
+{
+	(void)e;
+	sem_wait(semaphore);
+}
+
+static void
+keep_result(void *result, enum err e)
+{
+	*(enum err *)result = e;
+}
+
+static void
+a_short_condition_overtakes_long_ones(void **state)
+{
+	struct node *n = *state;
+	struct guarded holder, g[12];
+	enum err results[COUNT(g)];
+	const size_t last = COUNT(g) - 1;
+	sem_t go_on;
+	size_t i;
+
+	put_deleted_events(&n->f);
+	sem_init(&go_on, 0, 0);
+	guarded_init(&holder, "y", "");
+	submit_change_later(n->f.store, &holder.change, hold_writer, &go_on);
+	for (i = 0; i <= last; i++) {
+		results[i] = ERR_UNAVAILABLE;
+		guarded_init(&g[i], i == last ? "y" : "x", "");
+		submit_change_later(
+		    n->f.store, &g[i].change, keep_result, &results[i]);
+	}
+	sem_post(&go_on);
+	store_close(&n->f.store);
+	for (i = 0; i <= last; i++) {
+		assert_int_equal(results[i], ERR_OK);
+		guarded_fini(&g[i]);
+	}
+	/* Those that shared the holder's transaction may be resumed before it.
+	 */
+	assert_true(g[last].append.first < g[last - 1].append.first);
+	guarded_fini(&holder);
+	sem_destroy(&go_on);
+}
+
 int
 main(void)
 {
@@ -228,6 +325,11 @@ main(void)
 	    FIXTURE_TEST(a_condition_sees_its_own_transaction),
 	    FIXTURE_TEST(verifying_misses_no_tag),
 	    FIXTURE_TEST(a_forwarded_condition_comes_back_with_its_match),
+	    FIXTURE_TEST(a_resumed_condition_sees_what_was_written_meanwhile),
+	    FIXTURE_TEST(a_resumed_condition_skips_no_event),
+	    cmocka_unit_test_setup_teardown(
+		a_short_condition_overtakes_long_ones, node_setup_open,
+		node_teardown),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
