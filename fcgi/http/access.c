@@ -26,6 +26,7 @@ static const char *const sources[] = {[ACCESS_BUILT_IN] = "default",
     [ACCESS_OF_CATEGORY] = "$categoryAcl",
     [ACCESS_OF_TAG_KEY] = "$tagAcl",
     [ACCESS_OF_STREAM] = "$acl",
+    [ACCESS_OF_POLICY] = "$policies",
     [ACCESS_NOBODY] = "server"};
 
 static enum err

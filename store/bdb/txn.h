@@ -20,6 +20,7 @@
 struct __db_txn; /* the library's DB_TXN */
 struct buf;
 struct defaults;
+struct policies;
 struct result_verdicts;
 
 enum txn_kind {
@@ -40,8 +41,10 @@ struct txn {
 	uint64_t
 	    end; /* for a read: events below it are committed; 0: unknown */
 	uint64_t seen; /* the position behind the newest event that was read */
-	struct defaults *defaults;    /* see defaults_get() */
-	bool knows_defaults;          /* defaults is what $settings says */
+	struct defaults *defaults; /* see defaults_get() */
+	bool knows_defaults;       /* defaults is what $settings says */
+	struct policies *policies; /* see defaults_get_policies() */
+	bool knows_policies;
 	void (*forget)(struct txn *); /* called after each try; may be NULL */
 	/* A cache of result_access.c, freed after each try; may be NULL. */
 	struct result_verdicts *result_verdicts;

@@ -12,6 +12,7 @@
 #include "store/base/mapped.h"
 #include "store/events/name.h"
 #include "store/node/wakeup.h"
+#include "store/streams/policies.h"
 
 /*
  * The number is that of the layout: processes of different builds that would
@@ -70,7 +71,7 @@ group_of(struct slice stream)
 
 	if (slice_is(name, "$all"))
 		return ALL_GROUP;
-	if (slice_is(name, "$settings"))
+	if (slice_is(name, "$settings") || policies_are_in(name))
 		return SETTINGS_GROUP;
 	return slice_hash(name) % GROUPS;
 }

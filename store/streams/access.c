@@ -14,6 +14,7 @@
 #include "store/streams/access.h"
 #include "store/streams/defaults.h"
 #include "store/streams/exact_names.h"
+#include "store/streams/policies.h"
 #include "store/streams/result_access.h"
 #include "store/streams/stream.h"
 
@@ -30,9 +31,13 @@ struct rule {
 	const char *otherwise;  /* if there is no list: the only role that has
 				   the right */
 	enum access_source source;
+	bool is_under_policy; /* only for those of policies_include() */
 	struct slice
 	    tag; /* if not empty, rule_apply() has yet to find the list */
 };
+
+static const struct rule closed_by_policy = {
+    .otherwise = IDENTITY_ADMINS, .source = ACCESS_OF_POLICY};
 
 void
 access_follow_kurrentdb(bool follows)
@@ -121,6 +126,22 @@ find_default(
 	return e;
 }
 
+static enum err
+apply_policies(
+    struct rule *rule, struct txn *tx, struct slice base, const char *right)
+{
+	const struct policies *policies;
+	enum err e = defaults_get_policies(tx, &policies);
+
+	if (policies == NULL || rule->source == ACCESS_NOBODY)
+		return e;
+	if (policies_leave_open(policies, base, right))
+		rule->is_under_policy = true;
+	else
+		*rule = closed_by_policy;
+	return ERR_OK;
+}
+
 /*
  * Who may read or write a metastream is decided by its base stream's lists for
  * the metadata.
@@ -147,10 +168,10 @@ rule_init(struct rule *rule, struct txn *tx, const struct access_subject *s,
 	else if (acl_find(s->acl, name, &rule->list))
 		rule->source = ACCESS_OF_STREAM;
 	else if (is_index && right == ACCESS_READ)
-		return find_rule_of_index(rule, tx, &index, name);
+		e = find_rule_of_index(rule, tx, &index, name);
 	else
-		return find_default(rule, tx, base, name);
-	return ERR_OK;
+		e = find_default(rule, tx, base, name);
+	return e == ERR_OK ? apply_policies(rule, tx, base, name) : e;
 }
 
 /*
@@ -213,7 +234,7 @@ is_of(const void *arg, struct slice raw)
 static bool
 rule_is_public(const struct rule *rule)
 {
-	return any_role(rule, is_everybody, NULL);
+	return !rule->is_under_policy && any_role(rule, is_everybody, NULL);
 }
 
 /* The store's setting is read only if a name differs in nothing but case. */
@@ -225,8 +246,11 @@ rule_check(const struct rule *rule, struct txn *tx, const struct identity *who)
 
 	if (rule->source == ACCESS_NOBODY || identity_is_barred(who))
 		return ERR_DENIED;
-	if (rule_is_public(rule) || identity_is_server(who) ||
-	    identity_is_admin(who) ||
+	if (identity_is_server(who) || identity_is_admin(who))
+		return ERR_OK;
+	if (rule->is_under_policy && !policies_include(who))
+		return ERR_DENIED;
+	if (any_role(rule, is_everybody, NULL) ||
 	    any_role(rule, is_of, &(struct comparison){who, json_says}))
 		return ERR_OK;
 	if (!any_role(
@@ -241,6 +265,7 @@ struct requirements {
 	struct txn *tx;
 	const struct identity *who;
 	const struct defaults *defaults;
+	const struct policies *policies;
 	struct rule
 	    strictest; /* the one that denies, else one that is not public */
 };
@@ -267,6 +292,11 @@ require_category(struct requirements *r, struct slice category)
 	struct slice name;
 	enum err e = ERR_OK;
 
+	if (r->policies != NULL &&
+	    !policies_leave_readable(r->policies, category)) {
+		r->strictest = closed_by_policy;
+		return rule_check(&r->strictest, r->tx, r->who);
+	}
 	if (defaults_find_of_category(r->defaults,
 		slice(category.p, slice_find(category, '-')), "$r", &list))
 		return require_list(r, list, ACCESS_OF_CATEGORY);
@@ -305,10 +335,15 @@ static enum err
 requirements_init(
     struct requirements *r, struct txn *tx, const struct identity *who)
 {
+	enum err e;
+
 	*r = (struct requirements){
 	    .tx = tx, .who = who, .strictest.otherwise = EVERYBODY};
-	return identity_is_barred(who) ? ERR_DENIED
-				       : defaults_get(tx, &r->defaults);
+	if ((e = defaults_get(tx, &r->defaults)) != ERR_OK ||
+	    (e = defaults_get_policies(tx, &r->policies)) != ERR_OK)
+		return e;
+	r->strictest.is_under_policy = r->policies != NULL;
+	return rule_check(&r->strictest, tx, who);
 }
 
 /* Check what rule_init() made.  A tag's rule becomes the one that decided. */
@@ -371,7 +406,8 @@ explain(struct txn *tx, const struct access_subject *s,
 	reason->roles = rule.list.text;
 	if (rule.source == ACCESS_NOBODY)
 		reason->roles = slice("", 0);
-	else if (rule.source == ACCESS_BUILT_IN)
+	else if (rule.source == ACCESS_BUILT_IN ||
+		 rule.source == ACCESS_OF_POLICY)
 		reason->roles = strcmp(rule.otherwise, EVERYBODY) == 0
 				    ? slice_str("\"" EVERYBODY "\"")
 				    : slice_str("\"" IDENTITY_ADMINS "\"");
@@ -410,12 +446,16 @@ access_check_alone(
     struct txn *tx, const struct access_subject *s, const struct identity *who)
 {
 	struct rule rule = {.otherwise = EVERYBODY};
+	const bool is_meta = name_is_meta(s->name);
+	enum err e;
 
 	if (name_is_trusted(s->name))
 		rule.otherwise = IDENTITY_ADMINS;
 	else
 		acl_find(s->acl, "$r", &rule.list);
-	return rule_check(&rule, tx, who);
+	e = apply_policies(&rule, tx, is_meta ? name_base(s->name) : s->name,
+	    is_meta ? "$mr" : "$r");
+	return e == ERR_OK ? rule_check(&rule, tx, who) : e;
 }
 
 enum err

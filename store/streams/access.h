@@ -4,6 +4,7 @@
  * Each right is decided by one list of roles: the one in the stream's $acl,
  * else the one in $settings, else a built-in one.  A question that is asked
  * inside a transaction is answered by what that transaction sees.
+ * Stream policies can take a right away: see policies.h.
  *
  * The index of a tag whose key has no list needs several: those of all
  * categories that the key's rules take tags from.
@@ -99,6 +100,7 @@ enum access_source {
 	ACCESS_OF_CATEGORY, /* its $categoryAcl */
 	ACCESS_OF_TAG_KEY,  /* its $tagAcl */
 	ACCESS_OF_STREAM,   /* the stream's own $acl */
+	ACCESS_OF_POLICY,   /* a stream policy leaves it to $admins */
 	ACCESS_NOBODY       /* nobody has it, whatever lists say; no text */
 };
 struct access_reason {

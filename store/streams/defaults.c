@@ -2,6 +2,7 @@
 
 #include <assert.h>
 #include <inttypes.h>
+#include <stdatomic.h>
 #include <stdlib.h>
 
 #include "store/base/alloc.h"
@@ -19,6 +20,7 @@
 #include "store/settings/acl.h"
 #include "store/settings/retention.h"
 #include "store/streams/defaults.h"
+#include "store/streams/policies.h"
 #include "store/streams/stream.h"
 
 /* Texts of JSON objects; empty: there is none. */
@@ -475,7 +477,8 @@ static void
 forget(struct txn *tx)
 {
 	release(&tx->defaults);
-	tx->knows_defaults = false;
+	policies_free(&tx->policies);
+	tx->knows_defaults = tx->knows_policies = false;
 }
 
 enum err
@@ -488,6 +491,22 @@ defaults_get(struct txn *tx, const struct defaults **d)
 		e = look_up_defaults(tx, &tx->defaults);
 	tx->knows_defaults = e == ERR_OK;
 	*d = tx->defaults;
+	return e;
+}
+
+enum err
+defaults_get_policies(struct txn *tx, const struct policies **p)
+{
+	static atomic_bool is_logged;
+	enum err e = ERR_OK;
+
+	tx->forget = forget;
+	if (!tx->knows_policies)
+		e = policies_read(tx, &tx->policies);
+	tx->knows_policies = e == ERR_OK;
+	*p = tx->policies;
+	if (*p != NULL && !atomic_exchange(&is_logged, true))
+		log_warn("policies", POLICIES_NOTICE);
 	return e;
 }
 
@@ -526,7 +545,7 @@ defaults_are_in(struct slice stream)
 void
 defaults_forget_if(struct txn *tx, struct slice stream)
 {
-	if (defaults_are_in(stream))
+	if (defaults_are_in(stream) || policies_are_in(stream))
 		forget(tx);
 }
 

@@ -27,6 +27,7 @@
 struct defaults;
 struct json_fault;
 struct json_value;
+struct policies;
 struct settings;
 struct tag_rules;
 struct txn;
@@ -51,6 +52,9 @@ bool defaults_have_effect(
  */
 enum err defaults_get(struct txn *, const struct defaults **);
 
+/* The same for the stream policies of policies.h.  It logs that they are on. */
+enum err defaults_get_policies(struct txn *, const struct policies **);
+
 /* The same for the tag rules alone. */
 enum err defaults_get_tag_rules(struct txn *, const struct tag_rules **);
 
@@ -67,8 +71,8 @@ enum err defaults_add_retention(
 bool defaults_are_in(struct slice stream);
 
 /*
- * To be called when the transaction writes to a stream: if that is $settings,
- * the next defaults_get() reads it again.
+ * To be called when the transaction writes to a stream: if that is $settings
+ * or a stream of the policies, they are read again.
  */
 void defaults_forget_if(struct txn *, struct slice stream);
 

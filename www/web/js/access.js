@@ -34,6 +34,7 @@ function reason({ from }) {
   if (from === "$categoryAcl") return ["set for its category in ", settings];
   if (from === "$tagAcl") return ["set for its tag's key in ", settings];
   if (from === "$settings") return ["set in ", settings];
+  if (from === "$policies") return "closed by a stream policy";
   return "default";
 }
 
