@@ -73,6 +73,18 @@ index_key_make(struct index_key *k, const struct index_name *name)
 	k->n = at + name->of.n;
 }
 
+void
+index_key_set_rule(struct index_key *k, const struct index_rule *rule)
+{
+	const struct index_key old = *k;
+	const size_t from = prefix_size(old.raw[0]),
+		     to = put_prefix(k->raw, rule->kind, rule->id);
+
+	assert(tbl_indexes_key_is_valid(&old));
+	memcpy(k->raw + to, old.raw + from, old.n - from);
+	k->n = to + old.n - from;
+}
+
 static bool
 is_of_content(unsigned char first)
 {

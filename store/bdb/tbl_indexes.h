@@ -74,6 +74,9 @@ index_entry_is_hole(const struct index_entry *entry)
 
 void index_key_make(struct index_key *, const struct index_name *);
 
+/* Make it the key of the index that has the same name under another rule. */
+void index_key_set_rule(struct index_key *, const struct index_rule *);
+
 /* As slice_order(). */
 static inline int
 index_key_order(const struct index_key *a, const struct index_key *b)

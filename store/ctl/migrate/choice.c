@@ -17,6 +17,7 @@
 #include "store/events/index_name.h"
 #include "store/events/name.h"
 #include "store/streams/erasure.h"
+#include "store/streams/policies.h"
 
 /* The streams that a server keeps for itself, as patterns for fnmatch(). */
 static const struct {
@@ -162,7 +163,8 @@ static bool
 is_rule(struct slice stream)
 {
 	return name_is_meta(stream) || name_is_account(stream) ||
-	       slice_is(stream, "$users") || slice_is(stream, "$settings");
+	       policies_are_in(stream) || slice_is(stream, "$users") ||
+	       slice_is(stream, "$settings");
 }
 
 bool

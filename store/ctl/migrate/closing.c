@@ -15,6 +15,7 @@
 #include "store/streams/access.h"
 #include "store/streams/document.h"
 #include "store/streams/exact_names.h"
+#include "store/streams/policies.h"
 #include "store/streams/stream.h"
 #include "store/upkeep/event_line.h"
 
@@ -173,6 +174,26 @@ look_whether_open(struct txn *tx, void *is_open)
 
 	*(bool *)is_open = e == ERR_NO_STREAM;
 	return e == ERR_NO_STREAM || e == ERR_DENIED ? ERR_OK : e;
+}
+
+static enum err
+find_policies(struct txn *tx, void *are_on)
+{
+	struct policies *policies;
+	enum err e = policies_read(tx, &policies);
+
+	*(bool *)are_on = policies != NULL;
+	policies_free(&policies);
+	return e;
+}
+
+void
+ctl_closing_tell_policies(struct store *st)
+{
+	bool are_on;
+
+	if (run_read(st, find_policies, &are_on) == ERR_OK && are_on)
+		puts("WARNING: " POLICIES_NOTICE);
 }
 
 void

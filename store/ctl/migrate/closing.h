@@ -52,4 +52,7 @@ enum err ctl_closing_keep_case(struct ctl_http *, struct store *);
  */
 void ctl_closing_tell(const struct ctl_http *, struct store *st);
 
+/* Say so if stream policies close streams in this store. */
+void ctl_closing_tell_policies(struct store *);
+
 #endif

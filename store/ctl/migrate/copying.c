@@ -17,6 +17,7 @@
 #include "store/ctl/migrate/moved.h"
 #include "store/ctl/migrate/moved_definitions.h"
 #include "store/ctl/migrate/moved_groups.h"
+#include "store/ctl/migrate/rule_history.h"
 #include "store/ctl/migrate/source.h"
 #include "store/ctl/text.h"
 #include "store/events/name.h"
@@ -249,6 +250,23 @@ stop_at_oversized(
 	return ERR_INVALID;
 }
 
+/* A run that resumes may read events again that are already written. */
+static enum err
+follow_rule_change(struct migration *m, const struct ctl_part_event *ev)
+{
+	enum err e;
+
+	if (!m->context.is_preserving || m->context.is_rill ||
+	    !index_settings_are_in(ev->line.stream) ||
+	    ev->at.commit <= m->links.move.end)
+		return ERR_OK;
+	/* Even an empty batch waits until the indexes are complete. */
+	m->has_unwritten = m->has_unwritten || m->links.move.end > 0;
+	if ((e = write_batch(m)) != ERR_OK)
+		return e;
+	return ctl_rule_history_apply(&m->rules, &m->context, ev);
+}
+
 /* The definition that Rill makes of the event does not count as copied. */
 static enum err
 take_definition(struct migration *m, const struct event_line *l)
@@ -288,8 +306,10 @@ take_event(struct migration *m, struct ctl_part_event *ev)
 	l.event.position = ev->at.commit - l.has_position;
 	m->hidden += ev->lacks_data;
 	if (m->context.store != NULL &&
-	    ctl_moved_definitions_include(l.stream, &l.event))
-		return take_definition(m, &l);
+	    ctl_moved_definitions_include(l.stream, &l.event)) {
+		e = follow_rule_change(m, ev);
+		return e == ERR_OK ? take_definition(m, &l) : e;
+	}
 	print_note(m, ev);
 	ev->is_changed = !l.is_next && is_changed(m, &l, &text);
 	if (m->context.store == NULL) {
@@ -350,10 +370,10 @@ static enum err
 pass_event(struct migration *m, const struct ctl_part_event *ev)
 {
 	bool sets_rule = slice_is(ev->line.event.type, INDEX_SETTINGS_TYPE) &&
-			 index_settings_are_in(
-			     ev->omitted.n > 0 ? ev->omitted : ev->line.stream);
+			 index_settings_are_in(ctl_part_stream(ev));
 	enum err e = ERR_OK;
 
+	ctl_rule_history_note(&m->rules, ev);
 	if (m->context.is_preserving && ev->omitted.n > 0)
 		e = ctl_links_add(&m->links, ev, m->batch);
 	if (ev->at.commit > m->mark.end &&
@@ -516,6 +536,8 @@ tell_if_open(struct migration *m)
 	if (!m->is_open_told && !would_close &&
 	    m->args->conf->sign_in != CONF_SIGN_IN_REQUIRED)
 		ctl_closing_tell(m->context.http, m->context.store);
+	if (!m->is_open_told && m->context.store != NULL)
+		ctl_closing_tell_policies(m->context.store);
 	m->is_open_told = true;
 }
 
@@ -593,6 +615,7 @@ ctl_migration_copy(struct migration *m)
 	struct ctl_part *page;
 	enum err e;
 
+	m->rules.is_partial = m->mark.place[0] != '\0';
 	m->links.choice = &m->choice;
 	if (m->context.store != NULL && (e = refresh_links(m)) != ERR_OK)
 		return e;
@@ -631,6 +654,7 @@ ctl_migration_copy(struct migration *m)
 		puts("A Rill before 0.4 does not list the $et- and $bc- "
 		     "indexes whose events were all\nscavenged.  If it has "
 		     "any, they start again at 0 here.");
+	ctl_rule_history_fini(&m->rules);
 	ctl_rill_indexes_fini(&m->indexes);
 	ctl_progress_end(&m->progress);
 	ctl_source_close(&m->source);

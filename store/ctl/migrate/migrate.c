@@ -23,6 +23,7 @@
 #include "store/ctl/migrate/moved_projections.h"
 #include "store/ctl/migrate/readers.h"
 #include "store/ctl/migrate/source.h"
+#include "store/ctl/migrate/unsupported.h"
 #include "store/ctl/store.h"
 #include "store/ctl/text.h"
 #include "store/node/custody.h"
@@ -45,6 +46,8 @@ print_counts(const struct migration *m)
 
 	if (m->context.store == NULL && m->context.folder != NULL)
 		ctl_ledger_print(&m->preflight.misfits, "will not fit:");
+	if (m->context.store == NULL)
+		ctl_unsupported_print(&m->preflight.unsupported);
 	printf("%" PRIu64 " events %s, %" PRIu64 " already present\n",
 	    m->counts.written,
 	    m->context.store == NULL ? "would be written" : "written",
@@ -161,6 +164,7 @@ check_source(struct migration *m)
 
 	ctl_mark_tell(&m->mark);
 	m->context.is_rill = ctl_source_is_rill(source);
+	m->preflight.rules.is_partial = m->mark.place[0] != '\0';
 	e = ctl_preflight_run(&m->preflight, &m->choice, source, &m->progress);
 	ctl_source_close(&source);
 	if (e != ERR_OK)
@@ -169,6 +173,7 @@ check_source(struct migration *m)
 	if (ctl_progress_is_to_stop() && !m->args->follow)
 		return ERR_UNAVAILABLE;
 	ctl_ledger_print(&m->preflight.misfits, "will not fit:");
+	ctl_unsupported_print(&m->preflight.unsupported);
 	if (m->preflight.oversized == 0 || m->args->skip_oversized)
 		return ctl_migration_plan(m);
 	ctl_preflight_advise(m->preflight.largest);
@@ -388,7 +393,7 @@ ctl_migrate(const struct ctl_args *args)
 		import_heed(ctl_progress_is_to_stop);
 		status = args->json ? run_for_script(&m) : run_migration(&m);
 	}
-	ctl_ledger_fini(&m.preflight.misfits);
+	ctl_preflight_fini(&m.preflight);
 	ctl_ledger_fini(&m.omitted);
 	ctl_ledger_fini(&m.misfits);
 	ctl_ledger_fini(&m.lookalikes);

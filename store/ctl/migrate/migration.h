@@ -19,6 +19,7 @@
 #include "store/ctl/migrate/mark.h"
 #include "store/ctl/migrate/preflight.h"
 #include "store/ctl/migrate/rill_indexes.h"
+#include "store/ctl/migrate/rule_history.h"
 #include "store/ctl/progress.h"
 #include "store/upkeep/import.h"
 
@@ -42,6 +43,7 @@ struct migration {
 	struct ctl_mark mark;
 	struct ctl_preflight preflight;
 	struct ctl_links links;
+	struct ctl_rule_history rules;
 	struct ctl_rill_indexes indexes;
 	struct import_batch *batch; /* waits to be written */
 	struct batch_in_flight flight;

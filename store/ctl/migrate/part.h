@@ -78,6 +78,13 @@ ctl_part_take_out(struct ctl_part_event *ev)
 	ev->lacks_data = false;
 }
 
+/* Its stream, even if choice.h has taken it out. */
+static inline struct slice
+ctl_part_stream(const struct ctl_part_event *ev)
+{
+	return ev->omitted.n > 0 ? ev->omitted : ev->line.stream;
+}
+
 /* Set next to the place after the last event, of which there must be one. */
 void ctl_part_set_next(struct ctl_part *);
 

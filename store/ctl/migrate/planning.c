@@ -13,6 +13,7 @@
 #include "store/ctl/args.h"
 #include "store/ctl/http.h"
 #include "store/ctl/migrate/migration.h"
+#include "store/ctl/migrate/rule_history.h"
 #include "store/ctl/text.h"
 #include "store/events/message.h"
 #include "store/node/run.h"
@@ -106,6 +107,23 @@ warn_of_shift(const struct migration *m, const struct target_state *t)
 		    next + 1 - m->preflight.first_commit);
 }
 
+static void
+warn_of_losses(const struct migration *m)
+{
+	const struct ctl_context *c = &m->context;
+
+	if (c->folder != NULL)
+		puts("Any projection or group that reads $all or an index will "
+		     "start over.");
+	else if (ctl_http_is_grpc(c->http))
+		puts("Any projection that reads $streams or $category- will "
+		     "start over.");
+	else
+		puts("Any projection that reads $all, $streams or $category- "
+		     "will start over, and a\ngroup on $all cannot be copied.");
+	ctl_rule_history_warn(&m->preflight.rules);
+}
+
 enum err
 ctl_migration_plan(struct migration *m)
 {
@@ -140,5 +158,7 @@ ctl_migration_plan(struct migration *m)
 		    m->mark.is_in_move ? "This store has taken appends since "
 					 "the last run.  For new events:"
 				       : "This store is not empty.");
+	if (!c->is_preserving && !c->is_rill && m->args->nstreams == 0)
+		warn_of_losses(m);
 	return ERR_OK;
 }

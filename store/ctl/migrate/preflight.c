@@ -9,6 +9,14 @@
 #include "store/ctl/progress.h"
 #include "store/ctl/text.h"
 
+void
+ctl_preflight_fini(struct ctl_preflight *p)
+{
+	ctl_ledger_fini(&p->misfits);
+	ctl_unsupported_fini(&p->unsupported);
+	ctl_rule_history_fini(&p->rules);
+}
+
 static void
 note_event(struct ctl_preflight *p, const struct ctl_choice *choice,
     const struct ctl_part_event *ev)
@@ -42,9 +50,12 @@ ctl_preflight_note(struct ctl_preflight *p, const struct ctl_choice *choice,
 	size_t i;
 
 	p->is_before_20 = page->is_before_20;
-	for (i = 0; i < page->n; i++)
+	for (i = 0; i < page->n; i++) {
+		ctl_unsupported_note(&p->unsupported, &page->events[i]);
+		ctl_rule_history_note(&p->rules, &page->events[i]);
 		if (page->events[i].line.stream.n > 0)
 			note_event(p, choice, &page->events[i]);
+	}
 }
 
 enum err

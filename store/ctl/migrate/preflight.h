@@ -12,6 +12,8 @@
 
 #include "store/ctl/migrate/ledger.h"
 #include "store/ctl/migrate/part.h"
+#include "store/ctl/migrate/rule_history.h"
+#include "store/ctl/migrate/unsupported.h"
 #include "store/events/name.h"
 
 struct ctl_choice;
@@ -21,6 +23,8 @@ struct ctl_source;
 /* All zero at first.  It describes the events that are yet to be copied. */
 struct ctl_preflight {
 	struct ctl_ledger misfits;
+	struct ctl_unsupported unsupported;
+	struct ctl_rule_history rules;
 	uint64_t oversized; /* misfits that a higher limit would admit */
 	uint64_t bytes, largest;
 	uint64_t first_commit; /* 0: unknown */
@@ -34,6 +38,7 @@ struct ctl_preflight {
 		uint64_t commit;
 	} sample;
 };
+void ctl_preflight_fini(struct ctl_preflight *);
 
 /* Count a page, after ctl_choice_take_out(). */
 void ctl_preflight_note(
