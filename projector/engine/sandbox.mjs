@@ -68,11 +68,20 @@ const [BUILTINS, EVENTS, REALM] = ["builtins.js", "events.js", "realm.js"].map((
 /** @type {Map<number, (text: string, error?: unknown) => string>} */
 const realms = new Map();
 
+/** A realm that no source has run in. @param {boolean} hasBuiltins */
+function createRealm(hasBuiltins) {
+  const context = vm.createContext(Object.create(null), { codeGeneration: { strings: false, wasm: false } });
+  if (hasBuiltins) BUILTINS.runInContext(context);
+  return { context, answer: REALM.runInContext(context)(EVENTS.runInContext(context)) };
+}
+
+/** Created after a reply, while the other side is busy with that. @type {ReturnType<typeof createRealm> | null} */
+let spare = createRealm(true);
+
 /** @param {number} realm @param {{ source: string, how: { dialect: string } }} question @returns {string} */
 function load(realm, { source, how }) {
-  const context = vm.createContext(Object.create(null), { codeGeneration: { strings: false, wasm: false } });
-  if (how.dialect !== "eventstore4") BUILTINS.runInContext(context);
-  const answer = REALM.runInContext(context)(EVENTS.runInContext(context));
+  const { context, answer } = how.dialect === "eventstore4" ? createRealm(false) : spare ?? createRealm(true);
+  if (context === spare?.context) spare = null;
   realms.set(realm, answer);
   answer(JSON.stringify({ do: "prepare", ...how }));
   const begun = Date.now();
@@ -119,6 +128,7 @@ function reply(realm, text) {
   const answer = realms.get(realm);
   const before = waitClock();
   write(interruptibly(() => String(answer ? answer(text) : load(realm, JSON.parse(text)))), waitClock() - before);
+  spare ??= createRealm(true);
 }
 
 function serve() {

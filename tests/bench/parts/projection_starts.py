@@ -1,5 +1,5 @@
 """How soon a projection writes after it is created, changed or enabled, and what idle
-ones cost.  Akka.Persistence creates one like these for each of its queries."""
+ones cost.  Akka.Persistence creates one with $any for each of its queries."""
 
 import contextlib
 import http.client
@@ -23,22 +23,34 @@ JAVASCRIPT = {"Content-Type": "application/javascript", **ADMIN}
 
 def measure(bench: Any, part: Part) -> None:
     names = [f"p{n}" for n in range(IDLE)]
+    row = names[:IN_A_ROW]
     with started(bench) as node:
-        assert node.request("GET", "/projections/any", headers=ADMIN).status == 200
-        time.sleep(IDLE_SECONDS)
+        prepare(node, row)
         for what, run in ("creating", time_create), ("changing", time_change), \
                 ("enabling", time_enable):
-            measure_row(part, node, f"{what} {IN_A_ROW} projections",
-                        [partial(run, node, name) for name in names[:IN_A_ROW]])
+            measure_row(part, node, f"{what} {IN_A_ROW} projections of one type each",
+                        [partial(run, node, name) for name in row])
+    with started(bench) as node:
+        prepare(node, names)
+        measure_row(part, node, f"creating {IN_A_ROW} projections with $any",
+                    [partial(time_create, node, name, "$any") for name in row])
         for name in names[IN_A_ROW:]:
-            time_create(node, name)
+            time_create(node, name, "$any")
         for name in names:
-            await_handled(node, name, 1)
+            await_handled(node, name, IDLE)
         time.sleep(IDLE_SECONDS)
         what = f"{IDLE} idle projections"
         at_most(part, f"{what}: memory in all (PSS)", " MB", total_mb(node, "Pss"), MAX_IDLE_MB)
         part.add_figure(f"{what}: sum of resident memory", " MB", total_mb(node, "Rss"))
         part.add_figure(f"{what}: processes", "", len(processes(node)))
+
+
+def prepare(node: Node, names: list[str]) -> None:
+    """An event for each, and a first login, which hashes the password."""
+    for name in names:
+        append(node, name)
+    assert node.request("GET", "/projections/any", headers=ADMIN).status == 200
+    time.sleep(IDLE_SECONDS)
 
 
 def measure_row(part: Part, node: Node, what: str, runs: list[Callable[[], float]]) -> None:
@@ -54,20 +66,20 @@ def cpu_ms(node: Node) -> float:
     return 1000 * sum(map(processor_seconds, family(node.process.pid)))
 
 
-def source(name: str, target: str) -> str:
-    return f"fromAll().when({{{name}: (s, e) => {{ linkTo('{target}', e) }}}})"
+def source(name: str, target: str, handler: str = "") -> str:
+    return (f"fromAll().when({{{handler or name}(s, e) {{"
+            f" if (e.eventType === '{name}') linkTo('{target}', e) }}}})")
 
 
 def append(node: Node, name: str) -> None:
     assert node.append(f"input-{name}", {}, event_type=name).status == 201
 
 
-def time_create(node: Node, name: str) -> float:
+def time_create(node: Node, name: str, handler: str = "") -> float:
     def create() -> None:
         assert node.request("POST", f"/projections/continuous?name={name}&emit=yes",
-                            source(name, f"first-{name}"), JAVASCRIPT).status == 201
+                            source(name, f"first-{name}", handler), JAVASCRIPT).status == 201
 
-    append(node, name)
     return time_to_link(node, f"first-{name}", create)
 
 
