@@ -389,6 +389,10 @@ walk_rows(struct walk *w, struct source_walk *a, size_t most)
 			a->next = (int64_t)w->rows[i].position +
 				  (a->is_back ? -1 : 1);
 	}
+	/* The end of a full page must not tell whether closed events follow. */
+	if (w->indexes.n > 0 && s->scope != VIEW_ALL &&
+	    page_count(w->view.page) == most)
+		return e;
 	if (e == ERR_OK &&
 	    (i < n ? !is_within(s, w->rows[i].position) : n < ROWS))
 		a->next = behind_all(s, a);

@@ -205,8 +205,9 @@ def tcp_reads(caller: Caller) -> Responses:
                     tcp.SUBSCRIBE, pb.TcpSubscribe(stream=stream.encode())).message)
         for wanted in [*map(tcp.prefixes, PREFIXES),
                        *(tcp.prefixes(each, of_type=True) for each in VALUES)]:
-            yield wanted, connection.call(tcp.READ_FILTERED, pb.TcpReadFiltered(
-                commit=0, prepare=0, count=3, filter=wanted))
+            for count in 1, 2, 3:
+                yield wanted, connection.call(tcp.READ_FILTERED, pb.TcpReadFiltered(
+                    commit=0, prepare=0, count=count, filter=wanted))
 
 
 def http_groups(caller: Caller) -> Responses:
