@@ -6,13 +6,15 @@ const MOST_WAITING = 1 << 20; // characters in all feeds
 const PAUSE_MS = 100;
 
 /**
- * @typedef {{ name: string, after: number, places: Record<string, number>, as: string | null, signal: AbortSignal }} From
+ * @typedef {{ name: string, after: number, reach: number, places: Record<string, number>, as: string | null, signal: AbortSignal }} From
  *   name: the projection's
  *   after: up to which position all has been handled; places: for streams, the newest number that was, if it is known
+ *   reach: a position that had been written before, so that all up to it has come when the feeds are live
  */
 
 export class Merge {
   #parts;
+  #reach;
   /** @type {Error | null} */
   #error = null;
   #isStopped = false;
@@ -26,6 +28,7 @@ export class Merge {
   /** @param {import("./node.mjs").Node} node @param {import("./source.mjs").Part[]} sources @param {From} from */
   constructor(node, sources, from) {
     this.last = from.after < 0 ? null : from.after;
+    this.#reach = from.reach;
     this.#parts = sources.map((source) => new Part(node, source, { ...from, room: MOST_WAITING / sources.length }));
     for (const part of this.#parts)
       part.follow(() => this.#tell()).catch((error) => {
@@ -104,6 +107,7 @@ export class Merge {
       const isOver = this.isLive && this.isEmpty && !this.#isTold;
       if (found.lines.length > 0 || isOver || this.#isStopped) {
         this.#isTold = found.lines.length === 0;
+        if (this.#isTold && isOver && this.#reach > (this.last ?? -1)) this.last = this.#reach;
         return { ...found, last: this.last };
       }
       if (!(await this.#look())) await this.#change();

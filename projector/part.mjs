@@ -155,8 +155,8 @@ export class Part {
   /** Where it is to be read from: a progress that tells of $all alone leaves that to be found. */
   async #begin() {
     const { after, places } = this.#from;
-    if (after < 0 || this.stream === "$all") return after < 0 ? null : after;
     if (places[this.stream] !== undefined) return places[this.stream] < 0 ? null : places[this.stream];
+    if (after < 0 || this.stream === "$all") return after < 0 ? null : after;
     const { entry: newest } = await this.#seek(this.#page("head/backward"));
     let [low, high] = [0, (newest?.number ?? -1) + 1]; // between them is the first entry behind it
     while (low < high) {

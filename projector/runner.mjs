@@ -16,6 +16,7 @@ import { pause } from "./node.mjs";
 import { GONE, positionOf } from "./part.mjs";
 import { ProjectionLog, explain, redact, say } from "./say.mjs";
 import { feedOf } from "./source.mjs";
+import { IncompatibleSource, SourceChange, earlierReachOf } from "./source_change.mjs";
 import { Stamp } from "./stamp.mjs";
 import { Refused, Superseded, Writer } from "./writer.mjs";
 
@@ -28,9 +29,10 @@ import { Refused, Superseded, Writer } from "./writer.mjs";
  * @typedef {{ definition: number, stream: string, id: number, last: number, at: Record<string, any>, position: string,
  *   progress: number, handled: number, after?: number, fault?: string, completed?: boolean, printed?: number,
  *   emitted?: Record<string, number>, version?: number, sinceStart?: number, busyMs?: number, cached?: number,
- *   moved?: import("./moved/checkpoint.mjs").Saved }} Progress
- *   last: the highest position of an event; after: up to which position events count as handled, since the source had
- *   another feed before; printed: results that have been written in the end; emitted: see Emitted
+ *   moved?: import("./moved/checkpoint.mjs").Saved, earlier?: import("./source_change.mjs").Earlier[], source?: number }} Progress
+ *   last: the highest position of an event; after: up to which position events count as handled, wherever the feed
+ *   is; printed: results that have been written in the end; emitted: see Emitted; source: the definition that the
+ *   places belong to, if that is an earlier one
  */
 
 const MOST_EVENTS = 4000; // handled at a time, unless the settings say otherwise
@@ -74,6 +76,8 @@ export class Runner {
   #movedStates = null;
   /** @type {Progress | null} */
   #progress = null;
+  /** The same without what is still being written. @type {Progress | null} */
+  #committed = null;
   #writing = Promise.resolve();
   #newest = { id: 0, looked: 0 };
   #after = -1;
@@ -176,22 +180,34 @@ export class Runner {
     // After a reset, what another server emitted is replaced like all earlier output.
     if (!checkpoint && mode !== "Transient" && (!stamp?.wasReset || this.#origin))
       this.#emitted = new Emitted(this.#node, this.#writer, this.#progress?.emitted ?? {}, this.#abort.signal);
+    const change = new SourceChange(this.#node, { name: this.#name, number: this.#number, definition }, this.#abort.signal);
     try {
+      this.#progress &&= await change.translate(this.#progress, this.#feedOf);
+      this.#committed = this.#progress;
       if (checkpoint && !this.#progress?.moved) return await this.#goOnFrom(await checkpoint.load());
       await this.#load();
       if (checkpoint?.isReplaying) return await this.#replay(checkpoint);
       if (checkpoint) this.#feedOf = await checkpoint.source(categoryOf);
+      this.#feedOf = await change.withoutPassed(this.#feedOf, this.#progress, categoryOf);
       this.#feed = this.#open(runAs);
       await this.#follow();
     } catch (error) {
-      const isFault = error instanceof Failed || error instanceof Unreadable || error instanceof CannotResume;
-      if (this.#abort.signal.aborted || !isFault) throw error;
+      const isFault = [Failed, Unreadable, CannotResume, IncompatibleSource].some((kind) => error instanceof kind);
+      if (this.#abort.signal.aborted || !isFault || !(error instanceof Error)) throw error;
       if (error instanceof Unreadable) await this.#tell();
-      await this.#writing;
-      await this.#write(NOTHING, { fault: error.message });
-      await this.#writing;
+      await this.#writeFault(error);
       say(`projection ${JSON.stringify(this.#name)} stopped, and its status says why: ${redact(error.message)}`);
     }
+  }
+
+  /** The checkpoint stays as it is. @param {Error} error */
+  async #writeFault(error) {
+    await this.#writing;
+    const { stream, id, at, position, progress, source, definition } = this.#progress ??
+      { stream: this.#feedOf.stream, id: -1, at: {}, position: "", progress: 0 };
+    await this.#write(NOTHING, { stream, id, at, position, progress, fault: error.message,
+      ...(error instanceof IncompatibleSource && { source: source ?? definition }) });
+    await this.#writing;
   }
 
   /** Where it was moved from, unless it has been reset here. */
@@ -250,22 +266,13 @@ export class Runner {
 
   /** @param {string | null} as @returns {Feed | Merge} */
   #open(as) {
-    const start = this.#start();
+    const { id = -1, after = -1 } = this.#progress ?? {};
+    const start = id < 0 ? null : id;
+    this.#after = after;
     const { parts } = this.#feedOf;
     if (!parts) return new Feed(this.#node, this.#feedOf, start, as);
-    const from = { after: Math.max(start ?? -1, this.#after), places: this.#progress?.at.$s ?? {} };
+    const from = { after: Math.max(id, after), places: this.#progress?.at.$s ?? {}, reach: earlierReachOf(this.#progress) };
     return new Merge(this.#node, parts, { ...from, name: this.#name, as, signal: this.#abort.signal });
-  }
-
-  /** Behind which id of the feed it goes on.  A source that was changed may have another feed. */
-  #start() {
-    const progress = this.#progress;
-    this.#after = -1;
-    if (progress === null) return null;
-    const isSame = progress.stream === this.#feedOf.stream;
-    this.#after = (isSame ? progress.after : progress.last) ?? -1;
-    if (isSame) return progress.id < 0 ? null : progress.id;
-    return this.#feedOf.stream === "$all" && progress.last >= 0 ? progress.last : null;
   }
 
   async #follow() {
@@ -283,7 +290,8 @@ export class Runner {
       if (feed.isLive && feed.isEmpty) await this.#noteCaughtUp();
     }
     await this.#tell();
-    await (this.#ends ? this.#finish() : this.#writing);
+    await this.#writing;
+    if (this.#ends) await this.#finish();
   }
 
   async #noteCaughtUp() {
@@ -308,8 +316,10 @@ export class Runner {
     const from = { stream: this.#feedOf.stream, as: this.#stored.runAs, signal: this.#abort.signal };
     const lines = this.#feedOf.isRaw && !this.#stored.definition.allStreams ? await followLinks(this.#node, from, told) : told;
     const links = await readLinks(this.#node, from, this.#stored.query, lines);
+    // The ids tell what the server that it was moved from has handled; those of a source that came later do not.
+    const hasIds = this.#movedStates !== null && !(this.#progress?.earlier && this.#progress.moved?.caughtUp);
     for (let done = 0; done < lines.length; ) {
-      const outcome = await this.#ask(lines.slice(done), links.slice(done), this.#mayKeep, this.#movedStates ? ids.slice(done) : []);
+      const outcome = await this.#ask(lines.slice(done), links.slice(done), this.#mayKeep, hasIds ? ids.slice(done) : []);
       done += outcome.handled;
       if (outcome.handled > 0) this.#keep(outcome.handled, ids[done - 1], lines[done - 1]);
       if (!outcome.isKept) await this.#writeKept(outcome);
@@ -367,11 +377,17 @@ export class Runner {
   /** Wait for what came of one event. @param {string} line */
   async #carefully(line) {
     this.#careful--;
+    await this.#awaitOutput(`Event ${nameOf(line)}`);
+  }
+
+  /** Output that is refused is a fault, and counts as not handled. @param {string} cause what it came from */
+  async #awaitOutput(cause) {
     try {
       await this.#writing;
     } catch (error) {
       this.#writing = Promise.resolve();
-      throw error instanceof Refused ? new Failed(`Event ${nameOf(line)}: ${error.message}`) : error;
+      this.#progress = this.#committed;
+      throw error instanceof Refused ? new Failed(`${cause}: ${error.message}`) : error;
     }
   }
 
@@ -379,11 +395,12 @@ export class Runner {
   async #rest(feed, id) {
     await this.#tell();
     await this.#writing;
+    const { id: before = -1, progress = 0 } = this.#progress ?? {};
+    const isBehind = feed.isLive && progress < 100;
     // Of a source without events it is told once that all has been read.
-    if (typeof id !== "number") return this.#progress === null && feed.isLive ? this.#write(NOTHING, {}) : undefined;
-    const passed = id - (this.#progress?.id ?? -1);
-    const isBehind = feed.isLive && (this.#progress?.progress ?? 0) < 100;
-    if (isBehind || passed > MOST_PASSED || passed < 0) await this.#write(NOTHING, { id });
+    if (typeof id !== "number") return isBehind ? this.#write(NOTHING, {}) : undefined;
+    const hasRejoined = feed instanceof Merge && id > before && id === earlierReachOf(this.#progress);
+    if (isBehind || hasRejoined || id - before > MOST_PASSED || id < before) await this.#write(NOTHING, { id });
   }
 
   /**
@@ -416,6 +433,7 @@ export class Runner {
     const places = this.#emitted instanceof Emitted ? this.#emitted.places : {};
     if (Object.keys(places).length > 0) progress.emitted = places;
     await this.#writer?.write(rest, progress);
+    this.#committed = progress;
   }
 
   /** How far it is in each stream, or in $all. @param {number} id @returns {{ at: Record<string, any>, position: string }} */
@@ -457,7 +475,7 @@ export class Runner {
       const completed = printed >= results.length;
       const writes = completed && hasResults ? [{ ...eof, stream: this.#writer?.resultStream ?? "" }] : [];
       await this.#write({ ...NOTHING, results: part, writes }, { printed, completed, progress: 100, position: "Phase: 1 (completed)" });
+      await this.#awaitOutput("The final results");
     }
-    await this.#writing;
   }
 }
