@@ -4,7 +4,7 @@
 import { membersOf } from "./links.mjs";
 import { address } from "./node.mjs";
 import { nextOf } from "./part.mjs";
-import { isName } from "./targets.mjs";
+import { isName, isReserved } from "./targets.mjs";
 import { resultType } from "./writer.mjs";
 
 /**
@@ -54,7 +54,7 @@ export class Emitted {
     const results = batch.results.map(({ partition, data, metadata }) => ({
       stream: partition === "" ? all : each?.replaceAll("{0}", () => partition), type: resultType(data), metadata }));
     const streams = [...new Set([...batch.writes, ...results].map(({ stream }) => stream))];
-    await this.#open(streams.filter((stream) => isName(stream) && !String(stream).startsWith("$")).map(String));
+    await this.#open(streams.filter((stream) => isName(stream) && !isReserved(String(stream))).map(String));
     const rest = { writes: await this.#left(batch.writes, batch.writes), results: await this.#left(batch.results, results) };
     this.#dropUnused(null);
     return { ...batch, ...rest };

@@ -10,6 +10,7 @@ import { LINES, address, linesOf, pause } from "./node.mjs";
 import { check } from "./questions.mjs";
 import { Runner } from "./runner.mjs";
 import { say } from "./say.mjs";
+import { isReserved } from "./targets.mjs";
 import { Turns } from "./turns.mjs";
 
 /**
@@ -197,7 +198,7 @@ export class Projections {
         // Those of older versions do not say of which run they are.
         if (metadata?.$run ? !own.has(metadata.$run) : position < madeAt) continue;
         const found = await this.#node.insist("GET", `${address(list)}/${number}`, { headers: { Accept: "application/octet-stream" } });
-        if (found.status === 200 && !found.body.toString().startsWith("$")) streams.add(found.body.toString());
+        if (found.status === 200 && !isReserved(found.body.toString())) streams.add(found.body.toString());
       }
       if (lines.length === 0) return streams;
     }

@@ -41,7 +41,7 @@ async function truncate(node, stream, first, { as, signal }) {
   const answer = await node.insist("POST", `${address(stream)}/metadata`, {
     headers: { "Content-Type": "application/json", "ES-EventId": randomUUID(), "ES-ExpectedVersion": String(before?.number ?? -1) },
     body: JSON.stringify({ ...(typeof before?.data === "object" ? before.data : {}), $tb: first }),
-    as: stream.startsWith("$") ? undefined : as, signal });
+    as: stream.startsWith("$projections-") ? undefined : as, signal });
   // Somebody has changed the metadata meanwhile, or the node has failed: the runner tries again.
   if ((answer.status === 400 && answer.headers["es-currentversion"] !== undefined) || answer.status >= 500)
     throw new Error(`truncating ${redact(stream)}: ${answer.status} ${answer.body}`);

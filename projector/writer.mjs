@@ -4,12 +4,13 @@
 // here: so no kill, reset or second process doubles or loses anything.
 
 import { randomUUID } from "node:crypto";
+import { isDeepStrictEqual } from "node:util";
 
 import { address } from "./node.mjs";
 import { hideEarlierRuns } from "./reset.mjs";
 import { redact } from "./say.mjs";
 import { KEPT, StateReader, printStates } from "./states.mjs";
-import { Refusals, baseOf, faultOf } from "./targets.mjs";
+import { baseOf, faultOf, isReserved } from "./targets.mjs";
 
 /**
  * @typedef {import("./engine/engine.mjs").Outcome} Outcome
@@ -25,14 +26,17 @@ import { Refusals, baseOf, faultOf } from "./targets.mjs";
 const NO_VERSION = Number.MAX_SAFE_INTEGER; // that no stream can have
 const MOST_KNOWN = 100000;
 const MOST_TRIES = 20; // while others write to the same streams
-/** Who may read results: as the reference has it, everybody. */
+/** As the reference writes it.  The node narrows it to those who may read the state: see result_access.h. */
 const RESULTS_ACL = { $acl: { $r: "$all", $mr: "$all" } };
 
 /** The definition has changed, or another process runs the projection. */
 export class Superseded extends Error {}
 
-/** The node does not take what was written for some events: these are to be handled one by one. */
+/** The node does not take what was written for some events: these are to be handled one by one, to find the one at fault. */
 export class Refused extends Error {}
+
+/** @param {unknown} stream @param {string} why */
+const cannotWrite = (stream, why) => new Refused(`cannot write to ${JSON.stringify(stream)?.slice(0, 200)}: ${why}`);
 
 /** @param {string} type @param {unknown} data @param {unknown} [metadata] @returns {Event} */
 const event = (type, data, metadata) => ({ eventId: randomUUID(), eventType: type, data, metadata });
@@ -46,20 +50,7 @@ const causeOf = (written) => /** @type {any} */ (written.metadata).$causedBy;
 /** @param {unknown} data of a result */
 export const resultType = (data) => (data === null ? "ResultRemoved" : "Result");
 
-/** What a step does not write. */
-class Left {
-  /** @type {Map<unknown, string>} why, by their streams */
-  streams = new Map();
-  /** @type {Map<object, string>} why, by what a handler wrote */
-  writes = new Map();
-
-  /** @param {Written} written */
-  why(written) {
-    return this.writes.get(written) ?? this.streams.get(written.stream);
-  }
-}
-
-/** What is to be written, and where it belongs. @typedef {{ outcome: Batch, copies: Map<object, Buffer>, progress: object, left: Left }} Step */
+/** What is to be written, and where it belongs. @typedef {{ outcome: Batch, copies: Map<object, Buffer>, progress: object }} Step */
 
 export class Writer {
   #node;
@@ -67,9 +58,8 @@ export class Writer {
   #progress;
   #version;
   #as;
-  #refusals;
   #stateSize = 0; // characters of the largest state in the last request that had any
-  /** @type {Map<string, { last: number, isNew: boolean }>} streams that are written to; isNew: it makes them */
+  /** @type {Map<string, { last: number, isNew: boolean, hasMetadata?: boolean }>} streams that are written to; isNew: it makes them */
   #known = new Map();
   /** @type {AbortSignal} */
   #signal;
@@ -84,7 +74,6 @@ export class Writer {
     this.#progress = `$projected-${about.run}`;
     this.#version = version;
     this.#as = about.as;
-    this.#refusals = new Refusals(about.name);
     this.#signal = signal;
   }
 
@@ -109,26 +98,25 @@ export class Writer {
   }
 
   /**
-   * Write it, also when others write to the same streams.  What is refused is left out, and progress.refused says how
-   * much that has been.  Throws Superseded, Refused.
+   * Write it, also when others write to the same streams.  Throws Superseded, Refused.
    * @param {Batch} batch @param {object} progress
    */
   async write(batch, progress) {
     const outcome = this.#about.isTransient ? { ...batch, writes: [], results: [] } : batch;
-    const step = { outcome, copies: await this.#readCopies(outcome.writes), progress, left: new Left() };
+    const step = { outcome, copies: await this.#readCopies(outcome.writes), progress };
     for (let tries = 0; ; tries++) {
-      const { appends, states, refused } = await this.#print(step);
-      const isForeign = appends.some(({ stream }) => !stream.startsWith("$"));
+      const { appends, states } = await this.#print(step);
+      const isForeign = appends.some(({ stream }) => !isReserved(baseOf(stream) ?? stream));
       // The answer lists each stream, megabytes of them; only the versions of those that are known here matter.
       const isListWanted = appends.some(({ stream }) => this.#known.has(stream));
       const answer = await this.#send(appends, { as: isForeign ? this.#as : undefined, drops: isListWanted ? undefined : 201 }, states);
       if (answer.status === 201) {
-        this.#refusals.add(refused);
         this.#version++;
         return this.#note(isListWanted ? JSON.parse(answer.body.toString()).streams : []);
       }
-      if (answer.status === 409) this.#learn(JSON.parse(answer.body.toString()).failed, step.left, tries === MOST_TRIES);
-      else if (answer.status === 400 || answer.status === 413) await this.#sift(step, answer);
+      if (answer.status === 409) this.#learn(JSON.parse(answer.body.toString()).failed, tries === MOST_TRIES);
+      else if (answer.status === 400 || answer.status === 413)
+        throw new Refused(`the node rejected the projection's output: ${answer.body.toString().trim()}`);
       else throw new Error(`cannot write: ${answer.body.toString().trim()}`);
     }
   }
@@ -148,40 +136,14 @@ export class Writer {
   }
 
   /** Why it was not written.
-   * @param {{ stream: string, reason: string, refused?: boolean }[]} failed @param {Left} left @param {boolean} isLast */
-  #learn(failed, left, isLast) {
+   * @param {{ stream: string, reason: string, refused?: boolean }[]} failed @param {boolean} isLast */
+  #learn(failed, isLast) {
     for (const { stream, reason, refused } of failed) {
       if (stream === this.#progress || stream === `$projection-${this.#about.name}`)
         throw new Superseded(`${this.#about.name} was changed, or is running elsewhere`);
-      if (refused) left.streams.set(stream, reason);
-      else if (!this.#known.delete(baseOf(stream) ?? stream) || isLast) throw new Error(`cannot write to ${redact(`${stream}: ${reason}`)}`);
+      if (refused) throw cannotWrite(stream, reason);
+      if (!this.#known.delete(baseOf(stream) ?? stream) || isLast) throw new Error(`cannot write to ${redact(`${stream}: ${reason}`)}`);
     }
-  }
-
-  /** Find what the node does not take of a step, whatever else is in it.
-   * @param {Step} step @param {import("./node.mjs").Answer} answer */
-  async #sift({ outcome, copies, left }, answer) {
-    const why = answer.body.toString().trim();
-    const before = left.writes.size;
-    const rest = outcome.writes.filter((written) => left.why(written) === undefined);
-    const look = async (/** @type {Written[]} */ some) => {
-      if (some.length === 0 || (await this.#isTaken(some.map((written) => this.#printOne(written, copies))))) return;
-      if (some.length === 1) return void left.writes.set(some[0], why);
-      await look(some.slice(0, some.length / 2));
-      await look(some.slice(some.length / 2));
-    };
-    await look(rest);
-    if (left.writes.size > before) return;
-    // Each can be written, but not all of them at once.
-    const causes = new Set(rest.map(causeOf));
-    if (causes.size !== 1) throw new Refused(`the node rejected the projection's output: ${why}`);
-    for (const written of rest) left.writes.set(written, why);
-  }
-
-  /** Whether the node would take these events, which are not written. @param {Event[]} events */
-  async #isTaken(events) {
-    const answer = await this.#send([{ stream: this.#progress, expectedVersion: NO_VERSION, events }]);
-    return answer.status !== 400 && answer.status !== 413;
   }
 
   /** The bytes of events that are no JSON, where their text does not tell all.
@@ -223,7 +185,8 @@ export class Writer {
     if (stamp) await hideEarlierRuns(this.#node, written, { stamp, as: this.#as, signal: this.#signal });
     for (const stream of unknown) {
       const last = found.get(stream) ?? -1;
-      this.#known.set(stream, { last, isNew: last < 0 && (found.get(`$$${stream}`) ?? -1) < 0 });
+      const hasMetadata = (found.get(`$$${stream}`) ?? -1) >= 0;
+      this.#known.set(stream, { last, isNew: last < 0 && !hasMetadata, hasMetadata });
     }
   }
 
@@ -259,42 +222,51 @@ export class Writer {
     return bytes ? plain(type, bytes, marked) : event(type, data, marked);
   }
 
-  /** Leave out what goes where projections do not write, and learn of the other streams. @param {Step} step */
-  async #choose({ outcome: { writes, results }, left }) {
-    /** @type {Map<string, Written>} */
-    const first = new Map();
-    for (const written of writes) if (!first.has(written.stream)) first.set(written.stream, written);
-    const targets = new Set(writes.map(({ stream }) => baseOf(String(stream)) ?? stream));
+  /** Learn of the streams that are written to.  Throws Refused. @param {Batch} batch */
+  async #checkTargets({ writes, results }) {
+    const targets = new Set(writes.map(({ stream }) => stream));
     for (const { partition } of results)
       for (const stream of this.resultStreams(partition))
-        if (stream !== null && baseOf(stream) !== null) left.streams.set(stream, "results cannot be written to a metadata stream");
+        if (stream !== null && baseOf(stream) !== null) throw cannotWrite(stream, "results cannot be written to a metadata stream");
         else if (stream !== null) targets.add(stream);
     for (const stream of targets) {
       const fault = faultOf(this.#about.name, stream);
-      if (!fault) continue;
-      targets.delete(stream);
-      left.streams.set(stream, fault).set(`$$${stream}`, fault);
+      if (fault) throw cannotWrite(stream, fault);
     }
-    await this.#look([...targets]);
+    await this.#look([...new Set([...targets].map((stream) => baseOf(stream) ?? stream))]);
+  }
+
+  /** The writes without metadata that is in force already, as after a reset.  Throws Refused for a change of it.
+   * @param {Written[]} writes */
+  async #withoutRepeatedMetadata(writes) {
+    /** @type {Map<string, unknown>} */
+    const firstCauses = new Map();
+    for (const written of writes) if (!firstCauses.has(written.stream)) firstCauses.set(written.stream, causeOf(written));
+    /** @type {Map<string, unknown>} */
+    const inForce = new Map();
+    const rest = [];
     for (const written of writes) {
-      const base = baseOf(String(written.stream));
-      if (base === null || left.why(written) !== undefined) continue;
-      const maker = first.get(base);
-      if (!maker || left.why(maker) !== undefined || causeOf(maker) !== causeOf(written) || !this.#known.get(base)?.isNew)
-        left.writes.set(written, "only the event that creates a stream can write its metadata");
+      const base = baseOf(written.stream);
+      if (base === null || (this.#known.get(base)?.isNew && firstCauses.get(base) === causeOf(written))) {
+        if (base !== null) inForce.set(base, written.data);
+        rest.push(written);
+        continue;
+      }
+      if (!inForce.has(base)) inForce.set(base, (await this.#node.newest(written.stream, this.#signal))?.data);
+      const there = Object(inForce.get(base));
+      if (!isDeepStrictEqual({ ...there, ...Object(written.data) }, there))
+        throw cannotWrite(written.stream, "only the event that creates a stream can set its metadata");
     }
+    return rest;
   }
 
   /** New events and results, by their streams.  @param {Step} step */
-  async #printEvents(step) {
-    const { outcome: { writes, results }, copies, left } = step;
-    await this.#choose(step);
+  async #printEvents({ outcome, copies }) {
+    const { writes, results } = outcome;
+    await this.#checkTargets(outcome);
     /** @type {Map<string, Event[]>} */
     const events = new Map();
-    /** @type {Map<unknown, { count: number, why: string }>} */
-    const refused = new Map();
-    const add = (/** @type {string} */ stream, /** @type {Event} */ one, why = left.streams.get(stream)) => {
-      if (why !== undefined) return void refused.set(stream, { count: (refused.get(stream)?.count ?? 0) + 1, why });
+    const add = (/** @type {string} */ stream, /** @type {Event} */ one) => {
       const there = events.get(stream);
       if (there) there.push(one);
       else events.set(stream, [one]);
@@ -303,40 +275,40 @@ export class Writer {
       const [stream, all] = this.resultStreams(partition);
       const number = written ?? (this.#known.get(stream)?.last ?? -1) + (events.get(stream)?.length ?? 0) + 1;
       if (written === undefined) add(stream, event(resultType(data), data, this.#mark("Result", metadata)));
-      if (all && !left.streams.has(stream)) add(all, plain("$>", `${number}@${stream}`, this.#mark("$>", metadata)));
+      if (all) add(all, plain("$>", `${number}@${stream}`, this.#mark("$>", metadata)));
     }
-    for (const written of writes) add(written.stream, this.#printOne(written, copies), left.why(written));
-    return { events, refused };
+    for (const written of await this.#withoutRepeatedMetadata(writes)) add(written.stream, this.#printOne(written, copies));
+    return events;
   }
 
   /** Events of streams that are there, or that it makes, which have metadata then. @param {Map<string, Event[]>} events @param {Step} step */
-  #printTargets(events, { outcome, left }) {
+  #printTargets(events, { outcome }) {
     // Links to results name their numbers, so these must be as expected.
     const named = new Set(outcome.results.map(({ partition }) => this.resultStreams(partition)[0]));
     /** @type {Append[]} */
     const appends = [];
     for (const [stream, added] of events) {
       if (baseOf(stream) !== null) continue;
-      const { last, isNew } = this.#known.get(stream) ?? { last: -1, isNew: false };
+      const { last, isNew, hasMetadata } = this.#known.get(stream) ?? { last: -1, isNew: false };
       appends.push({ stream, events: added, ...(isNew || named.has(stream) ? { expectedVersion: last } : {}) });
       const meta = `$$${stream}`;
       const given = events.get(meta) ?? [event("$metadata", stream.startsWith("$projections-") ? RESULTS_ACL : { $acl: {} })];
-      if (isNew && !left.streams.has(meta)) appends.push({ stream: meta, expectedVersion: -1, events: given });
+      // Outside $projections-, the node guards only results that have metadata.
+      const isUnguarded = hasMetadata === false && !isReserved(stream) && (named.has(stream) || stream === this.resultStream);
+      if (isNew || isUnguarded) appends.push({ stream: meta, expectedVersion: -1, events: given });
     }
     return appends;
   }
 
-  /** The whole request, and what is not in it. @param {Step} step */
+  /** The whole request. @param {Step} step */
   async #print(step) {
     const { name, number, run, tracks } = this.#about;
-    const { events, refused } = await this.#printEvents(step);
+    const events = await this.#printEvents(step);
     const targets = this.#printTargets(events, step);
     const { pieces: states, unnamed, largest } = printStates(this.stateStream(""), step.outcome);
     if (largest > 0) this.#stateSize = largest;
-    for (const stream of unnamed) refused.set(stream, { count: 1, why: "not a valid name for a partition that has state" });
-    const count = [...refused.values()].reduce((sum, one) => sum + one.count, 0);
-    const before = (this.#refusals.count ??= /** @type {{ refused?: number }} */ (step.progress).refused ?? 0);
-    const progress = { ...step.progress, refused: before + count || undefined, stateSize: this.#stateSize || undefined };
+    if (unnamed.length > 0) throw cannotWrite(unnamed[0], "not a valid name for a partition that has state");
+    const progress = { ...step.progress, stateSize: this.#stateSize || undefined };
     /** @type {Append[]} */
     const appends = [
       { stream: `$projection-${name}`, expectedVersion: number },
@@ -344,10 +316,10 @@ export class Writer {
       ...targets,
     ];
     if (this.#version < 0) appends.push({ stream: `$$${this.#progress}`, events: [event("$metadata", KEPT)] });
-    const made = tracks ? targets.filter(({ stream }) => !stream.startsWith("$") && this.#known.get(stream)?.isNew) : [];
+    const made = tracks ? targets.filter(({ stream }) => !isReserved(stream) && this.#known.get(stream)?.isNew) : [];
     if (made.length > 0)
       appends.push({ stream: `$projections-${name}-emittedstreams`,
         events: made.map(({ stream }) => event("$StreamTracked", stream, { $run: run })) });
-    return { appends, states, refused };
+    return { appends, states };
   }
 }

@@ -27,12 +27,32 @@ is_of_projections(struct slice name)
 	       slice_starts(name, PROJECTION_OUTPUT);
 }
 
+/*
+ * Whether it is written with the server's rights.  An empty list as a stream's
+ * first metadata changes nobody's, and result_access.h depends on it.
+ */
+static bool
+is_bookkeeping(const struct append *a)
+{
+	struct event ev;
+
+	if (is_of_projections(a->stream))
+		return true;
+	return name_is_meta(a->stream) &&
+	       !name_is_reserved(name_base(a->stream)) &&
+	       a->kind == APPEND_EVENTS && a->expected == EXPECT_NO_STREAM &&
+	       a->n == 1 &&
+	       event_decode(&ev, slice((const char *)a->events->record,
+				     a->events->record_len)) == ERR_OK &&
+	       slice_is(ev.data, "{\"$acl\":{}}");
+}
+
 static bool
 may_be_of_projection(const struct append *a)
 {
-	if (name_is_meta(a->stream) && !name_is_system(name_base(a->stream)))
+	if (name_is_meta(a->stream) && !name_is_reserved(name_base(a->stream)))
 		return a->expected == EXPECT_NO_STREAM;
-	return !name_is_system(a->stream) || is_of_projections(a->stream);
+	return !name_is_reserved(a->stream) || is_of_projections(a->stream);
 }
 
 static struct json_out
@@ -232,7 +252,7 @@ refuse_projection(struct request *r, enum err e, const struct append *first)
 
 	for (a = first; a != NULL; a = a->next) {
 		is_any = is_any || is_refused(a);
-		if (a->outcome == ERR_DENIED && is_of_projections(a->stream)) {
+		if (a->outcome == ERR_DENIED && is_bookkeeping(a)) {
 			fail_with(r, ERR_NOT_MASTER);
 			return;
 		}
@@ -325,7 +345,7 @@ share_out_rights(struct request *r)
 	bool may = true;
 
 	for (a = first; a != NULL; a = a->next) {
-		if (is_of_projections(a->stream)) {
+		if (is_bookkeeping(a)) {
 			a->who = identity_server();
 			continue;
 		}

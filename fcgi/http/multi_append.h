@@ -4,9 +4,9 @@
  *
  * What rill-projector sends for a projection is written with the rights of who
  * made that, but for the streams that projections have of their own.  Of the
- * system's streams it writes to no others; to the metadata of ordinary ones
- * only as their first, with "expectedVersion": -1.  What is refused is answered
- * with 409 and "refused": true, so that it can be left out.
+ * reserved streams it writes to no others; to the metadata of the rest only as
+ * their first, with "expectedVersion": -1.  What is refused is answered with
+ * 409 and "refused": true, so that it is not tried again.
  */
 #ifndef FCGI_HTTP_MULTI_APPEND_H
 #define FCGI_HTTP_MULTI_APPEND_H

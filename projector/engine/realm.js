@@ -608,8 +608,7 @@
     if (partitionOf !== null && item.event !== null) item.event.partition = item.partition = choosePartition(item.event);
     if (item.partition === null || (item.partition === "" && isByStream)) return null;
     if (!isTooLong(item.partition)) return item;
-    functions.log(`event ${nameOf(pending.lines[i])} was skipped: its partition name is too long`);
-    return null;
+    throw new Error(`the name of its partition is longer than ${MOST_NAME} bytes`);
   }
 
   /** Partitions of these events whose state has to be asked for.  A fault is told when it is the event's turn. */

@@ -79,7 +79,7 @@ def test_one_that_takes_all_memory_is_stopped_and_others_go_on(projecting):
     await_state(projecting, modest, {"n": 1})
 
 
-def test_what_cannot_be_written_is_found_among_many_and_left_out(projecting):
+def test_what_cannot_be_written_is_found_among_many(projecting):
     """Though what comes of many is written together."""
     name, stream = new_name(), new_name()
     write(projecting, stream, [event({"n": n}) for n in range(1000)])
@@ -91,8 +91,8 @@ def test_what_cannot_be_written_is_found_among_many_and_left_out(projecting):
         json.dumps({"emitEnabled": True, "checkpointHandledThreshold": 100}),
         {"Content-Type": "application/json", **ADMIN}).status == 200
     command(projecting, name, "enable")
-    await_state(projecting, name, {"n": 999})
-    assert status(projecting, name)["writesRefused"] == 1
+    assert f"Event 777@{stream}: cannot write" in await_fault(projecting, name)
+    assert state(projecting, name) == {"n": 776}
 
 
 def test_a_source_finds_nothing_of_the_system(projecting):
@@ -130,12 +130,13 @@ def test_a_partitions_results_bear_its_name_whatever_the_projection_is_called(pr
     assert data_of(projecting, f"$projections-{name}-a{{0}}-result") == [{"of": "a{0}"}]
 
 
-def test_a_state_that_cannot_be_kept_is_told_of(projecting):
+@pytest.mark.parametrize("partition", ["two\nlines", "x" * 951], ids=["control", "long"])
+def test_a_state_that_cannot_be_kept_is_a_fault(projecting, partition):
     name, stream = new_name(), new_name()
     make(projecting, name, f"fromStream('{stream}').partitionBy(e => e.data.of)" + COUNT)
-    write(projecting, stream, [event({"of": "two\nlines"}), event({"of": "one"})])
-    await_state(projecting, name, {"n": 1}, partition="one")
-    assert status(projecting, name)["writesRefused"] == 1
+    write(projecting, stream, [event({"of": "one"}), event({"of": partition})])
+    assert f"1@{stream}" in await_fault(projecting, name)
+    assert state(projecting, name, "one") == {"n": 1}
 
 
 def test_a_result_that_has_not_changed_is_written_once_also_over_a_kill(projecting):

@@ -272,11 +272,13 @@ test("a result that has not changed is not told again", async () => {
   assert.deepEqual(later.results.map(({ data }) => data), [false]);
 });
 
-test("an event whose partition has too long a name is left out, and that is logged", async () => {
-  const lines = [950, 951].map((n) => line("s", { by: "x".repeat(n) })).concat(line("s", { by: "\u20ac".repeat(317) }));
-  const { states, logs } = await run(`fromAll().partitionBy(e => e.data.by)${COUNT}`, lines);
-  assert.deepEqual(states.map(([name]) => name.length), [950]);
-  assert.equal(logs.length, 2);
+test("an event whose partition has too long a name is a fault", async () => {
+  for (const long of ["x".repeat(951), "\u20ac".repeat(317)]) {
+    const lines = ["x".repeat(950), long].map((by) => line("s", { by }));
+    const { states, fault } = await run(`fromAll().partitionBy(e => e.data.by)${COUNT}`, lines);
+    assert.deepEqual(states.map(([name]) => name.length), [950]);
+    assert.match(String(fault?.message), /longer than 950 bytes/);
+  }
 });
 
 test("where an event's data say that something goes is passed on as it is", async () => {
