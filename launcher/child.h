@@ -13,7 +13,7 @@
 #include <sys/types.h>
 
 #define CHILD_STOP_MS       30000 /* after which it is killed */
-#define CHILD_MAX_ARGUMENTS 96
+#define CHILD_MAX_ARGUMENTS 128
 
 struct child {
 	const char *name;

@@ -3,8 +3,10 @@
 #include <limits.h>
 #include <openssl/err.h>
 #include <openssl/pem.h>
+#include <openssl/pkcs12.h>
 #include <openssl/rand.h>
 #include <openssl/x509v3.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "launcher/arena.h"
@@ -13,7 +15,9 @@
 #include "launcher/plan.h"
 #include "store/base/address.h"
 #include "store/base/conf_text.h"
+#include "store/base/conf_tls.h"
 #include "store/base/files.h"
+#include "tls/bundle.h"
 
 #define DAY_S      86400L
 #define VALID_DAYS 820 /* Apple's systems refuse more than 825 */
@@ -145,6 +149,98 @@ alternative_name(const char *host)
 	return conf_is_host(host) ? arena_printf(",DNS:%s", host) : "";
 }
 
+/* DevCertPath with the extension .crt. */
+static const char *
+public_path(const char *path)
+{
+	const char *dot = strrchr(path, '.');
+
+	if (dot == NULL || strchr(dot, '/') != NULL ||
+	    strcasecmp(dot, ".crt") == 0)
+		return arena_printf("%s.crt", path);
+	return arena_printf("%.*s.crt", (int)(dot - path), path);
+}
+
+/* The node can do without the file, whose folder may be read-only. */
+static void
+export_root(const char *path, const X509 *root)
+{
+	BIO *file = BIO_new_file(path, "w");
+
+	if (file == NULL || !PEM_write_bio_X509(file, root) ||
+	    BIO_flush(file) != 1 || chmod(path, 0644) != 0)
+		console_warn("cannot write %s: %m", path);
+	BIO_free(file);
+}
+
+static struct bundle
+read_bundle(const char *path)
+{
+	struct bundle b = {
+	    .password = getenv(CONF_TLS_PASSWORD), .wants_key = true};
+	const char *cause = bundle_read(&b, path);
+
+	if (cause != NULL)
+		console_die(
+		    "cannot use the certificate file %s: %s", path, cause);
+	return b;
+}
+
+static void
+export_pkcs12(const char *folder, const char *path)
+{
+	struct bundle key = read_bundle(arena_printf("%s/node.key", folder));
+	struct bundle node = read_bundle(arena_printf("%s/node.crt", folder));
+	struct bundle ca = read_bundle(arena_printf("%s/ca.crt", folder));
+	PKCS12 *p12 = PKCS12_create("", NULL, key.key,
+	    sk_X509_value(node.certificates, 0), ca.certificates, 0, 0, 0, 0,
+	    0);
+	BIO *file;
+
+	must(p12 != NULL);
+	file = BIO_new_file(path, "wb");
+	if (file != NULL && i2d_PKCS12_bio(file, p12) && BIO_flush(file) == 1)
+		export_root(
+		    public_path(path), sk_X509_value(ca.certificates, 0));
+	else
+		console_warn("cannot write %s: %m; the certificate is in %s",
+		    path, folder);
+	BIO_free(file);
+	PKCS12_free(p12);
+	bundle_fini(&key);
+	bundle_fini(&node);
+	bundle_fini(&ca);
+}
+
+/* False: it has expired, as KurrentDB's do after a month. */
+static bool
+use_given_certificate(struct plan *p)
+{
+	const char *root_path = public_path(p->dev_certificate);
+	struct bundle b = read_bundle(p->dev_certificate);
+	bool is_current = true;
+	int i;
+
+	for (i = 0; i < sk_X509_num(b.certificates); i++) {
+		X509 *c = sk_X509_value(b.certificates, i);
+
+		if (b.key != NULL && X509_check_private_key(c, b.key))
+			is_current =
+			    X509_cmp_current_time(X509_get0_notAfter(c)) > 0;
+		if (X509_self_signed(c, 0) == 1 && access(root_path, F_OK) != 0)
+			export_root(root_path, c);
+	}
+	bundle_fini(&b);
+	ERR_clear_error();
+	if (!is_current)
+		return false;
+	p->is_dev = false;
+	plan_default(p, "tls",
+	    json_pack("{ss ss*}", "certificate_file", p->dev_certificate,
+		"ca_file", access(root_path, R_OK) == 0 ? root_path : NULL));
+	return true;
+}
+
 /* A container's name changes with each start, which is no reason for a new one.
  */
 void
@@ -156,6 +252,9 @@ dev_certificate_provide(struct plan *p)
 		   *host = plan_public_host(p);
 	char machine[HOST_NAME_MAX + 1] = "";
 
+	if (p->dev_certificate != NULL &&
+	    access(p->dev_certificate, F_OK) == 0 && use_given_certificate(p))
+		return;
 	gethostname(machine, sizeof(machine) - 1);
 	if (!files_have(folder, "ca.crt") || !files_have(folder, "node.key") ||
 	    !is_still_valid(path, host) || !is_still_valid(path, p->local))
@@ -163,6 +262,8 @@ dev_certificate_provide(struct plan *p)
 		    arena_printf("DNS:localhost,IP:127.0.0.1,IP:::1%s%s%s",
 			alternative_name(host), alternative_name(p->local),
 			alternative_name(machine)));
+	if (p->dev_certificate != NULL)
+		export_pkcs12(folder, p->dev_certificate);
 	plan_default(p, "tls",
 	    json_pack("{ss ss+ ss+}", "certificate_file", path, "key_file",
 		folder, "/node.key", "ca_file", folder, "/ca.crt"));

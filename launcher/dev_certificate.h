@@ -14,7 +14,8 @@ struct plan;
 
 /*
  * Put it in the plan's settings.  The last one is kept while it is valid for
- * the node's address.  Dies if it cannot be made.
+ * the node's address.  The file of DevCertPath is used instead, and is written
+ * if it is missing or has expired.  Dies if it cannot be made.
  */
 void dev_certificate_provide(struct plan *);
 

@@ -214,7 +214,8 @@ greeting_print(const struct plan *p)
 	greet_grpc(p, way);
 	greet_tcp(p);
 	greet_access(p);
-	print_first_steps(p, url, curl_command(p, way));
+	if (!plan_disables(p, "/web") && !plan_disables(p, "/streams"))
+		print_first_steps(p, url, curl_command(p, way));
 }
 
 /* Before the node is live, the file may still have the role of its last run. */

@@ -2,6 +2,7 @@
 
 #include <stdlib.h>
 #include <strings.h>
+#include <sys/param.h>
 #include <unistd.h>
 
 #include "launcher/arena.h"
@@ -34,7 +35,10 @@ apply_certificate(struct plan *p, const struct overrides *o)
 	const char *certificate = readable_path(o, "CertificateFile");
 	const char *key = readable_path(o, "CertificatePrivateKeyFile");
 	const char *roots = readable_path(o, "TrustedRootCertificatesPath");
-	const char *password = overrides_text(o, "CertificatePassword", NULL);
+	const char *key_password =
+	    overrides_text(o, "CertificatePrivateKeyPassword", NULL);
+	const char *password =
+	    overrides_text(o, "CertificatePassword", key_password);
 	bool has_users = overrides_bool(o, "UserCertificates:Enabled", false);
 
 	if (roots == NULL &&
@@ -42,6 +46,8 @@ apply_certificate(struct plan *p, const struct overrides *o)
 		roots = "/etc/ssl/certs";
 	if (password != NULL)
 		setenv(CONF_TLS_PASSWORD, password, 1);
+	if (key_password != NULL)
+		setenv(CONF_TLS_KEY_PASSWORD, key_password, 1);
 	plan_require(p, "tls",
 	    json_pack("{ss ss* ss* sb}", "certificate_file", certificate,
 		"key_file", key, "ca_file", roots, "client_certificates",
@@ -57,13 +63,7 @@ apply_dev(struct plan *p, const struct overrides *o)
 		overrides_refuse(o, "Dev",
 		    "a cluster needs certificates from one authority; set "
 		    "CertificateFile");
-	if (kept != NULL && access(kept, F_OK) == 0)
-		plan_require(
-		    p, "tls", json_pack("{ss}", "certificate_file", kept));
-	else if (kept != NULL)
-		console_warn("%s does not exist; the new certificate goes in "
-			     "the data folder",
-		    kept);
+	p->dev_certificate = kept != NULL ? arena_absolute(kept) : NULL;
 	p->is_dev = !plan_has_tls(p);
 }
 
@@ -133,10 +133,44 @@ apply_access(struct plan *p, const struct overrides *o)
 	plan_default(
 	    p, "anonymous_access", json_string(anonymous[streams][endpoints]));
 	plan_default(p, "permissions", json_string("kurrentdb"));
+	if (!overrides_bool(
+		o, "OverrideAnonymousEndpointAccessForGossip", true))
+		plan_require(p, "anonymous_gossip", json_false());
 	plan_default(p, "kurrentdb_accounts", json_true());
 	if (overrides_bool(o, "DisableStatsOnHttp", false) ||
 	    !overrides_bool(o, "StatsOnExt", true))
 		plan_require(p, "stats", json_string("ops"));
+}
+
+static void
+add_routes(json_t *routes, const char *with_blanks)
+{
+	struct slice rest = slice_str(with_blanks), route;
+
+	while ((route = slice_take(&rest, ' ')).n > 0)
+		json_array_append_new(routes, json_stringn(route.p, route.n));
+}
+
+/* Rill's own routes under /admin stay, since rillctl erases through them. */
+static void
+apply_http(struct plan *p, const struct overrides *o)
+{
+	json_t *off = json_array();
+
+	if (overrides_bool(o, "DisableAdminUi", false))
+		add_routes(off,
+		    "/web /admin/login /admin/mergeindexes /admin/node "
+		    "/admin/reloadconfig /admin/scavenge /admin/shutdown");
+	if (overrides_bool(o, "DisableStatsOnHttp", false))
+		add_routes(off, "/stats /metrics");
+	if (overrides_bool(o, "DisableGossipOnHttp", false))
+		add_routes(off, "/gossip");
+	if (!overrides_bool(o, "EnableAtomPubOverHttp", true) &&
+	    !overrides_bool(o, "Dev", false))
+		add_routes(off, "/streams /query /events");
+	plan_default(p, "disabled_routes", off);
+	if (overrides_bool(o, "DisableHttpCaching", false))
+		plan_default(p, "http_cache_seconds", json_integer(0));
 }
 
 static void
@@ -155,6 +189,8 @@ apply_size(struct plan *p, const struct overrides *o, const char *name,
 static void
 apply_storage(struct plan *p, const struct overrides *o)
 {
+	int days = overrides_number(o, "ScavengeHistoryMaxAge", 0);
+
 	p->db = overrides_text(o, "Db", NULL);
 	if (p->db != NULL && *p->db == '~')
 		overrides_refuse(
@@ -166,6 +202,12 @@ apply_storage(struct plan *p, const struct overrides *o)
 	/* KurrentDB keeps deleted events until somebody asks for a scavenge. */
 	if (!overrides_bool(o, "AutoScavenge:Enabled", false))
 		plan_default(p, "scavenge_hours", json_integer(0));
+	if (days > 0)
+		plan_default(p, "scavenge_history_days",
+		    json_integer(MIN(days, CONF_MAX_HISTORY_DAYS)));
+	if (overrides_get(o, "MaxAppendSize") != NULL ||
+	    overrides_get(o, "MaxAppendEventSize") != NULL)
+		plan_default(p, "kurrentdb_limits", json_true());
 	apply_size(p, o, "MaxAppendSize", "max_append_bytes");
 	apply_size(p, o, "MaxAppendEventSize", "max_event_bytes");
 }
@@ -246,6 +288,7 @@ kurrentdb_apply(struct plan *p, struct overrides *o)
 			   !overrides_have_source(o, FROM_KURRENTDB);
 	apply_version(p, o);
 	apply_access(p, o);
+	apply_http(p, o);
 	apply_storage(p, o);
 	apply_projections(p, o);
 	kurrentdb_network_apply(p, o);

@@ -1,5 +1,6 @@
 #include "config.h"
 
+#include <limits.h>
 #include <sys/param.h>
 
 #include "launcher/arena.h"
@@ -12,9 +13,18 @@
 #include "store/base/conf_text.h"
 
 /* KurrentDB's defaults. */
-#define REPLICATION_PORT 1112
-#define V5_GOSSIP_PORT   2112
-#define KEEP_ALIVE_MS    10000
+#define REPLICATION_PORT         1112
+#define V5_GOSSIP_PORT           2112
+#define KEEP_ALIVE_MS            10000
+#define TCP_INTERVAL_MS          2000
+#define TCP_TIMEOUT_MS           1000
+#define REPLICATION_HEARTBEAT_MS 700
+
+/* Raft notices even a crash only by silence, so a long wait is an outage. */
+#define MIN_HEARTBEAT_MS 100
+#define MAX_HEARTBEAT_MS 2500
+
+#define MAX_CONNECTIONS 999999999 /* the most that the gateway takes */
 
 static const char *
 bind_address(const struct overrides *o, const char *name, const char *otherwise)
@@ -86,6 +96,9 @@ secure_cluster(struct plan *p, const struct overrides *o, json_t *cluster)
 
 	if (plan_has_tls(p)) {
 		json_object_set_new(cluster, "use_tls", json_true());
+		if (overrides_bool(o, "DisableClientAuthEkuValidation", false))
+			json_object_set_new(
+			    cluster, "client_auth_optional", json_true());
 		if (name != NULL)
 			json_object_set_new(
 			    cluster, "common_name", json_string(name));
@@ -96,6 +109,23 @@ secure_cluster(struct plan *p, const struct overrides *o, json_t *cluster)
 		overrides_refuse(o, "ClusterSize",
 		    "the nodes of a secure cluster need CertificateFile or "
 		    "ClusterSecret");
+}
+
+/* The election timeout is twice heartbeat_ms. */
+static void
+apply_replication_heartbeat(const struct overrides *o, json_t *cluster)
+{
+	const char *interval = "ReplicationHeartbeatInterval";
+	const char *timeout = "ReplicationHeartbeatTimeout";
+	int ms = overrides_number(o, interval, REPLICATION_HEARTBEAT_MS) / 2 +
+		 overrides_number(o, timeout, REPLICATION_HEARTBEAT_MS) / 2;
+
+	if (overrides_get(o, interval) == NULL &&
+	    overrides_get(o, timeout) == NULL)
+		return;
+	ms = MAX(MIN_HEARTBEAT_MS, MIN(ms, MAX_HEARTBEAT_MS));
+	json_object_set_new(cluster, "heartbeat_ms", json_integer(ms));
+	console_say("a leader that is silent for %d ms is replaced", 2 * ms);
 }
 
 static void
@@ -115,6 +145,7 @@ apply_cluster(struct plan *p, const struct overrides *o, int size)
 
 	if (overrides_bool(o, "UnsafeAllowSurplusNodes", overrides_are_v5(o)))
 		json_object_set_new(cluster, "admits_surplus", json_true());
+	apply_replication_heartbeat(o, cluster);
 	secure_cluster(p, o, cluster);
 	plan_require(p, "cluster", cluster);
 	if (overrides_are_v5(o) || overrides_get(o, "IntHttpPort") != NULL)
@@ -189,14 +220,46 @@ apply_tcp(struct plan *p, const struct overrides *o, bool is_cluster)
 		    json_integer(advertised));
 }
 
-/* The gateway has one period, for the silence and for the reply. */
-static void
-apply_keep_alive(struct plan *p, const struct overrides *o)
+/* To .NET, a negative time means never. */
+static json_t *
+in_seconds(const struct overrides *o, const char *name, int default_ms)
 {
-	int interval = overrides_number(o, "KeepAliveInterval", KEEP_ALIVE_MS);
-	int timeout = overrides_number(o, "KeepAliveTimeout", KEEP_ALIVE_MS);
+	int ms = overrides_number(o, name, default_ms);
 
-	p->ping_seconds = MAX(MAX(interval, timeout) / 1000, 1);
+	if (ms <= 0)
+		ms = ms < 0 ? INT_MAX : default_ms;
+	return json_sprintf("%d.%03d", ms / 1000, ms % 1000);
+}
+
+/* A TCP port that KurrentDB would not have opened keeps Rill's heartbeats. */
+static bool
+has_kurrentdbs_heartbeats(const struct overrides *o)
+{
+	return overrides_bool(o, "EnableExternalTcp", overrides_are_v5(o)) ||
+	       overrides_get(o, "NodeHeartbeatInterval") != NULL ||
+	       overrides_get(o, "NodeHeartbeatTimeout") != NULL;
+}
+
+static void
+apply_connections(struct plan *p, const struct overrides *o)
+{
+	int max =
+	    overrides_number(o, "Kestrel:Limits:MaxConcurrentConnections", 0);
+	json_t *options = p->gateway_options = json_object();
+
+	json_object_set_new(options, "--ping-interval",
+	    in_seconds(o, "KeepAliveInterval", KEEP_ALIVE_MS));
+	json_object_set_new(options, "--ping-timeout",
+	    in_seconds(o, "KeepAliveTimeout", KEEP_ALIVE_MS));
+	if (has_kurrentdbs_heartbeats(o)) {
+		json_object_set_new(options, "--heartbeat-interval",
+		    in_seconds(o, "NodeHeartbeatInterval", TCP_INTERVAL_MS));
+		json_object_set_new(options, "--heartbeat-timeout",
+		    in_seconds(o, "NodeHeartbeatTimeout", TCP_TIMEOUT_MS));
+	}
+	if (max > 0)
+		json_object_set_new(options, "--max-connections",
+		    json_sprintf("%d", MIN(max, MAX_CONNECTIONS)));
 }
 
 void
@@ -218,5 +281,5 @@ kurrentdb_network_apply(struct plan *p, const struct overrides *o)
 	p->port = overrides_number(o, "NodePort", p->port);
 	apply_url(p, o, size > 1);
 	apply_tcp(p, o, size > 1);
-	apply_keep_alive(p, o);
+	apply_connections(p, o);
 }

@@ -48,6 +48,21 @@ plan_says(const struct plan *p, const char *key, const char *value)
 	return set != NULL && strcmp(set, value) == 0;
 }
 
+bool
+plan_disables(const struct plan *p, const char *route)
+{
+	const json_t *routes = json_object_get(p->settings, "disabled_routes");
+	const char *each;
+	size_t i;
+
+	for (i = 0; i < json_array_size(routes); i++) {
+		each = json_string_value(json_array_get(routes, i));
+		if (each != NULL && strcmp(each, route) == 0)
+			return true;
+	}
+	return false;
+}
+
 const char *
 plan_url(const struct plan *p, const char *host, int port)
 {

@@ -45,9 +45,10 @@ struct plan {
 	int gossip_port; /* a second HTTP port, for Event Store 5; 0: none */
 	const char *proxies;
 	struct plan_tcp tcp;
-	int ping_seconds; /* 0: the gateway's default */
-	bool is_insecure; /* for local gRPC and TCP clients only */
-	bool is_dev;      /* make a certificate */
+	json_t *gateway_options, *projector_options; /* objects, or NULL */
+	bool is_insecure;            /* for local gRPC and TCP clients only */
+	bool is_dev;                 /* make a certificate */
+	const char *dev_certificate; /* DevCertPath, or NULL */
 	int workers;
 	bool wants_projector;
 
@@ -80,6 +81,9 @@ bool plan_has_cluster(const struct plan *);
 
 /* Whether a key of rill.json is set to this string. */
 bool plan_says(const struct plan *, const char *key, const char *value);
+
+/* Whether disabled_routes lists exactly this one. */
+bool plan_disables(const struct plan *, const char *route);
 
 /* With the node's scheme. */
 const char *plan_url(const struct plan *, const char *host, int port);

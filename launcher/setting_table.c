@@ -19,6 +19,7 @@ static const struct setting table[] = {
     {SETTING_BOOL, .names = "MemDb"},
     {SETTING_BOOL, .names = "UnsafeDisableFlushToDisk"},
     {SETTING_BOOL, .names = "AutoScavenge:Enabled"},
+    {SETTING_NUMBER, .names = "ScavengeHistoryMaxAge"},
     {SETTING_NUMBER, .names = "MaxAppendSize"},
     {SETTING_NUMBER, .names = "MaxAppendEventSize"},
     {SETTING_TEXT, .names = "RunProjections"},
@@ -29,8 +30,9 @@ static const struct setting table[] = {
     {SETTING_OPTIONAL, .names = "DevCertPath"},
     {SETTING_TEXT, .names = "CertificateFile"},
     {SETTING_OPTIONAL, .names = "CertificatePrivateKeyFile"},
-    {SETTING_SECRET,
-	.names = "CertificatePrivateKeyPassword CertificatePassword"},
+    {SETTING_SECRET, .names = "CertificatePassword"},
+    {SETTING_SECRET, .names = "CertificatePrivateKeyPassword"},
+    {SETTING_BOOL, .names = "DisableClientAuthEkuValidation"},
     {SETTING_TEXT, .names = "TrustedRootCertificatesPath"},
     {SETTING_OPTIONAL, .names = "CertificateReservedNodeCommonName"},
     {SETTING_BOOL, .names = "UserCertificates:Enabled"},
@@ -38,6 +40,12 @@ static const struct setting table[] = {
     {SETTING_SECRET, .names = "DefaultOpsPassword"},
     {SETTING_BOOL, .names = "AllowAnonymousStreamAccess"},
     {SETTING_BOOL, .names = "AllowAnonymousEndpointAccess"},
+    {SETTING_BOOL, .names = "OverrideAnonymousEndpointAccessForGossip"},
+
+    {SETTING_BOOL, .names = "EnableAtomPubOverHttp"},
+    {SETTING_BOOL, .names = "DisableHttpCaching"},
+    {SETTING_BOOL, .names = "DisableAdminUi"},
+    {SETTING_BOOL, .names = "DisableGossipOnHttp"},
     {SETTING_BOOL, .names = "DisableStatsOnHttp"},
     {SETTING_BOOL, .names = "StatsOnExt*"},
 
@@ -53,9 +61,16 @@ static const struct setting table[] = {
 	    "NodePortAdvertiseAs HttpPortAdvertiseAs ExtHttpPortAdvertiseAs*"},
     {SETTING_NUMBER, .names = "KeepAliveInterval"},
     {SETTING_NUMBER, .names = "KeepAliveTimeout"},
+    {SETTING_NUMBER, .names = "Kestrel:Limits:MaxConcurrentConnections"},
 
     {SETTING_BOOL, .names = "TcpPlugin:EnableExternalTcp EnableExternalTcp"},
     {SETTING_BOOL, .names = "DisableExternalTcpTls"},
+    {SETTING_NUMBER,
+	.names = "TcpPlugin:NodeHeartbeatInterval NodeHeartbeatInterval "
+		 "ExtTcpHeartbeatInterval"},
+    {SETTING_NUMBER, .names =
+			 "TcpPlugin:NodeHeartbeatTimeout NodeHeartbeatTimeout "
+			 "ExtTcpHeartbeatTimeout"},
     {SETTING_PORT, .names = "TcpPlugin:NodeTcpPort NodeTcpPort ExtTcpPort"},
     {SETTING_PORT,
 	.names = "AdvertiseTcpPortToClientAs TcpPlugin:NodeTcpPortAdvertiseAs "
@@ -78,13 +93,15 @@ static const struct setting table[] = {
     {SETTING_PORT,
 	.names = "ReplicationTcpPortAdvertiseAs IntTcpPortAdvertiseAs"},
     {SETTING_PORT, .names = "IntHttpPort*"},
+    {SETTING_NUMBER,
+	.names = "ReplicationHeartbeatInterval IntTcpHeartbeatInterval"},
+    {SETTING_NUMBER,
+	.names = "ReplicationHeartbeatTimeout IntTcpHeartbeatTimeout"},
 
     {SETTING_REFUSED, "AuthenticationType AuthorizationType",
 	"Rill has only its own accounts and ACLs", "internal"},
     {SETTING_REFUSED, "Authorization:DefaultPolicyType",
 	"Rill has ACLs, but no stream policies", "acl"},
-    {SETTING_REFUSED, "OverrideAnonymousEndpointAccessForGossip",
-	"Rill serves gossip to anonymous callers", "true"},
     {SETTING_REFUSED, "Transform", "Rill does not encrypt its files",
 	"identity"},
     {SETTING_REFUSED, "EncryptionAtRest:Enabled",
@@ -102,13 +119,12 @@ static const struct setting table[] = {
 	"with CertificateFile, Rill serves TLS on the usual ports", "false"},
 
     {SETTING_IGNORED,
-	"EnableAtomPubOverHttp StartStandardProjections GossipOnSingleNode "
+	"StartStandardProjections GossipOnSingleNode "
 	"SecondaryIndexing:Enabled",
 	.note = "it is always on"},
     {SETTING_IGNORED,
-	"DisableAdminUi AdminOnExt* DisableGossipOnHttp GossipOnExt* "
-	"DisableFirstLevelHttpAuthorization",
-	.note = "every route is served, and checks the caller's rights"},
+	"AdminOnExt* GossipOnExt* DisableFirstLevelHttpAuthorization",
+	.note = "all ports serve the same routes, and check rights"},
     {SETTING_IGNORED, "EnableTrustedAuth",
 	.note = "name the proxy's address with --set trusted_auth"},
     {SETTING_IGNORED, "Connectors:Enabled", .note = "there are no connectors"},
@@ -126,16 +142,13 @@ static const struct setting table[] = {
 	"DeadMemberRemovalPeriodSec LeaderElectionTimeoutMs "
 	"PrepareCount CommitCount PrepareTimeoutMs "
 	"CommitTimeoutMs WriteTimeoutMs MaxTruncation "
-	"ReplicationHeartbeatInterval ReplicationHeartbeatTimeout "
-	"IntTcpHeartbeatInterval IntTcpHeartbeatTimeout DisableInternalTcpTls "
-	"DisableClientAuthEkuValidation IntHttpPortAdvertiseAs* "
+	"DisableInternalTcpTls IntHttpPortAdvertiseAs* "
 	"IntSecureTcpPortAdvertiseAs* SslTargetHost* SslValidateServer*",
 	.note = "it tunes KurrentDB's replication"},
     {SETTING_IGNORED,
-	"NodeHeartbeatInterval NodeHeartbeatTimeout ExtTcpHeartbeatInterval "
-	"ExtTcpHeartbeatTimeout TcpReadTimeoutMs "
+	"TcpPlugin:TcpReadTimeoutMs TcpReadTimeoutMs "
 	"ConnectionPendingSendBytesThreshold ConnectionQueueSizeThreshold "
-	"CompressionLevel EnableUnixSocket DisableHttpCaching ExtHttpPrefixes* "
+	"CompressionLevel EnableUnixSocket ExtHttpPrefixes* "
 	"IntHttpPrefixes* HttpPrefixes* AddInterfacePrefixes* "
 	"ExtSecureTcpPortAdvertiseAs*",
 	.note = "it tunes KurrentDB's connections"},
@@ -147,7 +160,7 @@ static const struct setting table[] = {
 	"UseIndexBloomFilters IndexCacheSize IndexCacheDepth "
 	"IndexBitnessVersion MaxAutoMergeIndexLevel OptimizeIndexMerge "
 	"StreamInfoCacheCapacity StreamExistenceFilterSize AlwaysKeepScavenged "
-	"DisableScavengeMerging ScavengeHistoryMaxAge ScavengeBackendPageSize "
+	"DisableScavengeMerging ScavengeBackendPageSize "
 	"ScavengeBackendCacheSize ScavengeHashUsersCacheCapacity "
 	"BetterOrdering*",
 	.note = "it tunes KurrentDB's storage engine"},

@@ -45,6 +45,17 @@ struct supervision {
 };
 
 static void
+add_options(struct child *c, json_t *options)
+{
+	void *i;
+
+	for (i = json_object_iter(options); i != NULL;
+	     i = json_object_iter_next(options, i))
+		child_add(c, json_object_iter_key(i),
+		    json_string_value(json_object_iter_value(i)), END);
+}
+
+static void
 describe_gateway(struct child *c, const struct plan *p)
 {
 	const struct plan_tcp *tcp = &p->tcp;
@@ -70,9 +81,7 @@ describe_gateway(struct child *c, const struct plan *p)
 		child_add(c, "--config", p->config, END);
 	if (p->is_insecure)
 		child_add(c, "--insecure", END);
-	if (p->ping_seconds != 0)
-		child_add(c, "--ping-timeout",
-		    arena_printf("%d", p->ping_seconds), END);
+	add_options(c, p->gateway_options);
 	child_add(c, "--workers", END);
 	for (i = 0; i < p->workers; i++)
 		child_add(c, arena_printf("%s-%d", p->worker_socket, i), END);
@@ -94,6 +103,7 @@ describe_projector(struct child *c, const struct plan *p)
 	 */
 	child_add(c, p->programs.nodejs, p->programs.projector, "--config",
 	    p->config, "--url", plan_url(p, p->local, p->port), END);
+	add_options(c, p->projector_options);
 	/* Requests wait for the projector to replace this file by its socket.
 	 */
 	if ((fd = files_open(p->store, "projector.socket")) >= 0)
