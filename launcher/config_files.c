@@ -201,7 +201,9 @@ write_lighttpd_config(struct plan *p)
 	    arena_printf("\"%s\"\n" BEHIND_GATEWAY, p->web_socket));
 	text = arena_replace(text, "@port@", arena_printf("%d", p->port));
 	text = arena_replace(text, "@folder@", p->run);
-	text = arena_replace(text, "@web@", p->programs.web);
+	/* The files of a UI that is turned off are looked for in vain. */
+	text = arena_replace(text, "@web@",
+	    plan_disables(p, "/web") ? "/nonexistent" : p->programs.web);
 	text = arena_replace(text, "@socket@", p->worker_socket);
 	text = arena_replace(text, "@spawn@",
 	    arena_printf(

@@ -212,22 +212,83 @@ apply_storage(struct plan *p, const struct overrides *o)
 	apply_size(p, o, "MaxAppendEventSize", "max_event_bytes");
 }
 
-/* .NET takes an enum's number for its name.  Version 5's image said All. */
+/* .NET takes an enum's number for its name.  -1: it is none of them. */
+static int
+find_enum(const char *value, const char *const *names)
+{
+	int i;
+
+	for (i = 0; names[i] != NULL; i++)
+		if (strcasecmp(value, names[i]) == 0 ||
+		    strcmp(value, arena_printf("%d", i)) == 0)
+			return i;
+	return -1;
+}
+
+static void
+apply_compression(struct plan *p, const struct overrides *o)
+{
+	static const char *const names[] = {
+	    "Optimal", "Fastest", "NoCompression", "SmallestSize", NULL};
+	static const char *const ours[] = {
+	    "optimal", "fastest", "off", "smallest"};
+	const char *value = overrides_text(o, "CompressionLevel", NULL);
+	int level;
+
+	if (value == NULL)
+		return;
+	if ((level = find_enum(value, names)) < 0)
+		overrides_refuse(o, "CompressionLevel",
+		    "expected NoCompression, Fastest, Optimal or SmallestSize");
+	plan_require(p, "grpc_compression", json_string(ours[level]));
+}
+
+/* Event Store 5 had none of these, so it gets the projector's defaults. */
+static void
+apply_projection_limits(struct plan *p, const struct overrides *o)
+{
+	static const struct {
+		const char *name, *option;
+		int by_default; /* 0: the projector's */
+	} limits[] = {
+	    {"ProjectionCompilationTimeout", "--compilation-timeout", 500},
+	    {"ProjectionExecutionTimeout", "--execution-timeout", 250},
+	    {"MaxProjectionStateSize", "--max-state-size", 0},
+	};
+	size_t i;
+	int n;
+
+	p->projector_options = json_object();
+	for (i = 0; i < sizeof(limits) / sizeof(limits[0]); i++) {
+		n = overrides_number(o, limits[i].name,
+		    overrides_are_v5(o) ? 0 : limits[i].by_default);
+		if (n > 0)
+			json_object_set_new(p->projector_options,
+			    limits[i].option, json_sprintf("%d", n));
+		else if (overrides_get(o, limits[i].name) != NULL)
+			overrides_refuse(
+			    o, limits[i].name, "expected a number above 0");
+	}
+}
+
+/* Version 5's image said All. */
 static void
 apply_projections(struct plan *p, const struct overrides *o)
 {
+	static const char *const names[] = {"None", "System", "All", NULL};
 	bool is_usual = p->named_data != NULL || p->given_config != NULL ||
 			overrides_are_v5(o);
-	const char *which =
-	    overrides_text(o, "RunProjections", is_usual ? "All" : "None");
+	int which = find_enum(
+	    overrides_text(o, "RunProjections", is_usual ? "All" : "None"),
+	    names);
 
-	if (strcasecmp(which, "All") == 0 || strcmp(which, "2") == 0)
-		return;
-	if (strcasecmp(which, "None") != 0 &&
-	    strcasecmp(which, "System") != 0 && strcmp(which, "0") != 0 &&
-	    strcmp(which, "1") != 0)
+	if (which < 0)
 		overrides_refuse(
 		    o, "RunProjections", "expected None, System or All");
+	if (strcmp(names[which], "All") == 0) {
+		apply_projection_limits(p, o);
+		return;
+	}
 	p->wants_projector = false;
 	console_say(
 	    "JavaScript projections are off; --run-projections=All runs them");
@@ -289,6 +350,7 @@ kurrentdb_apply(struct plan *p, struct overrides *o)
 	apply_version(p, o);
 	apply_access(p, o);
 	apply_http(p, o);
+	apply_compression(p, o);
 	apply_storage(p, o);
 	apply_projections(p, o);
 	kurrentdb_network_apply(p, o);

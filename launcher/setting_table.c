@@ -23,6 +23,9 @@ static const struct setting table[] = {
     {SETTING_NUMBER, .names = "MaxAppendSize"},
     {SETTING_NUMBER, .names = "MaxAppendEventSize"},
     {SETTING_TEXT, .names = "RunProjections"},
+    {SETTING_NUMBER, .names = "ProjectionCompilationTimeout"},
+    {SETTING_NUMBER, .names = "ProjectionExecutionTimeout"},
+    {SETTING_NUMBER, .names = "MaxProjectionStateSize"},
 
     {SETTING_BOOL, .names = "Insecure"},
     {SETTING_BOOL, .names = "DisableTls"},
@@ -61,6 +64,7 @@ static const struct setting table[] = {
 	    "NodePortAdvertiseAs HttpPortAdvertiseAs ExtHttpPortAdvertiseAs*"},
     {SETTING_NUMBER, .names = "KeepAliveInterval"},
     {SETTING_NUMBER, .names = "KeepAliveTimeout"},
+    {SETTING_TEXT, .names = "CompressionLevel"},
     {SETTING_NUMBER, .names = "Kestrel:Limits:MaxConcurrentConnections"},
 
     {SETTING_BOOL, .names = "TcpPlugin:EnableExternalTcp EnableExternalTcp"},
@@ -148,7 +152,7 @@ static const struct setting table[] = {
     {SETTING_IGNORED,
 	"TcpPlugin:TcpReadTimeoutMs TcpReadTimeoutMs "
 	"ConnectionPendingSendBytesThreshold ConnectionQueueSizeThreshold "
-	"CompressionLevel EnableUnixSocket ExtHttpPrefixes* "
+	"EnableUnixSocket ExtHttpPrefixes* "
 	"IntHttpPrefixes* HttpPrefixes* AddInterfacePrefixes* "
 	"ExtSecureTcpPortAdvertiseAs*",
 	.note = "it tunes KurrentDB's connections"},
@@ -166,8 +170,7 @@ static const struct setting table[] = {
 	.note = "it tunes KurrentDB's storage engine"},
     {SETTING_IGNORED,
 	"ProjectionThreads ProjectionsQueryExpiry FaultOutOfOrderProjections "
-	"ProjectionCompilationTimeout ProjectionExecutionTimeout "
-	"MaxProjectionStateSize MaxPartitionStateCacheSize",
+	"MaxPartitionStateCacheSize",
 	.note = "it tunes KurrentDB's projection engine"},
     {SETTING_IGNORED,
 	"WorkerThreads ReaderThreadsCount InitializationThreads StatsPeriodSec "

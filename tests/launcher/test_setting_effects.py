@@ -1,5 +1,6 @@
 """What clients and other nodes see of KurrentDB's settings."""
 
+import socket
 import time
 from collections.abc import Callable
 from pathlib import Path
@@ -14,6 +15,8 @@ from calls import Client, event, trailers
 from events import basic
 from node import START_SECONDS, Node, free_port, wait_until
 from users import call
+
+GENEROUS_TIMEOUTS = "--projection-compilation-timeout=60000", "--projection-execution-timeout=60000"
 
 
 @pytest.fixture
@@ -30,6 +33,17 @@ def as_pkcs12(pair: Pair, password: str) -> Path:
     openssl("pkcs12", "-export", "-in", pair.certificate, "-inkey", pair.key, "-out", path,
             "-passout", f"pass:{password}")
     return path
+
+
+def test_pings_follow_the_interval_and_not_the_timeout(start: Callable) -> None:
+    node = start("--insecure", "--keep-alive-interval=1000", "--keep-alive-timeout=3600000")
+    settings, ping = bytes.fromhex("000000 04 00 00000000"), bytes.fromhex("000008 06 00 00000000")
+    with socket.create_connection((node.host, node.port), START_SECONDS) as connection:
+        connection.sendall(b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n" + settings)
+        received = b""
+        while ping not in received:
+            assert (more := connection.recv(1024))
+            received += more
 
 
 def test_a_tcp_client_that_ignores_heartbeats_is_dropped(start: Callable) -> None:
@@ -63,7 +77,7 @@ def test_a_part_of_http_can_be_turned_off(start: Callable, flag: str, off: set[s
 
 def test_projections_run_without_atompub_and_beyond_the_event_limit(start: Callable) -> None:
     node = start("--insecure", "--enable-atom-pub-over-http=false", "--run-projections=All",
-                 "--max-append-event-size=1000")
+                 "--max-append-event-size=1000", *GENEROUS_TIMEOUTS)
     source = "fromStream('in').when({$any: () => emit('out', 'big', {a: 'a'.repeat(2000)})})"
     assert node.request("POST", "/projections/continuous?name=p&emit=true", source,
                         {"Content-Type": "application/json"}).status == 201
@@ -153,3 +167,19 @@ def test_replication_heartbeats_set_the_election_timeout(
     outcome = what_if("--insecure", "--cluster-size=3", "--gossip-seed=b:1",
                       f"--int-tcp-heartbeat-timeout={timeout}")
     assert outcome.settings["cluster"]["heartbeat_ms"] == heartbeat
+
+
+def test_a_projection_faults_at_the_given_state_size(start: Callable) -> None:
+    node = start("--insecure", "--run-projections=All", "--max-projection-state-size=100",
+                 *GENEROUS_TIMEOUTS)
+    node.append("in", {})
+    source = "fromStream('in').when({$any: () => ({a: 'a'.repeat(200)})})"
+    assert node.request("POST", "/projections/continuous?name=p", source,
+                        {"Content-Type": "application/json"}).status == 201
+    wait_until(lambda: "Faulted" in call(node, "GET", "/projection/p").json()["status"],
+               START_SECONDS, "it faults")
+
+
+@pytest.mark.parametrize("level, ours", [("NoCompression", "off"), ("1", "fastest")])
+def test_the_compression_level_is_a_name_or_a_number(what_if: Callable, level: str, ours: str) -> None:
+    assert what_if("--dev", f"--compression-level={level}").settings["grpc_compression"] == ours
