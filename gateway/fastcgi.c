@@ -5,6 +5,7 @@
 
 #define VERSION         1
 #define BEGIN_REQUEST   1
+#define ABORT_REQUEST   2
 #define END_REQUEST     3
 #define STDOUT          6
 #define RESPONDER       1
@@ -51,6 +52,12 @@ void
 fastcgi_add_end(struct buf *b, enum fastcgi_stream stream)
 {
 	add_header(b, (int)stream, 0);
+}
+
+void
+fastcgi_add_abort(struct buf *b)
+{
+	add_header(b, ABORT_REQUEST, 0);
 }
 
 void

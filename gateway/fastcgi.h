@@ -23,6 +23,9 @@ void fastcgi_add_content(struct buf *, enum fastcgi_stream, struct slice);
 /* End the stream. */
 void fastcgi_add_end(struct buf *, enum fastcgi_stream);
 
+/* Ask the worker to end the request; nothing more of it may follow. */
+void fastcgi_add_abort(struct buf *);
+
 /* Give another id to the whole records that are in it from an offset on. */
 void fastcgi_set_id(struct buf *, size_t from, unsigned int id);
 

@@ -4,7 +4,10 @@
 
 #include "fcgi/server/duplex.h"
 #include "fcgi/server/request.h"
+#include "fcgi/server/server.h"
 #include "store/base/clock.h"
+#include "store/node/role.h"
+#include "store/node/store.h"
 
 /* How much is read at a time, and how large an input buffer is kept. */
 #define STEP_BYTES ((size_t)256 << 10)
@@ -86,6 +89,15 @@ duplex_wait(struct request *r, int64_t deadline)
 	r->wait.hears = true;
 	r->answering_ms = INT_MAX;
 	return streaming_wait(r, deadline);
+}
+
+bool
+duplex_must_report_stop(const struct request *r)
+{
+	return r->duplex.reports_stop &&
+	       (r->duplex.body.is_aborted ||
+		   atomic_load(&r->server->stopping) ||
+		   role_is_closing(store_role(r->server->store)));
 }
 
 void

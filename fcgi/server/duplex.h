@@ -31,7 +31,9 @@ typedef void duplex_end_f(struct request *);
 /* All zero: the request is no such call. */
 struct duplex {
 	bool is_open;
-	void *state; /* the handler's own, from one run to the next */
+	bool reports_stop; /* set by the handler: see duplex_must_report_stop()
+			    */
+	void *state;       /* the handler's own, from one run to the next */
 	duplex_end_f *end;
 	struct records_body body;
 	struct buf input;     /* what has arrived */
@@ -60,6 +62,12 @@ void duplex_skip(struct request *, size_t n);
 
 /* As streaming_wait(), but a message from the client ends the wait too. */
 bool duplex_wait(struct request *, int64_t deadline);
+
+/*
+ * Whether the call reports_stop, and the gateway, the worker or the agent is
+ * stopping in good order.  Its handler then runs without waiting for the store.
+ */
+bool duplex_must_report_stop(const struct request *);
 
 /* For request.c: end the call, if there is one. */
 void duplex_fini(struct request *);

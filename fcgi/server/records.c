@@ -286,7 +286,8 @@ begin_record(struct records_body *b)
 	b->content = (size_t)h.contentLengthB1 << 8 | h.contentLengthB0;
 	b->padding = h.paddingLength;
 	b->has_ended = b->content == 0;
-	return h.type == FCGI_STDIN;
+	b->is_aborted = h.type == FCGI_ABORT_REQUEST && b->has_ended;
+	return h.type == FCGI_STDIN || b->is_aborted;
 }
 
 static bool

@@ -66,6 +66,7 @@ struct records_body {
 	size_t nheader;          /* bytes of the header that have come */
 	size_t content, padding; /* bytes of the record that are to come */
 	bool has_ended;
+	bool is_aborted; /* it has ended with FCGI_ABORT_REQUEST */
 };
 
 /*

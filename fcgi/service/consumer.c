@@ -432,7 +432,9 @@ end_call(struct request *r)
 {
 	struct consumer *c = r->duplex.state;
 	struct page *pg = page_new();
-	bool is_revoked = auth_is_revoked(r);
+	bool has_store = !duplex_must_report_stop(r) ||
+			 !role_is_closing(store_role(c->server->store));
+	bool is_revoked = !has_store || auth_is_revoked(r);
 	struct slice message;
 
 	while (!is_revoked &&
@@ -445,6 +447,8 @@ end_call(struct request *r)
 		forget_answers(c);
 	if (atomic_load(&c->server->stopping))
 		c->is_cut_off = true;
+	if (!has_store) /* the next agent's sweep finds its lock free */
+		c->member.seat = 0;
 	callers_end(r);
 	free_consumer(c);
 }
@@ -505,8 +509,14 @@ consumer_serve(struct request *r, const struct consumer_codec *codec)
 			return;
 		}
 	}
-	if (!parking_may_wait(r) || !take_turn(c, r))
+	if (!parking_may_wait(r) || duplex_must_report_stop(r) ||
+	    !take_turn(c, r))
 		fail_because(r, ERR_UNAVAILABLE,
 		    "The node is restarting: subscribe again.");
+	/* The gateway keeps a TCP consumer, or drops it by itself. */
+	r->duplex.reports_stop =
+	    codec->protocol == CONSUMER_GRPC && c->is_confirmed;
+	if (r->state == REQUEST_RUNNING && duplex_must_report_stop(r))
+		groups_fail(r, c->stream, c->group, ERR_GROUP_CHANGED);
 	c->is_cut_off = r->failure.err != ERR_OK;
 }

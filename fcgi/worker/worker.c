@@ -170,12 +170,12 @@ count_runners(unsigned int threads)
 static void
 run_again(struct request *r)
 {
-	enum err e = r->wait.owes_answers
-			 ? ERR_OK
-			 : store_await(r->server->store, r->wait.patience);
+	bool goes_on = r->wait.owes_answers || duplex_must_report_stop(r);
+	enum err e =
+	    goes_on ? ERR_OK : store_await(r->server->store, r->wait.patience);
 	struct route to = route_begin(r);
 
-	if (r->wait.owes_answers)
+	if (goes_on)
 		to.call->handle(r);
 	else if (e == ERR_OK)
 		route_request(r, &to);

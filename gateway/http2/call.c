@@ -4,6 +4,7 @@
 
 #include "gateway/fastcgi.h"
 #include "gateway/http2/call.h"
+#include "gateway/http2/call_timer.h"
 #include "gateway/http2/errors.h"
 #include "gateway/http2/session.h"
 #include "gateway/http2/status_details.h"
@@ -34,12 +35,6 @@
 #define SHORT_ANSWER 32768 /* bytes; a worker would not have sent it back */
 
 _Static_assert(WORKER_READS_AT_ONCE <= MUX_REQUEST_BYTES, "short ones fit");
-
-/* The time that the client gives to a call. */
-struct deadline {
-	uv_timer_t timer;
-	struct call *call;
-};
 
 static const struct asker_events asker_events;
 
@@ -126,28 +121,13 @@ call_new(struct session *s, int32_t id)
 	return c;
 }
 
-static void
-on_timer_closed(uv_handle_t *timer)
-{
-	free(timer->data);
-}
-
-static void
-drop_deadline(struct call *c)
-{
-	if (c->deadline == NULL)
-		return;
-	uv_close((uv_handle_t *)&c->deadline->timer, on_timer_closed);
-	c->deadline = NULL;
-}
-
 void
 call_free(struct call *c)
 {
 	struct metrics *metrics = &c->session->gateway->metrics;
 
 	worker_pool_leave(workers_of(c), &c->asker);
-	drop_deadline(c);
+	call_timer_stop(c);
 	let_go(c, c->held);
 	metrics->calls--;
 	metrics->ended[c->outcome]++;
@@ -163,9 +143,8 @@ call_free(struct call *c)
 	free(c);
 }
 
-/* Have response_send() called before the loop waits. */
-static void
-tell_client(struct call *c)
+void
+call_tell_client(struct call *c)
 {
 	if (!c->is_due)
 		TAILQ_INSERT_TAIL(&c->session->due, c, due);
@@ -194,9 +173,8 @@ reset_stream(struct call *c, uint32_t code)
 	    "resetting a stream");
 }
 
-/* Let the client send n more bytes of its request. */
-static void
-open_window(struct call *c, size_t n)
+void
+call_open_window(struct call *c, size_t n)
 {
 	http2_call_succeeded(c,
 	    nghttp2_session_consume_stream(c->session->h2, c->id, n),
@@ -264,7 +242,7 @@ end_call(struct call *c, enum cause cause)
 		return;
 	log_failure(c, f->sentence);
 	worker_pool_leave(workers_of(c), &c->asker);
-	drop_deadline(c);
+	call_timer_stop(c);
 	forget_request(c);
 	c->outcome = f->outcome;
 	c->is_answered = true;
@@ -274,6 +252,8 @@ end_call(struct call *c, enum cause cause)
 		add_grpc_status(c, &c->response.trailers, f);
 	} else if (!c->has_begun) {
 		answer_with_failure(c, f);
+		if (cause != TOO_LATE && cause != SLOW_REQUEST)
+			early_end_hold(c);
 	} else {
 		response_discard(c);
 		c->is_reset = true;
@@ -282,28 +262,13 @@ end_call(struct call *c, enum cause cause)
 		if (cause != STOPPING || !c->request.is_grpc)
 			reset_stream(c, reset_code_of(cause));
 	}
-	tell_client(c);
+	call_tell_client(c);
 }
 
 static void
-on_deadline(uv_timer_t *timer)
+on_deadline(struct call *c)
 {
-	struct deadline *d = timer->data;
-
-	end_call(d->call, TOO_LATE);
-}
-
-static void
-set_deadline(struct call *c)
-{
-	struct deadline *d = xcalloc(1, sizeof(*d));
-
-	d->call = c;
-	d->timer.data = d;
-	uv_timer_init(&c->session->gateway->loop, &d->timer);
-	uv_timer_start(
-	    &d->timer, on_deadline, (uint64_t)c->request.timeout_ms, 0);
-	c->deadline = d;
+	end_call(c, TOO_LATE);
 }
 
 /* Add the parameters that could not be told before all was known. */
@@ -389,7 +354,7 @@ collect_more(struct call *c)
 			return;
 		s->favoured = c;
 	}
-	open_window(c, c->unconsumed - c->ahead);
+	call_open_window(c, c->unconsumed - c->ahead);
 	c->ahead = c->unconsumed;
 	output_buffer_flush(&s->output);
 }
@@ -435,7 +400,7 @@ tell_metrics(struct call *c)
 		end_call(c, NO_ROOM);
 	buf_fini(&text);
 	c->is_answered = true;
-	tell_client(c);
+	call_tell_client(c);
 }
 
 /* Whether so many bytes more may be here; else the call has been ended. */
@@ -471,7 +436,8 @@ call_take_head(struct call *c)
 		tell_metrics(c);
 	} else if (has_room_for(c, 0)) {
 		if (c->request.timeout_ms >= 0)
-			set_deadline(c);
+			call_timer_start(
+			    c, (uint64_t)c->request.timeout_ms, on_deadline);
 		if (c->request.expects_continue && !c->is_whole)
 			response_send_continue(c);
 		pass_on_request(c);
@@ -481,7 +447,8 @@ call_take_head(struct call *c)
 void
 call_take_body(struct call *c, struct slice s)
 {
-	if (c->is_answered || !has_room_for(c, s.n))
+	early_end_note_body(c, s);
+	if (c->is_answered || c->is_aborted || !has_room_for(c, s.n))
 		return;
 	hold(c, s.n);
 	c->unconsumed += s.n;
@@ -499,9 +466,10 @@ call_take_body(struct call *c, struct slice s)
 void
 call_take_end(struct call *c)
 {
+	early_end_release(c);
 	if (c->asker.channel == NULL) {
 		pass_on_request(c);
-	} else if (!c->holds_back) {
+	} else if (!c->holds_back && !c->is_aborted) {
 		fastcgi_add_end(asker_out(&c->asker), FASTCGI_STDIN);
 		c->asker.has_said_all = true;
 	}
@@ -556,7 +524,7 @@ on_written(void *owner)
 	if (c->session->favoured == c)
 		end_turn(c->session);
 	if (!c->is_whole) {
-		open_window(c, n - ahead);
+		call_open_window(c, n - ahead);
 		output_buffer_flush(&c->session->output);
 	}
 }
@@ -583,7 +551,7 @@ on_output(void *owner, struct slice rest)
 		c->holds_back = false;
 		tell_body(c);
 	}
-	tell_client(c);
+	call_tell_client(c);
 }
 
 static void
@@ -597,9 +565,10 @@ on_ended(void *owner)
 	}
 	if (c->request.is_read)
 		c->session->reads_at_length &= c->out.come > SHORT_ANSWER;
-	drop_deadline(c);
+	call_timer_stop(c);
 	c->is_answered = true;
-	tell_client(c);
+	early_end_hold(c);
+	call_tell_client(c);
 }
 
 static void
@@ -688,7 +657,18 @@ call_check(struct call *c, int64_t now)
 }
 
 void
+call_drain(struct call *c)
+{
+	if (!c->request.is_consumer || c->asker.channel == NULL ||
+	    c->holds_back || c->is_whole)
+		return;
+	c->is_aborted = true;
+	fastcgi_add_abort(asker_out(&c->asker));
+}
+
+void
 call_stop(struct call *c)
 {
 	end_call(c, STOPPING);
+	early_end_release(c);
 }

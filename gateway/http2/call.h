@@ -18,6 +18,7 @@
 #include <sys/queue.h>
 
 #include "gateway/cgi_response.h"
+#include "gateway/http2/early_end.h"
 #include "gateway/http2/request_headers.h"
 #include "gateway/http2/response.h"
 #include "gateway/metrics.h"
@@ -29,7 +30,7 @@
 /* In front of a gRPC message; the last four bytes are its length. */
 #define CALL_MESSAGE_HEAD 5
 
-struct deadline;
+struct call_timer;
 struct session;
 
 struct call {
@@ -48,13 +49,15 @@ struct call {
 	bool is_passed_on; /* a worker has it, or will */
 	bool is_for_web;   /* the web server takes its place: see web_ui.h */
 	bool holds_back;   /* the body, until the answer begins */
+	bool is_aborted;   /* its worker is told no more: see call_drain() */
 	struct asker asker;
-	unsigned int repeats;      /* since a worker ended before it had read */
-	struct deadline *deadline; /* NULL: none */
+	unsigned int repeats;     /* since a worker ended before it had read */
+	struct call_timer *timer; /* NULL: none */
 
 	struct cgi_response response;
 	size_t unwanted; /* bytes that the web server sends before it */
 	struct response_body out;
+	struct early_end early_end;
 	bool is_answered; /* nothing more will come from a worker */
 	bool has_begun;   /* the client was sent the head */
 	bool is_reset;    /* it is sent nothing more */
@@ -79,6 +82,12 @@ void call_take_body(struct call *, struct slice);
 /* The request has ended behind its body, and is_whole. */
 void call_take_end(struct call *);
 
+/* Let the client send n more bytes of its request. */
+void call_open_window(struct call *, size_t n);
+
+/* Have response_send() called before the loop waits. */
+void call_tell_client(struct call *);
+
 /* The answer has been sent to its end. */
 void call_sent(struct call *);
 
@@ -88,6 +97,12 @@ void call_sent(struct call *);
  * one that gets no further.
  */
 void call_check(struct call *, int64_t now);
+
+/*
+ * The gateway begins to stop.  A consumer's worker is asked to end the call,
+ * since only it can name the group that was dropped.  Other calls go on.
+ */
+void call_drain(struct call *);
 
 /* End it, for the gateway stops. */
 void call_stop(struct call *);

@@ -35,13 +35,16 @@ read_number(struct slice s, size_t digits)
 	return n;
 }
 
+static const char consumer_path[] =
+    "/event_store.client.persistent_subscriptions.PersistentSubscriptions/Read";
+
 /*
  * Those in which both sides talk as they like, and some whose clients wait for
  * an answer before they say more.
  */
 static const char *const two_way[] = {
     "/event_store.client.streams.Streams/BatchAppend",
-    "/event_store.client.persistent_subscriptions.PersistentSubscriptions/Read",
+    consumer_path,
     "/kurrent.client.redaction.Redaction/GetEventPositions",
     "/kurrent.client.redaction.Redaction/SwitchChunks",
     "/arrow.flight.protocol.FlightService/Handshake",
@@ -58,6 +61,7 @@ take_path(struct request *r, struct slice path)
 
 	r->has_path = true;
 	r->is_read = slice_is(path, "/event_store.client.streams.Streams/Read");
+	r->is_consumer = slice_is(path, consumer_path);
 	r->is_for_gateway = slice_is(path, "/gateway/metrics");
 	r->wants_details = slice_starts(
 	    path, "/kurrentdb.protocol.v2.streams.StreamsService/Append");

@@ -239,6 +239,8 @@ response_send(struct call *c)
 	bool may_be_one_block = c->request.is_grpc && !c->response.is_chunked &&
 				c->out.come == 0 && !c->is_answered;
 
+	if (c->early_end.is_held)
+		return;
 	if (c->has_begun)
 		resume_body(c);
 	else if (c->response.part != CGI_HEAD && !may_be_one_block)

@@ -23,6 +23,13 @@
  */
 #define MOST_EARLY_RESETS 1000
 
+/*
+ * How long a connection stays open after a call that the client had not ended.
+ * .NET winds such a request up in the background.  If the connection closes
+ * first, it discards the trailers that it has, and reports INTERNAL.
+ */
+#define LINGER_MS 500
+
 static struct call *
 call_of(nghttp2_session *h2, int32_t id)
 {
@@ -114,9 +121,11 @@ static int
 on_stream_closed(nghttp2_session *h2, int32_t id, uint32_t error, void *data)
 {
 	struct call *c = call_of(h2, id);
+	struct session *s = data;
 
 	(void)error;
-	(void)data;
+	if (c != NULL && c->is_answered && !c->is_whole)
+		s->lingers_until_ms = (int64_t)uv_now(s->tcp->loop) + LINGER_MS;
 	if (c != NULL)
 		call_free(c);
 	return 0;
@@ -285,7 +294,8 @@ fill_output(void *owner)
 	if (may_read(s))
 		transport_read_start(o->to, on_read);
 	if (o->out.n == 0 && !nghttp2_session_want_read(s->h2) &&
-	    !nghttp2_session_want_write(s->h2))
+	    !nghttp2_session_want_write(s->h2) &&
+	    (int64_t)uv_now(s->tcp->loop) >= s->lingers_until_ms)
 		end_session(s);
 }
 
@@ -326,6 +336,10 @@ on_check(void *owner, int64_t now)
 	if (s->early_resets >= MOST_EARLY_RESETS)
 		output_buffer_flush(&s->output); /* which reads on */
 	s->early_resets = 0;
+	if (s->lingers_until_ms != 0 && now >= s->lingers_until_ms) {
+		s->lingers_until_ms = 0;
+		output_buffer_flush(&s->output); /* which may end it */
+	}
 	ask_if_alive(s, now);
 }
 
@@ -346,6 +360,9 @@ on_stop(void *owner, int64_t elapsed_ms)
 		    nghttp2_submit_goaway(s->h2, NGHTTP2_FLAG_NONE, last,
 			NGHTTP2_NO_ERROR, NULL, 0),
 		    "sending GOAWAY");
+		for (c = LIST_FIRST(&s->calls); c != NULL;
+		     c = LIST_NEXT(c, link))
+			call_drain(c);
 		output_buffer_flush(&s->output);
 	} else if (!s->has_ended_calls) {
 		s->has_ended_calls = true;

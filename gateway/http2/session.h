@@ -26,7 +26,8 @@ struct session {
 	bool has_ended;            /* nothing more is said to the client */
 	bool reads_at_length;      /* its last read did not suit a mux */
 	bool has_failed; /* nghttp2 is unusable: close at the next chance */
-	bool has_ended_calls; /* because the gateway stops */
+	bool has_ended_calls;     /* because the gateway stops */
+	int64_t lingers_until_ms; /* see LINGER_MS; by uv_now() */
 	uv_shutdown_t end;
 	LIST_HEAD(call_list, call) calls;
 	TAILQ_HEAD(calls_waiting, call) due; /* with news for the client */

@@ -33,7 +33,8 @@ GRPC, HTTP = 12, 4  # consumers
 LONGEST_CALL_SECONDS = 4
 NEVER = float("inf")
 POWER_EVENTS, POWER_FAILURES = 1500, 3
-OUTAGES = {grpc.StatusCode.UNAVAILABLE, grpc.StatusCode.DEADLINE_EXCEEDED}
+OUTAGES = {grpc.StatusCode.CANCELLED,  # dropped at a clean stop
+           grpc.StatusCode.UNAVAILABLE, grpc.StatusCode.DEADLINE_EXCEEDED}
 
 
 class Consumer(Client):
@@ -148,7 +149,7 @@ def test_a_worker_that_stops_leaves_messages_to_the_next(parts):
             os.kill(pid, signal.SIGTERM)
         with pytest.raises(grpc.RpcError) as caught:
             consumer.take()
-        assert caught.value.code() == grpc.StatusCode.UNAVAILABLE
+        assert caught.value.details().endswith("was dropped.")
     assert take(parts, STREAM.source, headers={"ES-LongPoll": "20"}) \
         == [ids[0], ids[2]]
 
