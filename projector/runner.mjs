@@ -3,6 +3,7 @@
 import { setMaxListeners } from "node:events";
 
 import { readCategoryRule } from "./category.mjs";
+import { changesNothing, checkpointSlot } from "./checkpoints.mjs";
 import { Emitted } from "./emitted.mjs";
 import { Engine, Exhausted } from "./engine/engine.mjs";
 import { Feed, Unreadable } from "./feed.mjs";
@@ -87,6 +88,8 @@ export class Runner {
   #apart = 0;
   /** What the engine keeps: of how many events, up to which id and position. */
   #kept = NONE_KEPT;
+  /** Until then, a checkpoint for kept events that have changed nothing waits. @type {Promise<void> | null} */
+  #slot = null;
   #hasKept = false; // since it was started
   #written = 0; // when something was, the last time
   /** @type {number | null} events that had been handled when it was started */
@@ -170,6 +173,7 @@ export class Runner {
     this.#handledBefore ??= this.#progress?.handled ?? 0;
     this.#writing = Promise.resolve();
     this.#kept = NONE_KEPT;
+    this.#slot = null;
     this.#hasKept = false;
     const stamp = definition.dialect === "kurrentdb" ? new Stamp(this.#name, this.#stored) : null;
     this.#writer = new Writer(this.#node, { name: this.#name, number: this.#number, run, definition, as: runAs, stamp,
@@ -278,13 +282,16 @@ export class Runner {
   async #follow() {
     const feed = /** @type {Feed | Merge} */ (this.#feed);
     while (this.#progress?.printed === undefined) {
-      const taken = await this.#take(feed);
+      const next = this.#take(feed);
+      if (this.#slot) await this.#tellInSlot(next);
+      const taken = await next;
       this.#abort.signal.throwIfAborted();
       if (taken === null) break;
       const { lines, ids, last } = taken;
       // An imported category lacks the entries of events that had been removed: what was handled comes again.
       if (feed instanceof Feed && feed.startsOver) this.#after = Math.max(this.#after, this.#progress?.last ?? -1);
       if (lines.length > 0) await this.#handle(lines, ids);
+      else if (this.#slot) await this.#writing;
       else await this.#rest(feed, last);
       if (this.#ends && feed.isLive && feed.isEmpty) break;
       if (feed.isLive && feed.isEmpty) await this.#noteCaughtUp();
@@ -292,6 +299,21 @@ export class Runner {
     await this.#tell();
     await this.#writing;
     if (this.#ends) await this.#finish();
+  }
+
+  /** Write the checkpoint that waits, unless the feed has something first. @param {Promise<unknown>} next */
+  async #tellInSlot(next) {
+    if (await Promise.race([this.#slot, next.then(() => true, () => true)])) return;
+    this.#slot = null;
+    await this.#tell();
+  }
+
+  /** Whether the checkpoint of this outcome waits for a slot. @param {import("./engine/engine.mjs").Outcome} outcome */
+  #defer(outcome) {
+    const isSettled = this.#progress?.progress === 100 && this.#progress.definition === this.#number && this.#careful === 0;
+    if (!isSettled || !changesNothing(outcome)) return false;
+    this.#slot ??= checkpointSlot();
+    return this.#slot !== null;
   }
 
   async #noteCaughtUp() {
@@ -322,7 +344,7 @@ export class Runner {
       const outcome = await this.#ask(lines.slice(done), links.slice(done), this.#mayKeep, hasIds ? ids.slice(done) : []);
       done += outcome.handled;
       if (outcome.handled > 0) this.#keep(outcome.handled, ids[done - 1], lines[done - 1]);
-      if (!outcome.isKept) await this.#writeKept(outcome);
+      if (!outcome.isKept && !this.#defer(outcome)) await this.#writeKept(outcome);
       if (outcome.fault) throw new Failed(explain(outcome.fault));
       if (this.#careful > 0) await this.#carefully(lines[0]);
     }

@@ -31,6 +31,8 @@ const REQUEST_EXTRA_MS = 250;
 const MAX_REPLY_BYTES = 64 << 20;
 /** An engine that has exchanged more may be why a shared process ran out of memory. */
 const LARGE_BYTES = 4 << 20;
+/** Somebody is waiting for a projection that starts, so its first requests go before those of others. */
+const URGENT_REQUESTS = 4;
 
 /** @type {Outcome} */
 const KEPT = { handled: 0, isKept: true, fault: null, logs: [], states: [], fresh: [], deleted: [], writes: [], results: [] };
@@ -55,6 +57,7 @@ export class Engine {
   /** @type {Error | null} */
   #stopped = null;
   #exchanged = 0; // bytes
+  #requests = 0;
   #isSuspect = false;
 
   /** @param {string | null} [owner] with whose other sources it may share a process; null: with none */
@@ -92,6 +95,7 @@ export class Engine {
     try {
       const { text, waitedMs } = await this.#sandbox.ask(this.#realm, body, {
         cpuMs: Math.max(MIN_REQUEST_MS, timeout + REQUEST_EXTRA_MS), timedOut: () => new Exhausted(tooLong),
+        isUrgent: this.#requests++ < URGENT_REQUESTS,
         bytes: question.do === "results" ? Infinity : Math.max(MAX_REPLY_BYTES, 4 * maxStateSize) });
       this.#exchanged += body.length + text.length;
       const { longestCallMs = 0, ...answer } = JSON.parse(text);

@@ -7,7 +7,8 @@ import { fileURLToPath } from "node:url";
 
 /**
  * @typedef {{ text: string, waitedMs: number }} Reply waitedMs: for how long the process had no CPU meanwhile
- * @typedef {{ cpuMs: number, bytes: number, timedOut: () => Error }} Budget of one request; bytes: of its reply
+ * @typedef {{ cpuMs: number, bytes: number, timedOut: () => Error, isUrgent?: boolean }} Budget of one request; bytes: of
+ *   its reply; isUrgent: it goes before those that are not
  * @typedef {{ realm: number, body: Buffer, budget: Budget, resolve: (reply: Reply) => void,
  *   reject: (error: Error) => void, isSlow?: boolean, isInterrupted?: boolean }} Request
  */
@@ -190,7 +191,7 @@ export class SandboxProcess {
   #sendNext() {
     if (this.#running || !this.#isConfined) return;
     clearTimeout(this.#resting);
-    const request = this.#queue.shift();
+    const [request] = this.#queue.splice(Math.max(0, this.#queue.findIndex(({ budget }) => budget.isUrgent)), 1);
     if (request) {
       this.#garbage += request.body.length;
       this.#watch(request);

@@ -517,7 +517,8 @@
     }
     if (all !== null) shared = all;
     if (!isEventStore4) live = { partition, state };
-    touch(partition, text, result);
+    const isSame = !isEventStore4 && !isDeletion && !moved.has(partition) && text === states.get(partition);
+    if (!isSame) touch(partition, text, result);
     remember(partition, text, result);
     if (isDeletion) deleted.add(partition);
   }

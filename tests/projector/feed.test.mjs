@@ -40,3 +40,60 @@ test("large events are taken a few at a time, and none is lost", { timeout: 6000
   assert.deepEqual(batches.flat(), all);
   assert.equal(Math.max(...batches.map((ids) => ids.length)), 3);
 });
+
+/** A node whose $all grows. */
+async function nodeWithAll() {
+  /** @type {string[]} */
+  const messages = [];
+  /** @type {Set<http.ServerResponse>} */
+  const open = new Set();
+  const node = await nodeThatSays("");
+  servers.at(-1)?.on("request", (request, answer) => {
+    answer.write(`${messages.slice(Number(request.headers["last-event-id"] ?? -1) + 1).join("")}event: caught-up\n\n`);
+    open.add(answer.on("close", () => open.delete(answer)));
+  });
+  const append = () => {
+    messages.push(`id: ${messages.length}\ndata: {}\n\n`);
+    for (const answer of open) answer.write(messages.at(-1));
+  };
+  const follow = async (/** @type {string} */ owner, room = Infinity) => {
+    const feed = new Feed(node, { path: "/streams/%24all", isRaw: true, room }, null, owner);
+    while (!feed.isLive) await pause(1);
+    return feed;
+  };
+  return { open, append, follow };
+}
+
+/** @param {Feed} feed @param {number} count */
+async function takeIds(feed, count) {
+  const ids = [];
+  while (ids.length < count) ids.push(...(await feed.take(100)).ids);
+  return ids;
+}
+
+test("feeds of $all share a connection only with their owner's", { timeout: 60000 }, async () => {
+  const { open, append, follow } = await nodeWithAll();
+  const [first, ...others] = [await follow("ann"), await follow("bob"), await follow("ann"), await follow("ann")];
+  while (open.size > 2) await pause(1);
+  first.close();
+  append();
+  for (const feed of others) assert.deepEqual(await takeIds(feed, 1), [0]);
+  const owners = [...open].map(({ req }) => req.headers.authorization?.split(" ")[2]);
+  others.forEach((feed) => feed.close());
+  assert.deepEqual(owners.sort(), ["ann", "bob"]);
+});
+
+test("a feed that is not read holds up no other, and misses nothing", { timeout: 60000 }, async () => {
+  const { open, append, follow } = await nodeWithAll();
+  const [slow, quick] = [await follow("ann", 5), await follow("ann")];
+  while (open.size > 1) await pause(1);
+  const all = Array.from({ length: 30 }, (_, id) => id);
+  for (const id of all) {
+    append();
+    assert.deepEqual(await takeIds(quick, 1), [id]);
+  }
+  while (open.size < 2) await pause(1);
+  const late = await takeIds(slow, all.length);
+  [slow, quick].forEach((feed) => feed.close());
+  assert.deepEqual(late, all);
+});

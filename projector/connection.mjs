@@ -1,0 +1,186 @@
+// The HTTP connection behind a live feed, opened again whenever it ends.
+//
+// Many projections read all of $all, where each would be sent whatever the others write.
+// So such connections of one owner merge once they have caught up.  A reader that cannot
+// keep up gets its own again, and so holds up no other.
+
+import http from "node:http";
+
+import { address, pause } from "./node.mjs";
+
+const SILENCE_MS = 45000; // the node says something every 15 s
+const PAUSE_MS = 500;
+
+/**
+ * @typedef {number | "end" | null} Place the id after which events come; null: from the start
+ * @typedef {{ node: import("./node.mjs").Node, path: string, isRaw: boolean, as?: string | null }} Target
+ * @typedef {{ lines: string[], ids: number[], last: Place, hasMoved: boolean, isLive: boolean, startsOver: boolean }} Chunk
+ *   hasMoved: also without an event
+ * @typedef {{ connection?: Connection, receive: (chunk: Chunk) => void, interrupt: (error: Unreadable | null) => void,
+ *   isFull: () => boolean }} Reader connection: kept up to date here; interrupt: a response has ended, with an error for good
+ */
+
+/** The node does not let it be read. */
+export class Unreadable extends Error {
+  status;
+
+  /** @param {string} message @param {number} status */
+  constructor(message, status) {
+    super(message);
+    this.status = status;
+  }
+}
+
+/** Those whose response has caught up with $all. @type {Set<Connection>} */
+const mergeable = new Set();
+
+export class Connection {
+  #target;
+  #last;
+  /** None: it is closed. @type {Set<Reader>} */
+  #readers = new Set();
+  /** @type {http.IncomingMessage | null} */
+  #answer = null;
+  #rest = "";
+  /** Set while it waits for its only reader. @type {(() => void) | null} */
+  #resume = null;
+
+  /** @param {Target} target @param {Place} after @param {Reader} reader */
+  constructor(target, after, reader) {
+    this.#target = target;
+    this.#last = after;
+    this.#add(reader);
+    this.#follow();
+  }
+
+  /** @param {Reader} reader */
+  #add(reader) {
+    this.#readers.add(reader);
+    reader.connection = this;
+  }
+
+  /** @param {Reader} reader */
+  remove(reader) {
+    this.#readers.delete(reader);
+    if (this.#readers.size > 0) return;
+    mergeable.delete(this);
+    this.#answer?.destroy();
+    this.resume();
+  }
+
+  /** A reader is no longer full. */
+  resume() {
+    this.#resume?.();
+    this.#resume = null;
+  }
+
+  async #follow() {
+    while (this.#readers.size > 0) {
+      const error = await this.#read().then(() => null, (thrown) => (thrown instanceof Unreadable ? thrown : null));
+      mergeable.delete(this);
+      for (const reader of this.#readers) reader.interrupt(error);
+      if (error) return;
+      if (this.#readers.size > 0) await pause(PAUSE_MS);
+    }
+  }
+
+  #open() {
+    const { node, path, isRaw, as } = this.#target;
+    /** @type {Record<string, string>} */
+    const headers = { Accept: "text/event-stream" };
+    if (typeof this.#last === "number") headers["Last-Event-ID"] = String(this.#last);
+    if (isRaw) headers["ES-ResolveLinkTos"] = "False";
+    const query = this.#last === "end" ? `${path.includes("?") ? "&" : "?"}after=end` : "";
+    return node.open("GET", path + query, { headers, as, agent: new http.Agent() });
+  }
+
+  /** One answer, to its end. */
+  async #read() {
+    const answer = await this.#open();
+    this.#answer = answer;
+    this.#rest = "";
+    answer.setEncoding("utf8");
+    answer.setTimeout(SILENCE_MS, () => answer.destroy());
+    if (answer.statusCode !== 200) {
+      let text = "";
+      for await (const part of answer) text += part;
+      const status = answer.statusCode ?? 0;
+      if (status >= 400 && status < 500) throw new Unreadable(`${decodeURIComponent(this.#target.path)}: ${text.trim()}`, status);
+      return;
+    }
+    for await (const part of answer) {
+      if (this.#readers.size === 0) return;
+      this.#deliver(part);
+      if (this.#splitOffFull()) await new Promise((resolve) => (this.#resume = () => resolve(undefined)));
+      else if (mergeable.has(this)) this.#merge();
+    }
+  }
+
+  /** @returns {boolean} whether the last reader is full too */
+  #splitOffFull() {
+    for (const reader of this.#readers) {
+      if (!reader.isFull()) continue;
+      if (this.#readers.size === 1) return true;
+      this.#readers.delete(reader);
+      reader.connection = new Connection(this.#target, this.#last, reader);
+    }
+    return false;
+  }
+
+  #merge() {
+    const { node, as } = this.#target;
+    for (const other of mergeable) {
+      if (other === this || other.#last !== this.#last || other.#resume || other.#target.node !== node || other.#target.as !== as) continue;
+      for (const reader of this.#readers) {
+        other.#add(reader);
+        this.remove(reader);
+      }
+      return;
+    }
+  }
+
+  /** @param {string} part */
+  #deliver(part) {
+    // Searching a large event again for each of its parts would take quadratic time.
+    if (!part.includes("\n")) {
+      this.#rest += part;
+      return;
+    }
+    const text = this.#rest + part;
+    /** @type {Chunk} */
+    const chunk = { lines: [], ids: [], last: this.#last, hasMoved: false, isLive: false, startsOver: false };
+    let start = 0;
+    for (let end = text.indexOf("\n\n"); end >= 0; end = text.indexOf("\n\n", start)) {
+      addMessage(chunk, text, start, end);
+      start = end + 2;
+    }
+    this.#rest = text.slice(start);
+    this.#last = chunk.last;
+    if (chunk.startsOver) mergeable.delete(this);
+    // Any other feed may leave out what was hidden while a reader changed its connection.
+    else if (chunk.isLive && this.#target.isRaw && this.#target.path === address("$all")) mergeable.add(this);
+    for (const reader of this.#readers) reader.receive(chunk);
+  }
+}
+
+/** @param {Chunk} chunk @param {string} text @param {number} start @param {number} end */
+function addMessage(chunk, text, start, end) {
+  if (text.startsWith("id: ", start)) {
+    const head = text.indexOf("\n", start);
+    const line = text.slice(head + 7, end); // data: and a blank
+    chunk.last = Number(text.slice(start + 4, head));
+    // Without data it tells that events were passed over, up to there.
+    if (line === "") {
+      chunk.hasMoved = true;
+      return;
+    }
+    chunk.lines.push(line);
+    chunk.ids.push(chunk.last);
+  } else if (text.startsWith("event: starts-over", start)) {
+    chunk.startsOver = true;
+  } else if (text.startsWith("event: caught-up", start)) {
+    const id = /\nid: (\d+)/.exec(text.slice(start, end));
+    if (id) chunk.last = Number(id[1]);
+    chunk.isLive = chunk.hasMoved = true;
+  }
+}
