@@ -129,15 +129,21 @@ scavenge(struct control_client *cl, const json_t *request, void *arg)
 {
 	const struct commands *c = arg;
 	const json_t *wait = json_object_get(request, "wait"),
-		     *record = json_object_get(request, "record");
-	struct scavenger_pass pass = {.is_recorded = json_is_true(record)};
+		     *record = json_object_get(request, "record"),
+		     *sync = json_object_get(request, "syncOnly");
+	const json_int_t percent =
+	    json_integer_value(json_object_get(request, "throttlePercent"));
+	struct scavenger_pass pass = {.is_recorded = json_is_true(record),
+	    .is_sync_only = json_is_true(sync),
+	    .throttle_percent = (int)percent};
 	enum err e;
 
 	if (json_object_size(request) !=
-	    1U + json_is_boolean(wait) + json_is_boolean(record))
+	    1U + json_is_boolean(wait) + json_is_boolean(record) +
+		json_is_boolean(sync) + (percent >= 1 && percent <= 100))
 		control_refuse(cl, ERR_INVALID,
-		    "This command takes \"wait\" and \"record\", true or "
-		    "false.");
+		    "This command takes \"wait\", \"record\" and \"syncOnly\", "
+		    "true or false, and \"throttlePercent\", 1 to 100.");
 	else if ((e = scavenger_ask(c->scavenger, &pass)) != ERR_OK &&
 		 (e != ERR_TAKEN || !json_is_true(record)))
 		refuse_pass(cl, e);

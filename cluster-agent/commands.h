@@ -17,6 +17,7 @@
  *              "taken": there is one already; as "busy": an export is being
  *              made; as "not master": ask the master's agent.  With {"record":
  *              true} it is in scavenge_history.h, and a running one will do.
+ *              "syncOnly" and "throttlePercent" are those of scavenger.h.
  *   stop_scavenge  {"pass": N, "id"}: the pass with the request's "id" has been
  *              stopped; without one, whichever ran.  Refused as "invalid": it
  *              is not running.

@@ -18,6 +18,7 @@
 #include "cluster-agent/moved_store.h"
 #include "cluster-agent/purger.h"
 #include "cluster-agent/raft_log.h"
+#include "cluster-agent/scavenge_timer.h"
 #include "cluster-agent/scavenger.h"
 #include "cluster-agent/store_copy.h"
 #include "store/base/alloc.h"
@@ -59,6 +60,7 @@ struct custodian {
 	uint64_t end; /* of what was recovered */
 	struct keeper *keeper;
 	struct purger *purger;
+	struct scavenge_timer *scavenge_timer;
 	struct scavenger *scavenger;
 	struct archivist *archivist;
 	struct chronicler *chronicler; /* NULL: there is no history */
@@ -173,6 +175,7 @@ start_services(struct custodian *c)
 	struct store *store =
 	    c->cluster == NULL ? c->lone_store : cluster_store(c->cluster);
 	struct scavenger_plan plan = {.every_hours = c->conf->scavenge_hours,
+	    .yields_to_schedule = c->conf->auto_scavenge,
 	    .grace_ms = SCAVENGE_GRACE_MS,
 	    .tally = c->tally,
 	    .history_days = c->conf->scavenge_history_days,
@@ -181,6 +184,9 @@ start_services(struct custodian *c)
 	plan.purger = c->purger =
 	    purger_new(c->conf, c->env, c->keeper, c->cluster);
 	c->scavenger = scavenger_start(c->env, c->conf->data, plan, c->role);
+	if (c->conf->auto_scavenge)
+		c->scavenge_timer =
+		    scavenge_timer_start(c->scavenger, c->env, store);
 	c->archivist = archivist_start(c->conf, c->env,
 	    c->cluster == NULL ? NULL : cluster_store(c->cluster), c->keeper);
 	c->chronicler = chronicler_start(c->conf->data, c->tally, c->role);
@@ -297,6 +303,7 @@ retire(struct custodian *c)
 	cluster_hand_over(c->cluster);
 	control_stop(&c->control);
 	group_history_stop(&c->group_history);
+	scavenge_timer_stop(&c->scavenge_timer);
 	scavenger_stop(&c->scavenger);
 	purger_free(&c->purger);
 	group_timer_stop(&c->group_timer);

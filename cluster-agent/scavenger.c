@@ -19,12 +19,14 @@
 #include "store/bdb/compact.h"
 #include "store/bdb/tbl_counters.h"
 #include "store/node/role.h"
+#include "store/upkeep/auto_scavenge.h"
 #include "store/upkeep/upgrade.h"
 
 #define FILE_NAME     "scavenged"
 #define LOOK_EVERY_MS 1000 /* whether it is time for a pass, or to tidy */
 
 #define QUIET_STEPS    2     /* until a replica compacts */
+#define MIN_WORK_US    10000 /* between two rests of a throttled pass */
 #define PURGE_AGAIN_MS 60000 /* after a purge has failed */
 
 /*
@@ -34,6 +36,7 @@
 enum pass_kind {
 	PASS_SCHEDULED, /* compacts the tables that it changes; no purge */
 	PASS_REQUESTED, /* compacts all tables, and purges */
+	PASS_SYNC,      /* only compacts */
 	PASS_PURGE      /* compacts nothing */
 };
 
@@ -41,6 +44,8 @@ struct scavenger {
 	struct env *env;
 	const char *dir; /* the data folder */
 	unsigned int every_hours;
+	bool yields_to_schedule;
+	int64_t resumed_us;    /* when a throttled pass last went on */
 	int64_t first_ms;      /* no pass is due before, in clock_mono_ms() */
 	struct role *role;     /* or NULL */
 	struct store *history; /* or NULL */
@@ -111,6 +116,23 @@ is_moving_in(const struct scavenger *sc)
 	       now.floor != 0;
 }
 
+bool
+scavenger_may_schedule(const struct scavenger *sc)
+{
+	return may_scavenge(sc) && !is_moving_in(sc);
+}
+
+static bool
+goes_by_hours(const struct scavenger *sc)
+{
+	struct auto_scavenge a;
+
+	return !sc->yields_to_schedule ||
+	       (txn_run_once(sc->env, TXN_READ, auto_scavenge_read, &a) ==
+		       ERR_OK &&
+		   !a.has_schedule && a.step != AUTO_SCAVENGE_PAUSED);
+}
+
 static bool
 is_due(const struct scavenger *sc)
 {
@@ -128,8 +150,8 @@ is_due(const struct scavenger *sc)
 		mark_note(sc->dir, FILE_NAME, json_object(), "scavenge");
 	free(path);
 	return hours > 0 && age >= hours * 3600 &&
-	       clock_mono_ms() >= sc->first_ms && may_scavenge(sc) &&
-	       !is_moving_in(sc);
+	       clock_mono_ms() >= sc->first_ms && scavenger_may_schedule(sc) &&
+	       goes_by_hours(sc);
 }
 
 static bool
@@ -304,6 +326,24 @@ await_pass(struct scavenger *sc)
 	return go_on;
 }
 
+/* Rest in proportion to the work since the last rest. */
+static void
+throttle(struct scavenger *sc)
+{
+	const int percent = sc->pass.throttle_percent;
+	const int64_t worked_us = clock_mono_us() - sc->resumed_us;
+	int64_t end;
+
+	assert(mutex_is_held(&sc->loop.mutex));
+	if (percent == 0 || worked_us < MIN_WORK_US)
+		return;
+	end = clock_mono_ms() + worked_us * (100 - percent) / percent / 1000;
+	while (!sc->loop.stopping && !sc->pass.is_cancelled &&
+	       mutex_wait_until(&sc->loop.mutex, &sc->loop.changed, end))
+		continue;
+	sc->resumed_us = clock_mono_us();
+}
+
 static bool
 show_progress(void *arg, const struct scavenge *so_far)
 {
@@ -312,8 +352,9 @@ show_progress(void *arg, const struct scavenge *so_far)
 
 	mutex_lock(&sc->loop.mutex);
 	sc->pass.did = *so_far;
-	go_on =
-	    !sc->loop.stopping && !sc->pass.is_cancelled && may_scavenge(sc);
+	throttle(sc);
+	go_on = !sc->loop.stopping && !sc->pass.is_cancelled &&
+		(sc->kind == PASS_SYNC ? has_role(sc) : may_scavenge(sc));
 	mutex_unlock(&sc->loop.mutex);
 	return go_on;
 }
@@ -366,19 +407,27 @@ purge_after(struct scavenger *sc, struct scavenge *s, int64_t request)
 	return e;
 }
 
+static bool
+is_purging(enum pass_kind kind)
+{
+	return kind == PASS_REQUESTED || kind == PASS_PURGE;
+}
+
 static void
 make_pass(struct scavenger *sc)
 {
 	static const enum scavenge_compaction compactions[] = {
 	    [PASS_SCHEDULED] = SCAVENGE_COMPACT_CHANGED,
 	    [PASS_REQUESTED] = SCAVENGE_COMPACT_ALL,
+	    [PASS_SYNC] = SCAVENGE_COMPACT_ALL,
 	    [PASS_PURGE] = SCAVENGE_COMPACT_NONE};
-	const bool purges = sc->kind != PASS_SCHEDULED && sc->purger != NULL;
+	const bool purges = is_purging(sc->kind) && sc->purger != NULL;
 	const int64_t request = purges ? purger_waiting(sc->purger) : 0;
 	struct scavenge s = {.go_on = show_progress,
 	    .arg = sc,
 	    .compaction = compactions[sc->kind]};
-	enum err e = scavenge_run(sc->env, &s);
+	enum err e = sc->kind == PASS_SYNC ? scavenge_compact(sc->env, &s)
+					   : scavenge_run(sc->env, &s);
 	bool is_cancelled;
 
 	if (e == ERR_OK && purges)
@@ -392,12 +441,13 @@ make_pass(struct scavenger *sc)
 		sc->purge_ms = clock_mono_ms() + PURGE_AGAIN_MS;
 	log_pass(&s, is_cancelled ? ERR_OK : e);
 	/* After a failure, too, or it would be tried again and again. */
-	if (!was_interrupted(e, is_cancelled))
+	if (!was_interrupted(e, is_cancelled) && sc->kind != PASS_SYNC)
 		mark_note(sc->dir, FILE_NAME, scavenger_report(&s), "scavenge");
 	mutex_lock(&sc->loop.mutex);
 	sc->is_running = false;
 	sc->pass.did = s;
 	sc->pass.outcome = e;
+	sc->pass.was_interrupted = was_interrupted(e, is_cancelled);
 	sc->pass.is_over = true;
 	sc->last = sc->pass;
 	pthread_cond_broadcast(&sc->loop.changed);
@@ -419,11 +469,11 @@ make_recorded_pass(struct scavenger *sc)
 	mutex_unlock(&sc->loop.mutex);
 	if (begun.is_recorded)
 		record_pass(sc, scavenge_history_open, &begun);
+	sc->resumed_us = clock_mono_us();
 	make_pass(sc);
 	if (done->is_recorded && !begun.is_recorded)
 		record_pass(sc, scavenge_history_open, done);
-	if (done->is_recorded &&
-	    !was_interrupted(done->outcome, done->is_cancelled))
+	if (done->is_recorded && !done->was_interrupted)
 		record_pass(sc, scavenge_history_close, done);
 }
 
@@ -459,6 +509,7 @@ scavenger_start(struct env *env, const char *dir, struct scavenger_plan plan,
 	sc->env = env;
 	sc->dir = dir;
 	sc->every_hours = plan.every_hours;
+	sc->yields_to_schedule = plan.yields_to_schedule;
 	sc->first_ms = clock_mono_ms() + plan.grace_ms;
 	sc->role = role;
 	sc->history = plan.history;
@@ -508,22 +559,27 @@ request_purge(struct scavenger *sc)
 enum err
 scavenger_ask(struct scavenger *sc, struct scavenger_pass *pass)
 {
+	const enum pass_kind kind =
+	    pass->must_purge ? PASS_PURGE : PASS_REQUESTED;
 	enum err e = ERR_OK;
 
-	if (!may_scavenge(sc))
+	if (!(pass->is_sync_only ? has_role(sc) : may_scavenge(sc)))
 		return ERR_NOT_MASTER;
 	if (!compact_has_room(sc->env))
 		return ERR_DISK_FULL;
 	mutex_lock(&sc->loop.mutex);
 	if (sc->pass.is_over && sc->holds > 0)
 		e = ERR_BUSY;
-	else if (sc->pass.is_over || sc->kind == PASS_SCHEDULED ||
-		 pass->must_purge)
+	else if (!pass->is_sync_only &&
+		 (sc->pass.is_over || !is_purging(sc->kind) ||
+		     pass->must_purge))
 		e = request_purge(sc);
 	if (e == ERR_OK && !sc->pass.is_over)
 		e = ERR_TAKEN;
 	if (e == ERR_OK) {
-		begin_pass(sc, pass->must_purge ? PASS_PURGE : PASS_REQUESTED);
+		begin_pass(sc, pass->is_sync_only ? PASS_SYNC : kind);
+		sc->pass.is_sync_only = pass->is_sync_only;
+		sc->pass.throttle_percent = pass->throttle_percent;
 		pthread_cond_broadcast(&sc->loop.changed);
 	}
 	if (!sc->pass.is_over)
@@ -544,6 +600,7 @@ scavenger_cancel(
 	    !sc->pass.is_over && (id == NULL || strcmp(id, sc->pass.id) == 0);
 	if (is_running) {
 		sc->pass.is_cancelled = true;
+		pthread_cond_broadcast(&sc->loop.changed);
 		*pass = sc->pass;
 	}
 	mutex_unlock(&sc->loop.mutex);

@@ -31,6 +31,7 @@ struct tally;
 struct scavenger_plan {
 	unsigned history_days;    /* how long the history keeps a pass */
 	unsigned int every_hours; /* from one to the next; 0: never */
+	bool yields_to_schedule;  /* or to a pause: see auto_scavenge.h */
 	int64_t grace_ms;         /* from the start, in which none begins */
 	struct tally *tally;   /* of the requests that tidying makes way for */
 	struct store *history; /* see scavenge_history.h; NULL: nowhere */
@@ -44,6 +45,9 @@ struct scavenger *scavenger_start(
 /* Break off a pass, and end.  No other function may be called from now on. */
 void scavenger_stop(struct scavenger **);
 
+/* Whether a pass may begin that nobody has asked for just now. */
+bool scavenger_may_schedule(const struct scavenger *);
+
 /* How a pass gets on. */
 struct scavenger_pass {
 	uint64_t number;            /* counted from the agent's start */
@@ -51,17 +55,20 @@ struct scavenger_pass {
 	bool is_recorded;           /* in the history */
 	unsigned history_days;      /* for so long */
 	bool must_purge;            /* see scavenger_ask() */
+	bool is_sync_only;          /* it only compacts, as a replica may */
+	int throttle_percent;       /* of the time that it works; 0: all */
 	bool is_over;
+	bool was_interrupted; /* by a stop of the agent, or a failover */
 	bool is_cancelled;
 	enum err outcome; /* if it is over */
 	struct scavenge did;
 };
 
 /*
- * Begin a pass, without waiting for it.  pass->is_recorded says whether it is
- * to be in the history; the rest is filled in.  ERR_TAKEN: there is one
- * already, and all this applies to that one.  Another follows it if it does not
- * purge, or with pass->must_purge; a pass that is only for a purge compacts
+ * Begin a pass, without waiting for it.  The caller sets the members from
+ * is_recorded to throttle_percent; the rest is filled in.  ERR_TAKEN: there is
+ * one already, which is then recorded if asked.  Another follows it if it does
+ * not purge, or with pass->must_purge; a pass that is only for a purge compacts
  * nothing.  ERR_BUSY: see scavenger_hold().
  * ERR_DISK_FULL: see compact_has_room().  The errors of purger_request().
  */

@@ -28,21 +28,59 @@ reply_id(struct request *r, const char *name, const char *id)
 	buf_printf(&r->reply.body, "{\n  \"%s\": \"%s\"\n}", name, id);
 }
 
+/* Whether a parameter is absent, and then 0, or an integer from min on. */
+static bool
+read_option(struct request *r, const char *name, int64_t min, int64_t *value)
+{
+	const struct slice text = request_query(r, name);
+
+	*value = 0;
+	return text.n == 0 || (header_int64(text, value) && *value >= min &&
+				  *value <= INT32_MAX);
+}
+
+/* Takes those that are valid.  Returns what is wrong with another, or NULL. */
+static const char *
+read_scavenge_options(struct request *r, struct scavenge_options *o)
+{
+	const struct slice sync = request_query(r, "syncOnly");
+	int64_t n;
+
+	o->is_sync_only = header_is(sync, "true");
+	if (!read_option(r, "throttlePercent", 1, &n) || n > 100)
+		return "throttlePercent must be an integer from 1 to 100.";
+	o->throttle_percent = (int)n;
+	if (sync.n > 0 && !o->is_sync_only && !header_is(sync, "false"))
+		return "syncOnly must be true or false.";
+	if (!read_option(r, "threads", 1, &n))
+		return "threads must be an integer, 1 or more.";
+	if (!read_option(r, "startFromChunk", 0, &n))
+		return "startFromChunk must be an integer, 0 or more.";
+	return read_option(r, "threshold", INT32_MIN, &n)
+		   ? NULL
+		   : "threshold must be an integer.";
+}
+
 /*
- * Answered at once.  KurrentDB's query parameters mean nothing here.  A node
- * that gives KurrentDB's version in /info returns an id as that does.
+ * Answered at once.  A node
+ * that gives KurrentDB's version in /info returns an id, and refuses bad
+ * options, as that does.
  */
 static void
 scavenge(struct request *r)
 {
 	struct operations_pass pass;
+	struct scavenge_options options = {0};
+	const char *why = read_scavenge_options(r, &options);
 	bool as_kurrentdb = false;
 
-	if (!options_read_rules(r, &as_kurrentdb))
+	if (!options_read_rules(r, &as_kurrentdb) || !operations_check_right(r))
 		return;
 	if (!as_kurrentdb && r->server->conf->state_names != CONF_STATES_LEADER)
-		operations_scavenge(r, NULL);
-	else if (operations_scavenge(r, &pass))
+		operations_scavenge_with(r, options, NULL);
+	else if (why != NULL)
+		fail_because(r, ERR_INVALID, why);
+	else if (operations_scavenge_with(r, options, &pass))
 		reply_id(r, "scavengeId", pass.id);
 }
 

@@ -169,6 +169,8 @@ static const struct option {
     OPTION(purge_hours, NUMBER, "store",
 	"Hours between purges, which overwrite removed and erased data; 0: "
 	"only on request."),
+    OPTION(auto_scavenge, FLAG, "store",
+	"Whether /auto-scavenge can schedule scavenges."),
     OPTION(log_event_data, FLAG, "store",
 	"Whether the log may hold values from events."),
     OPTION(backup_log_mb, NUMBER, "store",

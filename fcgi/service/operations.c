@@ -45,14 +45,24 @@ read_pass(struct operations_pass *pass, const json_t *result)
 bool
 operations_scavenge(struct request *r, struct operations_pass *pass)
 {
+	return operations_scavenge_with(r, (struct scavenge_options){0}, pass);
+}
+
+bool
+operations_scavenge_with(
+    struct request *r, struct scavenge_options o, struct operations_pass *pass)
+{
 	struct control_call call = {.patience_ms = OPERATIONS_PATIENCE_MS};
 	enum err e;
 
 	if (!operations_check_right(r))
 		return false;
 	e = members_ask(r, &call,
-	    json_pack("{s:s, s:o*}", "command", "scavenge", "record",
-		pass == NULL ? NULL : json_true()));
+	    json_pack("{s:s, s:o*, s:o*, s:o*}", "command", "scavenge",
+		"record", pass == NULL ? NULL : json_true(), "syncOnly",
+		o.is_sync_only ? json_true() : NULL, "throttlePercent",
+		o.throttle_percent == 0 ? NULL
+					: json_integer(o.throttle_percent)));
 	if (pass != NULL)
 		read_pass(pass, call.result);
 	json_decref(call.result);

@@ -35,6 +35,14 @@ struct operations_pass {
  */
 bool operations_scavenge(struct request *, struct operations_pass *pass);
 
+/* The same with options, which a pass that is running does not take on. */
+struct scavenge_options {
+	bool is_sync_only;    /* remove nothing; compact this node's tables */
+	int throttle_percent; /* of the time to work, 1 to 100; 0: not given */
+};
+bool operations_scavenge_with(
+    struct request *, struct scavenge_options, struct operations_pass *);
+
 /*
  * Stop the pass that has this id, or the "current" one.  ERR_NO_SCAVENGE: it is
  * not running.

@@ -24,7 +24,7 @@
 #define ADDRESSES "an array of at most 100 IP addresses, as in [\"127.0.0.1\"]"
 #define PEERS \
 	"an array of at most 100 users or IP addresses, as in [\"www-data\"]"
-#define MEMBERS 45       /* rows of members[] */
+#define MEMBERS 46       /* rows of members[] */
 #define A_YEAR  31536000 /* seconds */
 
 /* A file while it is read. */
@@ -180,6 +180,7 @@ static const struct conf_member members[MEMBERS] = {
 	.words = {"disk", "os"}},
     NUMBER(scavenge_hours, 0, 8760),
     NUMBER(purge_hours, 0, 8760),
+    {FIELD(auto_scavenge), .read = conf_read_bool, .must = "true or false"},
     {FIELD(log_event_data), .read = conf_read_bool, .must = "true or false"},
     NUMBER(backup_log_mb, 0, 1048576),
     {FIELD(backup_folder), .read = conf_read_text, .must = FOLDER},
@@ -241,6 +242,7 @@ static const struct conf defaults = {.tcp_port = 1113,
     .stall_seconds = 20,
     .cache_mb = 64,
     .durability = CONF_DISK,
+    .auto_scavenge = true,
     .scavenge_hours = 24,
     .http_cache_seconds = A_YEAR,
     .scavenge_history_days = 30,

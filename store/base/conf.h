@@ -58,6 +58,7 @@ struct conf {
 	enum conf_durability durability; /* "disk" or "os"; "disk" */
 	unsigned scavenge_hours;         /* 0 to 8760; 24; 0: when asked */
 	unsigned purge_hours;            /* 0 to 8760; 0: when asked */
+	bool auto_scavenge;              /* see auto_scavenge.h; true */
 	bool log_event_data;             /* see log_quote_data(); false */
 	unsigned backup_log_mb;          /* 0 to 1048576; 0; see rill.json(5) */
 	char *backup_folder;    /* absolute, outside of data; NULL: none */

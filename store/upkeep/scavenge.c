@@ -593,12 +593,16 @@ enum err
 scavenge_compact(struct env *env, struct scavenge *s)
 {
 	struct pass *p = xcalloc(1, sizeof(*p));
+	int64_t start = clock_mono_ms();
 	enum err e;
 
+	s->bytes_before = count_bytes(env);
 	p->s = s;
 	p->env = env;
 	s->compaction = SCAVENGE_COMPACT_ALL;
 	e = give_pages_back(p);
+	s->bytes_after = count_bytes(env);
+	s->ms = clock_mono_ms() - start;
 	free(p);
 	return e;
 }

@@ -10,7 +10,8 @@
  *
  * Event ids stay known, so that a late repeat is still recognised; except
  * those of a stream that is deleted for good, which nobody can write to.  A
- * stream's record, and the number it goes on with, stay always.
+ * stream's record, and the number it goes on with, stay; but see
+ * partition_sweep.h.
  *
  * Every transaction is small, and begins as an append's does, so that they
  * queue and do not deadlock; it need not wait for the disk, since what is

@@ -61,7 +61,7 @@ export const erasing = {
     await fill(name, 1);
     await v.enter();
     await v.page.route("**/admin/erase", (route) => route.fulfill({ json: { events: 1, bytes: 7, streams: 1, alreadyErased: 0,
-      projections: [MARKUP], copies: [{ stream: "report-1", number: 4, projection: "reports" }], moreCopies: true } }));
+      projections: [MARKUP], copies: [{ stream: "report-1", number: 4, projection: "reports" }], parked: [], moreCopies: true } }));
     await v.go(`#/streams/${name}`);
     await begin(v);
     for (const text of [MARKUP, "4@report-1 by reports", "not listed here"]) await v.page.locator("dialog").getByText(text).waitFor();

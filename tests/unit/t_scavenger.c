@@ -201,6 +201,28 @@ after_a_move_it_waits_for_an_append(void **state)
 	scavenger_stop(&sc);
 }
 
+static void
+a_pause_holds_back_the_pass_that_is_due(void **state)
+{
+	int64_t end = clock_mono_ms() + WAIT_MS, age;
+	struct fixture *f = *state;
+	struct scavenger *sc;
+
+	hide_events(f, "s", 10);
+	fixture_put_type(f, "$auto-scavenges", "$paused");
+	set_age(f, 2 * 3600 + 10);
+	sc = scavenger_start(f->env, f->dir,
+	    (struct scavenger_plan){
+		.every_hours = 2, .yields_to_schedule = true},
+	    NULL);
+	while (!files_have(f->dir, "tidied") && clock_mono_ms() < end)
+		clock_sleep_ms(5);
+	assert_int_equal(events_in_file(f, &age), -1);
+	fixture_put_type(f, "$auto-scavenges", "$resumed");
+	wait_for_pass(f, 10);
+	scavenger_stop(&sc);
+}
+
 /* Whether it was made would show in the file, which a pass writes. */
 static void
 it_is_not_made_before(void **state)
@@ -281,6 +303,7 @@ main(void)
 	    FIXTURE_TEST(one_that_is_overdue_is_made_after_the_grace),
 	    FIXTURE_TEST(it_is_not_made_before),
 	    FIXTURE_TEST(after_a_move_it_waits_for_an_append),
+	    FIXTURE_TEST(a_pause_holds_back_the_pass_that_is_due),
 	    FIXTURE_TEST(a_new_stores_clock_begins_to_run),
 	    FIXTURE_TEST(it_tidies_between_passes),
 	};
