@@ -426,8 +426,8 @@ make_pass(struct scavenger *sc)
 	struct scavenge s = {.go_on = show_progress,
 	    .arg = sc,
 	    .compaction = compactions[sc->kind]};
-	enum err e = sc->kind == PASS_SYNC ? scavenge_compact(sc->env, &s)
-					   : scavenge_run(sc->env, &s);
+	enum err e = (sc->kind == PASS_SYNC ? scavenge_compact : scavenge_run)(
+	    sc->env, &s);
 	bool is_cancelled;
 
 	if (e == ERR_OK && purges)

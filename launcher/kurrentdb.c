@@ -202,6 +202,8 @@ apply_storage(struct plan *p, const struct overrides *o)
 	/* KurrentDB keeps deleted events until somebody asks for a scavenge. */
 	if (!overrides_bool(o, "AutoScavenge:Enabled", false))
 		plan_default(p, "scavenge_hours", json_integer(0));
+	if (!overrides_bool(o, "AutoScavenge:Enabled", true))
+		plan_default(p, "auto_scavenge", json_false());
 	if (days > 0)
 		plan_default(p, "scavenge_history_days",
 		    json_integer(MIN(days, CONF_MAX_HISTORY_DAYS)));

@@ -57,7 +57,7 @@ begin_json(struct request *r)
 }
 
 static void
-confirm(struct request *r, enum err e)
+confirm_change(struct request *r, enum err e)
 {
 	if (e == ERR_OK)
 		buf_add_str(begin_json(r), "{}");
@@ -146,7 +146,7 @@ configure(struct request *r)
 	if (buf_failed(&text))
 		fail_with(r, ERR_NO_MEMORY);
 	else if (cron_parse(&schedule, buf_slice(&text), &why))
-		confirm(
+		confirm_change(
 		    r, auto_scavenge_configure(r->server->store, &schedule));
 	else
 		fail_format(
@@ -185,7 +185,7 @@ pause_or_resume(struct request *r)
 			: auto_scavenge_record(r->server->store, &a, step);
 	} while (e == ERR_WRONG_VERSION && ++tries < MAX_TRIES);
 	if (e != ERR_OK || step != AUTO_SCAVENGE_PAUSING)
-		confirm(r, e);
+		confirm_change(r, e);
 	else if (pauses)
 		http_set_status(r, 202, "Accepted");
 	else

@@ -117,7 +117,10 @@ print_place(
 		if (number >= 0)
 			buf_printf(&line, ",\"number\":%" PRId64, number);
 		buf_add_char(&line, '}');
-		ctl_text_print_json(buf_slice(&line));
+		if (buf_failed(&line))
+			s->status = ctl_text_fail(EX_OSERR, "out of memory");
+		else
+			ctl_text_print_json(buf_slice(&line));
 		buf_fini(&line);
 		return;
 	}

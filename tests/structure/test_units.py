@@ -21,6 +21,7 @@ APART = {
         "node_certificate": "rules that need no connection, and are tested by themselves",
         "own_status": "what a node says of itself, not what it does",
         "requests": "the threads that serve connections",
+        "scavenge_timer": "a thread of its own",
         "seed_query": "the only code of the agent that sees HTTP",
         "seeds": "threads of their own",
     },
