@@ -87,13 +87,10 @@ blank_trailing_commas(char *p)
 
 /* Frees the buffer.  NULL: its text has a NUL. */
 static char *
-move_to_arena(const struct json_file *f, struct buf *b)
+move_to_arena(struct buf *b)
 {
-	char *text;
+	char *text = arena_printf("%.*s", (int)b->n, b->n > 0 ? b->p : "");
 
-	if (buf_failed(b))
-		console_die("cannot read %s: out of memory", f->path);
-	text = arena_printf("%.*s", (int)b->n, b->n > 0 ? b->p : "");
 	if (strlen(text) != b->n)
 		text = NULL;
 	buf_fini(b);
@@ -110,7 +107,9 @@ value_text(const struct json_file *f, struct json_value v)
 		json_unescape(&b, v.text);
 	else if (v.kind != JSON_NULL)
 		buf_add_slice(&b, v.text);
-	text = move_to_arena(f, &b);
+	if (buf_failed(&b))
+		console_die("cannot read %s: out of memory", f->path);
+	text = move_to_arena(&b);
 	if (v.kind == JSON_ARRAY || v.kind == JSON_OBJECT || text == NULL ||
 	    strlen(text) > OVERRIDES_MAX_TEXT)
 		console_die("%s:%zu: expected text of at most %d bytes",
@@ -189,7 +188,9 @@ read_as_utf8(const struct json_file *f)
 		encoding_add_utf16(&b, bytes, encoding);
 	else
 		console_die("%s: %s", f->path, encoding_why(encoding));
-	if ((text = move_to_arena(f, &b)) == NULL)
+	if (buf_failed(&b))
+		console_die("cannot read %s: out of memory", f->path);
+	if ((text = move_to_arena(&b)) == NULL)
 		console_die("%s has a NUL byte; save it as UTF-8", f->path);
 	return text;
 }

@@ -2,11 +2,9 @@
 
 #include <sys/param.h>
 
-#include "fcgi/auth/program.h"
 #include "fcgi/server/request.h"
 #include "fcgi/server/server.h"
 #include "fcgi/service/admission.h"
-#include "protocol/relay.h"
 #include "store/base/conf.h"
 #include "store/node/run.h"
 #include "store/streams/access.h"
@@ -18,11 +16,7 @@
 static size_t
 limit_for(const struct request *r, size_t setting, size_t by_default)
 {
-	if (r->server->conf->kurrentdb_limits &&
-	    (program_is(r) ||
-		slice_starts(request_header(r, HEADER_URI), RELAY_SERVICE)))
-		return MAX(setting, by_default);
-	return setting;
+	return r->has_default_limits ? MAX(setting, by_default) : setting;
 }
 
 size_t

@@ -134,6 +134,10 @@ route_request(struct request *r, const struct route *to)
 	if (!check_request(r, to) || (!is_rpc && caching_find_response(r)) ||
 	    !routes_admit(r, to->resource, to->method))
 		return;
+	r->has_default_limits =
+	    r->server->conf->kurrentdb_limits &&
+	    (program_is(r) ||
+		slice_starts(slice_str(path_of(to)), RELAY_SERVICE));
 	if (to->call == NULL && is_rpc)
 		routes_refuse_path(r);
 	else if (to->call == NULL)
