@@ -8,7 +8,7 @@ const RESERVED_NAMES = ["$all", "$authorization-policy-settings", "$autoscavenge
   "$erasures", "$persistentSubscriptionConfig", "$policies", "$scavenges", "$server-info", "$settings", "$streams", "$users",
   "$users-password-notifications"];
 const RESERVED_PREFIXES = ["$$", "$bc-", "$category-", "$ce-", "$connectors", "$et-", "$idx-", "$mem-", "$migration-",
-  "$persistentsubscription-", "$projected-", "$projection-", "$projections-", "$scavenges-", "$stats-", "$tag-", "$user-"];
+  "$persistentsubscription-", "$projected-", "$projection-", "$projections-", "$retired-", "$scavenges-", "$stats-", "$tag-", "$user-"];
 
 /** Whether the server gives a stream of this name a meaning. @param {string} stream */
 export const isReserved = (stream) =>

@@ -295,7 +295,7 @@ may_be_cached(struct request *r, const struct stream *s)
 {
 	const struct reply *reply = &r->reply;
 
-	return s->is_public && !reply_is_cut(reply) &&
+	return s->is_public && !s->holds_results && !reply_is_cut(reply) &&
 	       reply->headers.n + reply->body.n <= MOST_OF_ONE &&
 	       !shows_links(r);
 }

@@ -55,7 +55,8 @@ name_is_reserved(struct slice name)
 	static const char *const prefixes[] = {"$$", "$bc-", "$category-",
 	    "$ce-", "$connectors", "$et-", "$idx-", "$mem-", "$migration-",
 	    "$persistentsubscription-", "$projected-", "$projection-",
-	    "$projections-", "$scavenges-", "$stats-", "$tag-", "$user-"};
+	    "$projections-", "$retired-", "$scavenges-", "$stats-", "$tag-",
+	    "$user-"};
 	size_t i;
 
 	for (i = 0; i < sizeof(names) / sizeof(names[0]); i++)

@@ -508,7 +508,8 @@ result_access_check(
 	    slice_starts(c.stream, NAME_OF_OUTPUT) &&
 	    has_generated_acl(c.stream, settings->acl))
 		e = ERR_DENIED;
-	if (c.is_result || e != ERR_OK)
+	s->holds_results = c.is_result;
+	if ((c.is_result && who != NULL) || e != ERR_OK)
 		s->is_public = false;
 	return e == ERR_DENIED && c.reads_all ? ERR_OK : e;
 }

@@ -23,8 +23,9 @@ struct txn;
 
 /*
  * Check a reader of a stream or metastream that stream_lookup() was called for,
- * and clear is_public if it holds results.  Returns ERR_OK, ERR_DENIED, or the
- * error that reading the tables ended with.
+ * and set holds_results.  Results keep is_public only if an anonymous reader
+ * has passed.  Returns ERR_OK, ERR_DENIED, or the error that reading the tables
+ * ended with.
  */
 enum err result_access_check(
     struct txn *, const struct identity *who, struct stream *);

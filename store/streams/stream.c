@@ -76,7 +76,7 @@ stream_lookup(struct txn *tx, struct slice name, struct stream *s)
 	s->name = name;
 	s->last = EVENT_NUMBER_NONE;
 	s->settings = s->base = (struct settings){0};
-	s->is_public = false;
+	s->is_public = s->holds_results = false;
 	base = name_is_meta(name) ? lookup_base(tx, s) : ERR_OK;
 	if ((e = tbl_streams_get(tx, name, &r)) != ERR_OK)
 		return base != ERR_OK ? base : e;

@@ -30,6 +30,7 @@ struct stream {
 	struct settings settings; /* of a metastream: its own, built in */
 	struct settings base;     /* of a metastream: its base stream's */
 	bool is_public;           /* everybody may read it: see access.h */
+	bool holds_results;       /* that depends on other streams' ACLs */
 	char acl[SETTINGS_MAX_ACL];
 };
 
