@@ -105,3 +105,14 @@ def test_it_waits_for_a_node_of_an_older_version_to_be_replaced(node, tmp_path):
     finally:
         program.kill()
         program.wait()
+
+
+@pytest.mark.parametrize("option,value", [
+    ("--execution-timeout", "0"), ("--compilation-timeout", "1s"),
+    ("--max-state-size", str(1 << 31))])
+def test_an_invalid_limit_is_refused(option: str, value: str) -> None:
+    done = subprocess.run(
+        [NODE, SOURCE / "projector/rill-projector.mjs", "--config", "/dev/null", option, value],
+        stdin=subprocess.DEVNULL, capture_output=True, text=True, timeout=SECONDS, check=False)
+    assert done.returncode == 1
+    assert f"{option} must be a whole number" in done.stderr
