@@ -168,7 +168,7 @@ choose_step(const struct auto_scavenge *a, bool pauses)
 static void
 pause_or_resume(struct request *r)
 {
-	const bool pauses = strcmp(r->http->route, "/auto-scavenge/pause") == 0;
+	const bool pauses = strcmp(r->route, "/auto-scavenge/pause") == 0;
 	enum auto_scavenge_step step;
 	struct auto_scavenge a;
 	int tries = 0;

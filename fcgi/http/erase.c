@@ -19,6 +19,7 @@
 #include "store/base/identity.h"
 #include "store/base/log.h"
 #include "store/events/tag.h"
+#include "store/projections/partition_scan.h"
 #include "store/projections/traces.h"
 #include "store/upkeep/erase.h"
 #include "store/upkeep/parked_scan.h"
@@ -30,6 +31,7 @@
 struct findings {
 	const struct erase *erase;
 	struct traces traces;
+	struct partition_scan partitions;
 	struct parked_scan parked;
 };
 
@@ -188,6 +190,23 @@ print_traces(struct json_out *o, const struct erase *er, const struct traces *t)
 }
 
 static void
+print_partitions(struct json_out *o, const struct partition_scan *s)
+{
+	size_t i;
+
+	json_out_open_member(o, "partitions", '[');
+	for (i = 0; i < s->n; i++) {
+		json_out_open_item(o, '{');
+		json_out_string_member(
+		    o, "projection", slice_str(s->found[i].projection));
+		json_out_string_member(
+		    o, "partition", slice_str(s->found[i].name));
+		json_out_close(o, '}');
+	}
+	json_out_close(o, ']');
+}
+
+static void
 print_parked(struct json_out *o, const struct parked_scan *s)
 {
 	size_t i;
@@ -217,10 +236,23 @@ print_result(
 	json_out_int_member(
 	    &o, "alreadyErased", (int64_t)er->counts.already_erased);
 	print_traces(&o, er, &f->traces);
+	print_partitions(&o, &f->partitions);
 	print_parked(&o, &f->parked);
 	json_out_bool_member(&o, "moreCopies",
-	    f->traces.has_more || f->parked.n == PARKED_SCAN_MAX);
+	    f->traces.has_more || f->partitions.has_more ||
+		f->parked.n == PARKED_SCAN_MAX);
 	json_out_close(&o, '}');
+}
+
+/* An erase_each_f. */
+static void
+note_event(void *arg, const struct entry *e)
+{
+	struct findings *f = arg;
+
+	traces_add(&f->traces, e);
+	if (f->traces.readers.n > 0)
+		partition_scan_add(&f->partitions, e);
 }
 
 /* The events of a chosen stream count even if they have been scavenged. */
@@ -262,6 +294,7 @@ follow_up(struct store *st, struct findings *f)
 	if (er->with_copies)
 		f->traces.max_copies = TRACES_MOST_CAUSES;
 	traces_search(&f->traces);
+	partition_scan_run(&f->partitions, st, &f->traces.readers);
 	if (er->with_copies && !er->is_dry_run &&
 	    (e = erase_emitted(st, f)) != ERR_OK)
 		return e;
@@ -278,14 +311,15 @@ carry_out(struct request *r, struct erase er)
 	    .erase = &er, .parked = {.is_chosen = is_chosen, .arg = &f}};
 	enum err e = traces_init(&f.traces, st);
 
-	er.each = traces_add;
-	er.arg = &f.traces;
+	er.each = note_event;
+	er.arg = &f;
 	if (e == ERR_OK && (e = erase_run(st, &er)) == ERR_OK &&
 	    (e = follow_up(st, &f)) == ERR_OK)
 		print_result(r, &er, &f);
 	else
 		fail_erasure(r, &er, e);
 	parked_scan_fini(&f.parked);
+	partition_scan_fini(&f.partitions);
 	traces_fini(&f.traces);
 }
 

@@ -19,7 +19,6 @@ struct http_state {
 	struct media_choice wanted; /* that of the response */
 	int status;
 	const char *reason;
-	const char *route;        /* the path with * for names; "": unknown */
 	const char *allow;        /* the resource's methods */
 	const char *content_type; /* NULL: none */
 };

@@ -66,6 +66,7 @@ struct request {
 	struct identity *who;        /* asks; NULL: anybody */
 	bool has_non_ascii_login;    /* or such a password */
 	struct uri uri;
+	const char *route;                    /* its path, with * for names */
 	struct slice args[REQUEST_MAX_ARGS];  /* the route's placeholders */
 	char meta_name[STREAM_MAX_META_NAME]; /* room for a name */
 	struct buf body;

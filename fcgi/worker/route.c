@@ -86,7 +86,7 @@ route_begin(struct request *r)
 	if (to.resource != NULL)
 		to.method = routes_find_method(
 		    to.resource, request_header(r, HEADER_METHOD));
-	r->http->route = path_of(&to);
+	r->route = path_of(&to);
 	if (r->protocol->is_rpc)
 		count_call(r, to.call);
 	return to;
@@ -179,9 +179,8 @@ log_failure(struct request *r)
 	failure_print(&text, r->failure.title, buf_slice(&r->failure.sentence));
 	told = buf_failed(&text) ? slice("", 0) : buf_slice(&text);
 	log_quote(method, request_header(r, HEADER_METHOD));
-	log_quote(path, r->server->conf->log_event_data
-			    ? slice_take(&uri, '?')
-			    : slice_str(r->http->route));
+	log_quote(path, r->server->conf->log_event_data ? slice_take(&uri, '?')
+							: slice_str(r->route));
 	if (!may_flood || refusals_admit(r->server->refusals, told))
 		(is_internal ? log_error : log_warn)("request",
 		    "status=%d method=%s path=%s ms=%lld told=\"%.*s\"", status,

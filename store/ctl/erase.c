@@ -97,6 +97,15 @@ print_leftovers(const json_t *result, bool with_copies)
 		    slice(json_string_value(each), json_string_length(each)));
 		putchar('\n');
 	}
+	json_array_foreach(json_object_get(result, "partitions"), i, each) {
+		printf(LABEL, "partition");
+		ctl_text_print(
+		    stdout, slice_str(ctl_text_of(each, "partition")));
+		fputs(", of ", stdout);
+		ctl_text_print(
+		    stdout, slice_str(ctl_text_of(each, "projection")));
+		putchar('\n');
+	}
 	json_array_foreach(json_object_get(result, "copies"), i, each) {
 		print_copy("copy", each);
 	}

@@ -23,10 +23,14 @@ add_reader(void *arg, struct slice name, const struct projection *p)
 {
 	struct projection_readers *rs = arg;
 	json_t *source = json_object_get(p->definition, "definition");
+	const struct slice run = projection_text(p->definition, "run");
 
 	rs->all = xrealloc(rs->all, (rs->n + 1) * sizeof(*rs->all));
-	rs->all[rs->n++] = (struct projection_reader){
-	    .name = xstrndup(name.p, name.n), .source = json_incref(source)};
+	rs->all[rs->n++] =
+	    (struct projection_reader){.name = xstrndup(name.p, name.n),
+		.state_prefix =
+		    xasprintf(PROJECTED_STREAM "%.*s/", (int)run.n, run.p),
+		.source = json_incref(source)};
 }
 
 enum err
@@ -46,6 +50,7 @@ projection_readers_fini(struct projection_readers *rs)
 
 	for (i = 0; i < rs->n; i++) {
 		free(rs->all[i].name);
+		free(rs->all[i].state_prefix);
 		json_decref(rs->all[i].source);
 	}
 	free(rs->all);

@@ -18,6 +18,7 @@ struct store;
 
 struct projection_reader {
 	char *name;
+	char *state_prefix;    /* of the streams of its partitions */
 	struct json_t *source; /* the definition's member "definition" */
 	bool has_read;
 };

@@ -131,6 +131,12 @@ def test_copies_are_only_listed_unless_they_are_to_go(projecting: Node, name: st
         assert {("data", stream) for stream in copies} <= places(projecting, secret)
 
 
+def test_partitions_that_are_named_after_a_value_are_listed(projecting: Node, name: str) -> None:
+    count_by_mail(projecting, name, ["ann", "zo\u00eb"])
+    output = said(admin(projecting, "erase", name, 1))
+    assert [line for line in output if line.startswith("partition")] == [f"partition       zo\u00eb, of {name}"]
+
+
 def test_a_result_can_be_erased_by_itself_and_the_record_omits_its_partition(projecting: Node, name: str) -> None:
     count_by_mail(projecting, name, [secret := new_name()])
     erase(projecting, stream=(result := f"$projections-{name}-{secret}-result"))
