@@ -90,6 +90,11 @@ export class Feed {
     return count;
   }
 
+  /** Events that have come and have not been taken. */
+  get buffered() {
+    return this.#lines.length;
+  }
+
   /** Whether nothing more has come. */
   get isEmpty() {
     return this.#lines.length === 0;

@@ -47,6 +47,10 @@ export class Merge {
     return this.#parts.every((part) => part.isLive);
   }
 
+  get buffered() {
+    return this.#parts.reduce((sum, part) => sum + part.buffered, 0);
+  }
+
   /** Whether nothing more has come. */
   get isEmpty() {
     return this.#parts.every((part) => part.isEmpty);

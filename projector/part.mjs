@@ -76,6 +76,10 @@ export class Part {
     return this.isClosed || this.#feed?.isLive === true;
   }
 
+  get buffered() {
+    return this.#held.length - this.#at + (this.#feed?.buffered ?? 0);
+  }
+
   get isEmpty() {
     return this.next === undefined && (this.isClosed || this.#feed?.isEmpty !== false);
   }

@@ -6,6 +6,7 @@ import net from "node:net";
 
 import { runDry } from "./dry_run.mjs";
 import { Ended, Engine } from "./engine/engine.mjs";
+import { readEvents } from "./read_events.mjs";
 import { explain } from "./say.mjs";
 import { feedOf } from "./source.mjs";
 import { Turns } from "./turns.mjs";
@@ -73,6 +74,14 @@ async function inTurn(turns, owner, answer) {
   return leave ? answer().finally(leave) : {};
 }
 
+/** @param {import("./node.mjs").Node} node @param {any} question see projector.h */
+function answerTo(node, question) {
+  const owner = question.as ?? null;
+  if ("try" in question) return inTurn(tries, owner, () => tryOut(node, question));
+  if ("read" in question) return inTurn(tries, owner, () => readEvents(node, question));
+  return inTurn(checks, owner, () => check(question));
+}
+
 /** @param {import("./node.mjs").Node} node @param {net.Socket} socket */
 async function serve(node, socket) {
   socket.on("error", () => socket.destroy());
@@ -83,9 +92,7 @@ async function serve(node, socket) {
     if (text === "") return; // somebody looks whether anybody is here
     beat = setInterval(() => socket.write(" "), BEAT_MS);
     const question = JSON.parse(text);
-    const owner = question.as ?? null;
-    const answer = await ("try" in question ? inTurn(tries, owner, () => tryOut(node, question)) : inTurn(checks, owner, () => check(question)));
-    socket.end(JSON.stringify(answer));
+    socket.end(JSON.stringify(await answerTo(node, question)));
   } catch {
     socket.destroy();
   } finally {

@@ -29,7 +29,7 @@ import { Refused, Superseded, Writer } from "./writer.mjs";
  *   a definition as the store has it
  * @typedef {{ definition: number, stream: string, id: number, last: number, at: Record<string, any>, position: string,
  *   progress: number, handled: number, after?: number, fault?: string, completed?: boolean, printed?: number,
- *   emitted?: Record<string, number>, version?: number, sinceStart?: number, busyMs?: number, cached?: number,
+ *   emitted?: Record<string, number>, version?: number, sinceStart?: number, busyMs?: number, cached?: number, buffered?: number,
  *   moved?: import("./moved/checkpoint.mjs").Saved, earlier?: import("./source_change.mjs").Earlier[], source?: number }} Progress
  *   last: the highest position of an event; after: up to which position events count as handled, wherever the feed
  *   is; printed: results that have been written in the end; emitted: see Emitted; source: the definition that the
@@ -75,6 +75,8 @@ export class Runner {
   #emitted = null;
   /** @type {MovedStates | null} */
   #movedStates = null;
+  /** @type {((line: string) => boolean) | null} */
+  #isGained = null;
   /** @type {Progress | null} */
   #progress = null;
   /** The same without what is still being written. @type {Progress | null} */
@@ -192,6 +194,7 @@ export class Runner {
       await this.#load();
       if (checkpoint?.isReplaying) return await this.#replay(checkpoint);
       if (checkpoint) this.#feedOf = await checkpoint.source(categoryOf);
+      if (checkpoint) this.#isGained = change.gainedSince(this.#origin?.sources, this.#feedOf, categoryOf);
       this.#feedOf = await change.withoutPassed(this.#feedOf, this.#progress, categoryOf);
       this.#feed = this.#open(runAs);
       await this.#follow();
@@ -338,10 +341,10 @@ export class Runner {
     const from = { stream: this.#feedOf.stream, as: this.#stored.runAs, signal: this.#abort.signal };
     const lines = this.#feedOf.isRaw && !this.#stored.definition.allStreams ? await followLinks(this.#node, from, told) : told;
     const links = await readLinks(this.#node, from, this.#stored.query, lines);
-    // The ids tell what the server that it was moved from has handled; those of a source that came later do not.
-    const hasIds = this.#movedStates !== null && !(this.#progress?.earlier && this.#progress.moved?.caughtUp);
+    // Ids tell what the server that it was moved from has handled, which is nothing of a source that came later.
+    const movedIds = this.#movedStates ? ids.map((id, i) => (this.#isGained?.(told[i]) ? Number.MAX_SAFE_INTEGER : id)) : [];
     for (let done = 0; done < lines.length; ) {
-      const outcome = await this.#ask(lines.slice(done), links.slice(done), this.#mayKeep, hasIds ? ids.slice(done) : []);
+      const outcome = await this.#ask(lines.slice(done), links.slice(done), this.#mayKeep, movedIds.slice(done));
       done += outcome.handled;
       if (outcome.handled > 0) this.#keep(outcome.handled, ids[done - 1], lines[done - 1]);
       if (!outcome.isKept && !this.#defer(outcome)) await this.#writeKept(outcome);
@@ -440,7 +443,7 @@ export class Runner {
       ...kept, fault: undefined, definition: this.#number, stream, id, ...(this.#after >= 0 ? { after: this.#after } : {}),
       ...this.#placeAt(id), progress: await this.#percent(id), handled: kept.handled + handled,
       version: this.#stored.version, sinceStart: kept.handled + handled - (this.#handledBefore ?? 0),
-      busyMs: Math.round(this.#busyMs), cached: this.#cached, ...changed,
+      busyMs: Math.round(this.#busyMs), cached: this.#cached, buffered: this.#feed?.buffered || undefined, ...changed,
     };
     const progress = this.#progress;
     await this.#writing;

@@ -118,6 +118,24 @@ export class SourceChange {
   }
 
   /**
+   * Tells the lines that come only by what the source has gained since it was moved here; null: it has gained nothing.
+   * @param {Partial<Definition> | undefined} there what it read on the other server
+   * @param {Source} source @param {import("./category.mjs").CategoryOf} categoryOf
+   * @returns {((line: string) => boolean) | null}
+   */
+  gainedSince(there, source, categoryOf) {
+    const { definition } = this.#current;
+    const read = namesOf({ ...definition, streams: there?.streams ?? [], categories: there?.categories ?? [] });
+    const reads = namesOf(definition);
+    if (read.length === 0 || isSubset(reads, read)) return null;
+    const isToldByLine = !read.some((name) => /^\$(bc-|category-|streams$)/.test(name));
+    return (line) => {
+      const names = namesWith(source, JSON.parse(line), categoryOf);
+      return !names.some((name) => read.includes(name)) && (isToldByLine || names.some((name) => reads.includes(name)));
+    };
+  }
+
+  /**
    * The feed without what earlier sources have passed.
    * @param {Source} source @param {Progress | null} progress @param {import("./category.mjs").CategoryOf} categoryOf
    * @returns {Promise<Source>}

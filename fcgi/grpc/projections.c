@@ -251,7 +251,7 @@ get_computed(struct request *r, bool wants_result)
 	if (e == ERR_OK)
 		answer_computed(r, buf_slice(&json));
 	else
-		projection_fail(r, e);
+		projection_fail(r, e, message_text(o->name));
 	buf_fini_part(&json, &r->reply.body);
 }
 
@@ -307,6 +307,7 @@ add_standing(void *arg, const struct projection_standing *s)
 	d.position = d.checkpoint = message_bytes(buf_slice(&position));
 	d.progress = (float)s->progress;
 	d.handled = s->handled_since;
+	d.buffered = s->buffered;
 	m.standing = &d;
 	message_add(&r->reply.body, &m.base);
 	buf_fini_part(&position, &r->reply.body);
@@ -331,8 +332,10 @@ get_statistics(struct request *r)
 	e = o->which_case == PB__STANDING_OPTIONS__WHICH_NAME
 		? projection_tell(r, message_text(o->name), &t)
 		: projections_each(r, kinds[o->which_case], &t);
-	if (e != ERR_OK)
-		projection_fail(r, e);
+	if (e != ERR_OK && o->which_case == PB__STANDING_OPTIONS__WHICH_NAME)
+		projection_fail(r, e, message_text(o->name));
+	else if (e != ERR_OK)
+		fail_with(r, e);
 }
 
 static void

@@ -100,7 +100,7 @@ print_standing(void *arg, const struct projection_standing *s)
 	json_out_int_member(o, "eventsProcessedAfterRestart", s->handled);
 	print_urls(o, p->base, s->name);
 	json_out_string_member(o, "checkpointStatus", slice("", 0));
-	json_out_int_member(o, "bufferedEvents", 0);
+	json_out_int_member(o, "bufferedEvents", s->buffered);
 	json_out_int_member(o, "writePendingEventsBeforeCheckpoint", 0);
 	json_out_int_member(o, "writePendingEventsAfterCheckpoint", 0);
 	if (s->refused > 0)
@@ -364,7 +364,7 @@ projection_show(struct request *r)
 		e = find_part(r)(r, &s, &o);
 	projection_fini(&s.projection);
 	if (e != ERR_OK)
-		projection_fail(r, e);
+		projection_fail(r, e, r->args[0]);
 }
 
 static bool
@@ -408,31 +408,61 @@ read_source(struct request *r, struct projection_source *s)
 	return true;
 }
 
-static void
-try_source(struct request *r)
+static bool
+check_signed_in(struct request *r)
 {
-	struct projection_source s;
-	json_t *outcome;
+	return identity_is_signed_in(r->who) ||
+	       fail_titled(r, ERR_DENIED, "Not authorized",
+		   "You must sign in to try a projection; any account will "
+		   "do.");
+}
 
-	if (!identity_is_signed_in(r->who)) {
-		fail_titled(r, ERR_DENIED, "Not authorized",
-		    "You must sign in to start a dry run; any account will "
-		    "do.");
-		return;
-	}
-	if (!read_source(r, &s))
-		return;
-	outcome = projections_ask(r,
-	    json_pack("{s:s%, s:s, s:b, s:o}", "try", s.text.p, s.text.n,
-		"dialect", s.dialect != NULL ? s.dialect : PROJECTION_AUTO,
-		"emits", query_says_yes(r, "emit"), "as", projection_asker(r)),
-	    "outcome");
+/* Pass on what rill-projector says to a question, which is dropped. */
+static void
+answer_outcome(struct request *r, json_t *question)
+{
+	json_t *outcome = projections_ask(r, question, "outcome");
+
 	if (outcome == NULL)
 		return;
 	projection_begin_answer(r);
 	buf_add(&r->reply.body, json_string_value(outcome),
 	    json_string_length(outcome));
 	json_decref(outcome);
+}
+
+static void
+try_source(struct request *r)
+{
+	struct projection_source s;
+
+	if (!check_signed_in(r) || !read_source(r, &s))
+		return;
+	answer_outcome(r,
+	    json_pack("{s:s%, s:s, s:b, s:o}", "try", s.text.p, s.text.n,
+		"dialect", s.dialect != NULL ? s.dialect : PROJECTION_AUTO,
+		"emits", query_says_yes(r, "emit"), "as", projection_asker(r)));
+}
+
+static void
+read_events(struct request *r)
+{
+	if (check_signed_in(r) && http_read_body(r, MAX_CONFIG))
+		answer_outcome(r, json_pack("{s:s%, s:o}", "read",
+				      r->body.n > 0 ? r->body.p : "", r->body.n,
+				      "as", projection_asker(r)));
+}
+
+static void
+restart_projections(struct request *r)
+{
+	if (!identity_is_operator(r->who)) {
+		fail_titled(r, ERR_DENIED, "Not authorized",
+		    "Only members of $admins and $ops can do this.");
+	} else if (projections_restart(r)) {
+		projection_begin_answer(r);
+		buf_add_str(&r->reply.body, "\"Restarting\"");
+	}
 }
 
 static void
@@ -616,6 +646,10 @@ const struct resource http_projections_routes[] = {
 	    GET(&media_json, projections_list)}},
     {"/projections/dry-run", "POST, OPTIONS",
 	{POST(NULL, &media_json, try_source)}},
+    {"/projections/read-events", "POST, OPTIONS",
+	{POST(NULL, &media_json, read_events)}},
+    {"/projections/restart", "POST, OPTIONS",
+	{POST(NULL, &media_json, restart_projections)}},
     {"/projection/*", "GET, DELETE, OPTIONS",
 	{GET(&media_json, projection_show),
 	    DELETE(&media_json, delete_projection)}},

@@ -63,8 +63,13 @@ make_own(struct request *r, struct projection_view *s, enum index_kind kind)
 }
 
 bool
-projection_fail(struct request *r, enum err e)
+projection_fail(struct request *r, enum err e, struct slice name)
 {
+	const char *why;
+
+	if (e == ERR_NO_STREAM && name_check(name, &why))
+		return fail_format(r, ERR_NO_PROJECTION,
+		    "Projection '%.*s' not found", (int)name.n, name.p);
 	if (e == ERR_DENIED)
 		return fail_because(r, e,
 		    "Reading a projection's state requires permission to read "
@@ -124,7 +129,7 @@ projection_find_end(
 	end->is_faulted = fault_of(p, progress).n > 0;
 	end->is_completed = projection_flag(progress, "completed");
 	json_decref(progress);
-	return e == ERR_OK || projection_fail(r, e);
+	return e == ERR_OK || fail_with(r, e);
 }
 
 static const char *
@@ -179,6 +184,8 @@ fill_figures(struct projection_standing *now, const json_t *definition,
 	now->busy_ms = number_in(progress, "busyMs");
 	now->cached = number_in(progress, "cached");
 	now->state_size = number_in(progress, "stateSize");
+	if (slice_is(now->status, "Running"))
+		now->buffered = number_in(progress, "buffered");
 }
 
 /* A fault can quote events, so it is guarded like the state. */

@@ -32,7 +32,8 @@ struct projection_standing {
 	struct slice position; /* for people; empty: it has not begun */
 	double progress;       /* percent; -1: it has not begun */
 	int64_t handled;       /* events */
-	int64_t refused;       /* writes */
+	int64_t refused;       /* writes that earlier releases skipped */
+	int64_t buffered; /* events that were read and wait to be handled */
 
 	/* Since it was last started. */
 	int64_t handled_since; /* events */
@@ -90,7 +91,7 @@ enum err projection_tell(
 enum err projection_computed(struct request *, struct slice name,
     struct projected_query *, struct buf *json);
 
-/* Whether it has stopped by itself.  Fails as projection_fail(). */
+/* Whether it has stopped by itself.  False: the request has failed. */
 struct projection_end {
 	bool is_faulted, is_completed;
 };
@@ -98,6 +99,6 @@ bool projection_find_end(
     struct request *, const struct projection *, struct projection_end *);
 
 /* Fail with an error of the above, which may be ERR_NO_PROJECTION; false. */
-bool projection_fail(struct request *, enum err);
+bool projection_fail(struct request *, enum err, struct slice name);
 
 #endif

@@ -52,6 +52,8 @@ refuse_source(struct request *r, enum err e, const json_t *answer)
 		fail_because(r, ERR_UNAVAILABLE,
 		    "rill-projector is busy checking other sources; try again "
 		    "in a moment.");
+	else if (projection_flag(answer, "denied"))
+		fail_because(r, ERR_DENIED, fault);
 	else
 		fail_because(r, ERR_INVALID, fault);
 }
@@ -187,11 +189,12 @@ make_definition(struct request *r, const struct projection_wanted *w)
 }
 
 static bool
-check_made(struct request *r, enum err e)
+check_made(struct request *r, struct slice name, enum err e)
 {
 	if (e == ERR_TAKEN)
-		return fail_because(r, ERR_PROJECTION_EXISTS,
-		    "A projection with this name already exists.");
+		return fail_format(r, ERR_PROJECTION_EXISTS,
+		    "Duplicate name: the projection '%.*s' already exists.",
+		    (int)name.n, name.p);
 	return e == ERR_OK || fail_with(r, e);
 }
 
@@ -205,7 +208,7 @@ projections_make(struct request *r, const struct projection_wanted *w)
 		fail_with(r, ERR_NO_MEMORY);
 	else if (take_source(r, d, &w->source))
 		is_made = check_made(
-		    r, projection_make(r->server->store, w->name, d));
+		    r, w->name, projection_make(r->server->store, w->name, d));
 	json_decref(d);
 	return is_made;
 }
@@ -293,16 +296,17 @@ make_change(json_t *definition, void *arg)
 
 /* A client that may not change a projection is not told whether it exists. */
 static bool
-refuse_change(struct request *r, enum err e)
+refuse_change(struct request *r, struct slice name, enum err e)
 {
 	if (e == ERR_DENIED ||
 	    (e == ERR_NO_STREAM && !identity_is_operator(r->who)))
 		refuse_right(r);
 	else if (e == ERR_INVALID)
 		fail_because(r, ERR_CONFLICT,
-		    "The projection is running: disable it first.");
+		    "The projection is running: disable it first. It must be "
+		    "stopped or faulted for this.");
 	else
-		projection_fail(r, e);
+		projection_fail(r, e, name);
 	return false;
 }
 
@@ -313,7 +317,7 @@ change_projection(struct edit *c)
 	enum err e =
 	    projection_change(r->server->store, c->name, make_change, c);
 
-	return e == ERR_OK || refuse_change(r, e);
+	return e == ERR_OK || refuse_change(r, c->name, e);
 }
 
 static bool
@@ -336,7 +340,7 @@ read_for_change(struct request *r, struct slice name, struct projection *p)
 	if (e == ERR_OK)
 		return true;
 	projection_fini(p);
-	return refuse_change(r, e);
+	return refuse_change(r, name, e);
 }
 
 bool

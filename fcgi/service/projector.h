@@ -8,13 +8,15 @@
  *
  *   {"check": "fromAll().when(...)", "as": "$account;7;ann"}
  *   {"try": "fromAll().when(...)", "emits": false, "as": "$account;7;ann"}
+ *   {"read": "{\"query\": ...}", "as": "$account;7;ann"}
  *
  * and one answer, up to the connection's end:
  *
  *   {"definition": {...}}     to the first: what the source reads
  *   {"outcome": "..."}        to the second: a document about what came of the
- *                             newest events that "as" (maker.h) may read
- *   {"fault": "Line 3: ..."}  the source cannot be run
+ *                             newest events that "as" (maker.h) may read;
+ *                             to the third: a page of events
+ *   {"fault": "Line 3: ..."}  it cannot be done; "denied": for lack of a right
  *   {}                        there are too many questions
  */
 #ifndef FCGI_SERVICE_PROJECTOR_H

@@ -9,7 +9,8 @@ import { redact } from "../say.mjs";
  * @typedef {{ $c?: number, $p?: number, $s?: Record<string, number>, $ph?: number, $causedBy?: string }} Tag a place in
  *   the projection's input, in KurrentDB's terms: a position in $all, or a number for each stream
  * @typedef {{ name: string, id?: number, epoch: number, number: number, engine?: number, renumbered?: boolean,
- *   recomputes?: boolean, resultIsState?: boolean, translated?: { number: number, tag: Tag } }} Origin
+ *   recomputes?: boolean, resultIsState?: boolean, translated?: { number: number, tag: Tag },
+ *   sources?: { streams?: string[], categories?: string[] } }} Origin
  */
 
 const FIRST_PAGE = 4;

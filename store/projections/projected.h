@@ -13,7 +13,8 @@
  *   position   the same for people
  *   progress   in percent
  *   handled    events, since it began
- *   refused    events that it was not allowed to write, since it began
+ *   refused    writes that earlier releases skipped, since it began
+ *   buffered   events that had been read and were waiting to be handled
  *   completed  true: it has read all that it was to read
  *   fault      why it stopped; counts as long as the definition's event is the
  *              one that the member definition numbers

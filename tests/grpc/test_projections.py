@@ -117,7 +117,7 @@ def test_a_projection_is_deleted_once_it_has_stopped(client, stream):
     error = refused(command, client, "Delete", name)
     assert (error.code(), error.details()) == (
         CODE.UNKNOWN, "Envelope callback expected Updated, received OperationFailed instead. "
-        "The projection is running: disable it first.")
+        "The projection is running: disable it first. It must be stopped or faulted for this.")
     command(client, "Disable", name)
     command(client, "Delete", name)
     wait_until(lambda: name not in {each.name.decode() for each in statistics(client, all=1)},
@@ -150,6 +150,7 @@ def test_a_name_is_taken_once(client):
     create(client, name, "fromAll()" + COUNT)
     error = refused(create, client, name, "fromAll()")
     assert (error.code(), "Conflict" in error.details()) == (CODE.ALREADY_EXISTS, True)
+    assert name in error.details()
 
 
 @pytest.mark.parametrize("do", [
@@ -161,7 +162,8 @@ def test_a_name_is_taken_once(client):
     computed,
     lambda client, name: statistics(client, name=name)])
 def test_a_projection_that_is_not_there_is_not_found(client, do):
-    assert refused(do, client, new_name()).code() == CODE.NOT_FOUND
+    error = refused(do, client, "absent")
+    assert (error.code(), error.details()) == (CODE.NOT_FOUND, "Projection 'absent' not found")
 
 
 @pytest.mark.parametrize("source,why", [

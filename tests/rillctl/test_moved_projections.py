@@ -87,6 +87,22 @@ def output_after_the_checkpoint_is_not_repeated(log, name, kind):
     assert emitted(node, name) == [0, 1, 2, 3, 4, 5]
 
 
+@scene("at_once", "later")
+def a_stream_that_is_added_here_is_read_from_its_start(log, name, when):
+    log.write(f"{name}-2", 0)
+    p = Projection(log, name, query(name, SELECTORS["stream"]), sourceDefinition={"streams": [f"{name}-1"]})
+    p.checkpoint(seen(1), handle(p, [1], "stream"))
+    handle(p, [2], "stream")
+    node = yield
+    if when == "later":
+        resume(node, name, 1, 2, 3)
+    assert node.request("PUT", f"/projection/{name}/query", query(name, "fromStreams('NAME-1', 'NAME-2')"),
+                        {"Content-Type": "application/javascript", **ADMIN}).status == 200
+    handled = [1, 2, 3, 0, 4] if when == "later" else [1, 0, 2, 4]
+    resume(node, name, *handled)
+    assert sorted(emitted(node, name)) == sorted(handled)
+
+
 @scene()
 def a_result_that_was_filtered_out_stays_away(log, name):
     p = Projection(log, name, query(name, end=".filterBy(s => s.seen.length > 1)"))
