@@ -89,7 +89,12 @@ inflate_message(
 	enum err e = compression_inflate(r, message, max);
 
 	if (e == ERR_TOO_LARGE)
-		return refuse_length(r, too_large, r->body.n, max);
+		return refuse_length(r, too_large, max + 1, max);
+	if (e == ERR_EVENT_TOO_LARGE)
+		return fail_format(r, ERR_TOO_LARGE,
+		    "A compressed message has an event that is larger than the "
+		    "limit of %zu bytes.",
+		    r->server->conf->max_event_bytes);
 	if (e == ERR_INVALID)
 		return fail_because(r, e, "A compressed message is damaged.");
 	if (e != ERR_UNSUPPORTED)
@@ -165,8 +170,8 @@ call_read_append(struct request *r, size_t *used)
 
 	if (bytes <= c->max_append_bytes) {
 		input_budget_meter_page(r);
-		got = read_next(
-		    r, used, admission_max_message(c), ERR_APPEND_TOO_LARGE);
+		got = read_next(r, used, admission_max_message(c) - bytes,
+		    ERR_APPEND_TOO_LARGE);
 		if (r->failure.err != ERR_APPEND_TOO_LARGE)
 			return got;
 		bytes += r->failure.size;

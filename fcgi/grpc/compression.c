@@ -8,8 +8,17 @@
 #include "fcgi/grpc/compression.h"
 #include "fcgi/server/intake.h"
 #include "fcgi/server/request.h"
+#include "fcgi/server/server.h"
+#include "store/base/conf.h"
+#include "store/events/message.h"
 
 #define STEP_BYTES ((size_t)64 << 10)
+
+/*
+ * For an event's encoding.  One that is only this much too large is decoded, so
+ * that its error can name it.
+ */
+#define FIELD_MARGIN ((size_t)16 << 20)
 
 /* Added to the window's bits, this has zlib take either header. */
 #define ANY_HEADER 32
@@ -41,13 +50,38 @@ wipe_and_free(void *unused, void *p)
 	free(p);
 }
 
+/*
+ * Check the sizes that the message's fields declare, from the one at *next on.
+ * None is larger than an event.  What cannot be told apart counts as one field.
+ */
+static enum err
+check_fields(const struct request *r, size_t *next, size_t max)
+{
+	size_t max_field = r->server->conf->max_event_bytes + FIELD_MARGIN;
+	struct slice rest;
+	uint64_t size;
+
+	for (; *next < r->body.n; *next += (size_t)size) {
+		rest = slice_from(buf_slice(&r->body), *next);
+		if ((size = message_field_size(rest)) == 0)
+			return rest.n > max_field ? ERR_EVENT_TOO_LARGE
+						  : ERR_OK;
+		if (*next + size > max)
+			return ERR_TOO_LARGE;
+		if (size > max_field)
+			return ERR_EVENT_TOO_LARGE;
+	}
+	return ERR_OK;
+}
+
 static enum err
 inflate_all(struct request *r, z_stream *z, size_t max)
 {
 	int result = Z_OK;
-	size_t n;
+	size_t n, next_field = 0;
+	enum err e = ERR_OK;
 
-	while (result == Z_OK && r->body.n <= max) {
+	while (result == Z_OK && e == ERR_OK && r->body.n <= max) {
 		n = max + 1 - r->body.n;
 		z->avail_out = (uInt)(n < STEP_BYTES ? n : STEP_BYTES);
 		z->next_out = (Bytef *)intake_room(r, z->avail_out);
@@ -55,9 +89,13 @@ inflate_all(struct request *r, z_stream *z, size_t max)
 			return ERR_NO_MEMORY;
 		result = inflate(z, Z_NO_FLUSH);
 		buf_end(&r->body, (char *)z->next_out);
+		if (result == Z_OK)
+			e = check_fields(r, &next_field, max);
 	}
 	if (r->body.n > max)
 		return ERR_TOO_LARGE;
+	if (e != ERR_OK)
+		return e;
 	if (result == Z_MEM_ERROR)
 		return ERR_NO_MEMORY;
 	return result == Z_STREAM_END && z->avail_in == 0 ? ERR_OK

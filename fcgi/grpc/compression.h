@@ -18,7 +18,9 @@ struct request;
  * Replace the request's body with the inflated message.  After an error the
  * body has what could be inflated.  ERR_UNSUPPORTED: it is in neither format.
  * ERR_INVALID: it is damaged or incomplete.  ERR_TOO_LARGE: it inflates to more
- * than max bytes.  ERR_NO_MEMORY.
+ * than max bytes.  ERR_EVENT_TOO_LARGE: one of its fields does, to far more
+ * than max_event_bytes.  A field is judged by the size that it declares, before
+ * it is inflated.  ERR_NO_MEMORY.
  */
 enum err compression_inflate(struct request *, struct slice, size_t max);
 

@@ -171,6 +171,19 @@ part_of(struct slice text)
 	return n;
 }
 
+/*
+ * An empty part ends the document.  If libxml2 2.9 cannot grow its buffer, it
+ * stops without reporting an error, and still calls the document well-formed.
+ */
+static void
+parse_part(struct xml_parse *p, struct slice part)
+{
+	int result = xmlParseChunk(p->parser, part.p, (int)part.n, part.n == 0);
+
+	if (result != XML_ERR_OK && p->e == ERR_OK && p->parser->wellFormed)
+		p->e = ERR_NO_MEMORY;
+}
+
 static void
 parse_parts(struct xml_parse *p, struct slice text)
 {
@@ -178,7 +191,7 @@ parse_parts(struct xml_parse *p, struct slice text)
 
 	for (; p->e == ERR_OK && text.n > 0; text = slice_from(text, n)) {
 		n = part_of(text);
-		xmlParseChunk(p->parser, text.p, (int)n, 0);
+		parse_part(p, slice(text.p, n));
 		if (p->e == ERR_OK &&
 		    xmlDictGetUsage(p->parser->dict) > MAX_NAME_BYTES)
 			p->e = xml_refuse(p,
@@ -186,7 +199,7 @@ parse_parts(struct xml_parse *p, struct slice text)
 			    "names; send fewer events at once.");
 	}
 	if (p->e == ERR_OK)
-		xmlParseChunk(p->parser, NULL, 0, 1);
+		parse_part(p, slice("", 0));
 	if (p->e == ERR_OK && !p->parser->wellFormed)
 		p->e = xml_refuse(p, "the XML is not well-formed.");
 }

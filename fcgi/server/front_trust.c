@@ -29,7 +29,7 @@ struct grant {
 
 struct front_trust {
 	uid_t own_user;
-	pid_t lighttpd;        /* of rill(1); 0: it did not start this worker */
+	pid_t lighttpd; /* its process group; 0: this is no node of rill(1) */
 	_Atomic pid_t gateway; /* the last process that was found to be one */
 	atomic_bool has_warned[FRONT_GATEWAY + 1];
 	size_t ngrants;
@@ -171,7 +171,8 @@ own_level(struct front_trust *t, const struct front_peer *peer,
 	if (peer->kind != FRONT_UNIX || (p->uid != t->own_user && p->uid != 0))
 		return FRONT_UNTRUSTED;
 	if (needed <= least || p->pid == t->lighttpd ||
-	    may_be_gateway(t, p->pid))
+	    may_be_gateway(t, p->pid) ||
+	    (t->lighttpd != 0 && getpgid(p->pid) == t->lighttpd))
 		return needed;
 	return least;
 }

@@ -104,6 +104,13 @@ input_budget_release(struct request *r)
 void
 input_budget_explain(struct request *r)
 {
+	enum err e = r->page != NULL ? page_take_failure(r->page) : ERR_OK;
+
+	if (r->failure.err == ERR_INVALID && e == ERR_TOO_LARGE)
+		fail_because(
+		    r, e, "A message has too many parts to be decoded.");
+	else if (r->failure.err == ERR_INVALID && e != ERR_OK)
+		fail_with(r, e);
 	if (r->input.was_refused &&
 	    (r->failure.err == ERR_NO_MEMORY || r->failure.err == ERR_INVALID))
 		fail_because(r, ERR_OVER_LIMIT, INPUT_BUDGET_IS_FULL);

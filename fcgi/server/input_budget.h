@@ -54,8 +54,9 @@ bool input_budget_hold_thread(struct request *);
 void input_budget_release(struct request *);
 
 /*
- * A parser cannot tell a refused charge from other causes.  If the request has
- * failed after one, make that failure ERR_OVER_LIMIT.
+ * A parser cannot tell lack of memory from bad input.  If the request has
+ * failed after a refused charge, make that failure ERR_OVER_LIMIT; if after
+ * message_read() got no memory, ERR_NO_MEMORY or ERR_TOO_LARGE.
  */
 void input_budget_explain(struct request *);
 

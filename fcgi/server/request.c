@@ -272,6 +272,7 @@ request_begin(struct request *r)
 	if (r->page == NULL)
 		r->page = page_new();
 	page_reset(r->page);
+	(void)page_take_failure(r->page);
 	print_base(r);
 	if (r->state != REQUEST_DUE)
 		greet(r);

@@ -163,6 +163,8 @@ check_append(struct batch_call *b, struct batch_append *a)
 {
 	const struct request *r = b->request;
 
+	if (page_take_failure(r->page) != ERR_OK && a->result == ERR_INVALID)
+		set_refusal(a, ERR_NO_MEMORY, slice_str(""));
 	if (a->result != ERR_OK && r->input.was_refused)
 		set_refusal(a, ERR_OVER_LIMIT, slice_str(INPUT_BUDGET_IS_FULL));
 	else if (a->result == ERR_OK &&
@@ -263,6 +265,7 @@ take_message(struct batch_call *b)
 	enum received got;
 
 	r->input.was_refused = false;
+	(void)page_take_failure(r->page);
 	got = r->protocol->receive(r,
 	    MAX(admission_max_message(r->server->conf),
 		admission_max_append(r)),

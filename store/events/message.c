@@ -9,13 +9,17 @@
 
 #define LENGTH_BYTES 5 /* the most that a field's length takes */
 
+#define VARINT_BYTES 10
+
+enum { WIRE_VARINT = 0, WIRE_BYTES = 2 };
+
 /*
  * What a message may take in memory, for each of its bytes and beside that.  An
- * event without data takes more than five times its bytes; a message that is
- * nothing but empty parts would take thirty times as much.
+ * event without data takes more than five times its bytes.  The rest is enough
+ * for 256 KiB of the smallest parts, such as the ids of an ack.
  */
 #define MOST_TIMES 6
-#define MOST_PARTS ((size_t)64 << 10)
+#define MOST_PARTS ((size_t)16 << 20)
 
 void
 message_add(struct buf *b, const ProtobufCMessage *m)
@@ -55,8 +59,12 @@ static void *
 allocate(void *page, size_t n)
 {
 	void *p;
+	enum err e = page_alloc(page, n, &p);
 
-	return page_alloc(page, n, &p) == ERR_OK ? p : NULL;
+	if (e == ERR_OK)
+		return p;
+	page_note_failure(page, e);
+	return NULL;
 }
 
 /* All of it goes at once, with the page. */
@@ -82,21 +90,35 @@ message_read(
 	return m;
 }
 
+uint64_t
+message_field_size(struct slice s)
+{
+	const unsigned char *p = (const unsigned char *)s.p;
+	size_t i, max;
+	uint64_t n = 0;
+	int type;
+
+	if (s.n == 0 || p[0] >= 0x80 || p[0] >> 3 == 0)
+		return 0;
+	if ((type = p[0] & 7) != WIRE_VARINT && type != WIRE_BYTES)
+		return 0;
+	max = type == WIRE_BYTES ? LENGTH_BYTES : VARINT_BYTES;
+	for (i = 1; i < s.n && i <= max; i++) {
+		n |= (uint64_t)(p[i] & 0x7f) << 7 * (i - 1);
+		if (p[i] < 0x80)
+			return i + 1 + (type == WIRE_BYTES ? n : 0);
+	}
+	return 0;
+}
+
 bool
 message_skip_field(struct slice *rest)
 {
-	const unsigned char *p = (const unsigned char *)rest->p;
-	uint64_t n = 0;
-	size_t i;
+	uint64_t n = message_field_size(*rest);
 
-	for (i = 1; i < rest->n && i <= LENGTH_BYTES; i++) {
-		n |= (uint64_t)(p[i] & 0x7f) << 7 * (i - 1);
-		if (p[i] < 0x80)
-			break;
-	}
-	if (i >= rest->n || i > LENGTH_BYTES || n >= rest->n - i)
+	if (n == 0 || n > rest->n)
 		return false;
-	*rest = slice_from(*rest, i + 1 + (size_t)n);
+	*rest = slice_from(*rest, (size_t)n);
 	return true;
 }
 

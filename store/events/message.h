@@ -24,11 +24,18 @@ void message_add_nothing(struct buf *);
 
 /*
  * Take one apart that came.  It stands in the page's memory, until that is
- * reset.  NULL: it is malformed, or needs more than the page's meter allows.
- * Without a meter it may take a few times its own size.
+ * reset.  NULL: it is malformed, or page_take_failure() says why there was no
+ * memory.  Without a meter it may take 16 MiB and a few times its own size.
  */
 void *message_read(
     const ProtobufCMessageDescriptor *, struct slice, struct page *);
+
+/*
+ * The size of the field with which these bytes begin, as its head declares it.
+ * 0: the head is incomplete, or not that of a varint or of bytes with a number
+ * from 1 to 15.
+ */
+uint64_t message_field_size(struct slice);
 
 /*
  * Go past a field that has a tag of one byte, and a length.  False: it is cut

@@ -22,6 +22,7 @@ struct page {
 	size_t bytes, limit;
 	page_meter_f *meter;
 	void *meter_arg;
+	enum err failure;
 };
 
 static struct chunk *
@@ -157,6 +158,21 @@ page_alloc(struct page *pg, size_t n, void **p)
 	c->used += n;
 	pg->bytes += n;
 	return ERR_OK;
+}
+
+void
+page_note_failure(struct page *pg, enum err e)
+{
+	pg->failure = e;
+}
+
+enum err
+page_take_failure(struct page *pg)
+{
+	enum err e = pg->failure;
+
+	pg->failure = ERR_OK;
+	return e;
 }
 
 void

@@ -84,6 +84,13 @@ void page_meter(struct page *, page_meter_f *, void *arg);
  */
 enum err page_alloc(struct page *, size_t n, void **);
 
+/*
+ * Keep such an error for the caller of a decoder that cannot return it.  It
+ * outlasts page_reset(), until it is taken; ERR_OK: there is none.
+ */
+void page_note_failure(struct page *, enum err);
+enum err page_take_failure(struct page *);
+
 /* Give back the last bytes of the latest page_alloc(). */
 void page_trim(struct page *, size_t unused);
 

@@ -110,6 +110,7 @@ static char folder[512];
 static size_t folder_len;
 static const char *undo;
 static bool is_program;
+static size_t min_alloc; /* smaller allocations never fail */
 static struct {
 	bool counts; /* a file of the folder */
 	bool fits;   /* the one that control names */
@@ -205,6 +206,7 @@ begin(void)
 	if (folder_len >= sizeof(folder))
 		return;
 	memcpy(folder, path, folder_len + 1);
+	min_alloc = getenv("RILL_FAULT_LARGE_ALLOCS") != NULL ? 100000 : 0;
 	is_program = true;
 	attach();
 }
@@ -673,25 +675,25 @@ remove(const char *path)
 }
 
 static bool
-is_out_of_memory(void)
+is_out_of_memory(size_t n)
 {
-	return is_program && fails(CALL_ALLOC);
+	return is_program && n >= min_alloc && fails(CALL_ALLOC);
 }
 
 void *
 malloc(size_t n)
 {
-	return is_out_of_memory() ? NULL : __libc_malloc(n);
+	return is_out_of_memory(n) ? NULL : __libc_malloc(n);
 }
 
 void *
 calloc(size_t n, size_t size)
 {
-	return is_out_of_memory() ? NULL : __libc_calloc(n, size);
+	return is_out_of_memory(n * size) ? NULL : __libc_calloc(n, size);
 }
 
 void *
 realloc(void *p, size_t n)
 {
-	return is_out_of_memory() ? NULL : __libc_realloc(p, n);
+	return is_out_of_memory(n) ? NULL : __libc_realloc(p, n);
 }

@@ -118,7 +118,7 @@ what_lacks_a_part_is_refused(void **state)
 static void
 a_message_of_nothing_but_parts_is_refused(void **state)
 {
-	const size_t n = 100000;
+	const size_t n = 1000000;
 	struct page *pg = page_new();
 	struct buf b = {0};
 	size_t i;
@@ -128,8 +128,9 @@ a_message_of_nothing_but_parts_is_refused(void **state)
 		buf_add(&b, "\x0a\0", 2); /* an empty member */
 	assert_null(
 	    message_read(&pb__cluster_info__descriptor, buf_slice(&b), pg));
-	assert_true(page_bytes(pg) < 7 * b.n + (1 << 17));
+	assert_true(page_bytes(pg) < 7 * b.n + (16 << 20));
 	page_reset(pg);
+	assert_int_equal(page_take_failure(pg), ERR_TOO_LARGE);
 	assert_non_null(
 	    message_read(&pb__cluster_info__descriptor, slice(b.p, 200), pg));
 	buf_fini(&b);
