@@ -100,3 +100,11 @@ def test_the_longest_list_has_a_next_page(own: Node, name: str) -> None:
             {"stream": f"{name}-{n}", "events": [event()]}
             for n in range(first, first + 100)]}).status == 201
     assert "next" in links(get(own, f"/streams?prefix={name}&count=4096", JSON, ADMIN).json())
+
+
+def test_a_closed_stream_gives_a_list_no_next_page(own: Node, name: str) -> None:
+    set_metadata(own, name + "b", {"$acl": STAFF}, ADMIN)
+    for stream in name + "a", name + "b":
+        write(own, stream, [event()])
+    pages = [get(own, f"/streams?prefix={name}&count=1", JSON, who).json() for who in ({}, ADMIN)]
+    assert ["next" in links(page) for page in pages] == [False, True]
