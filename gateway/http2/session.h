@@ -10,6 +10,7 @@
 #include <uv.h>
 
 #include "gateway/gateway.h"
+#include "gateway/keep_alive.h"
 
 struct session {
 	struct connection connection;

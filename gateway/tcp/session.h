@@ -13,6 +13,7 @@
 #include <uv.h>
 
 #include "gateway/gateway.h"
+#include "gateway/keep_alive.h"
 #include "gateway/tcp/requests.h"
 
 enum tcp_session_state {
