@@ -139,6 +139,11 @@ groups_restart(struct request *r)
 	     at += sizeof(struct subscription_key))
 		e = restart_group(r, (const void *)(keys.p + at));
 	buf_fini(&keys);
+	if (e == ERR_CORRUPT &&
+	    !role_is_master(store_role(r->server->store), NULL))
+		return fail_because(r, ERR_UNAVAILABLE,
+		    "The master could not restart the groups. If it runs an "
+		    "older release, finish the upgrade first.");
 	return e == ERR_OK || fail_with(r, e);
 }
 
