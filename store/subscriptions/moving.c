@@ -1,10 +1,13 @@
 #include "config.h"
 
+#include <inttypes.h>
+
 #include "store/base/buf.h"
 #include "store/base/clock.h"
 #include "store/base/identity.h"
 #include "store/base/json.h"
 #include "store/base/json_string.h"
+#include "store/bdb/tbl_all.h"
 #include "store/bdb/tbl_events.h"
 #include "store/bdb/tbl_indexes.h"
 #include "store/bdb/tbl_streams.h"
@@ -18,52 +21,51 @@
 /* Bytes of a group up to the end of its acl, behind which no line breaks. */
 #define MOST_BROKEN 8192
 
-/* A place of a stream, or else the event that stands there. */
-static void
-print_place(struct buf *b, const struct origin *s, const struct entry *e)
+/*
+ * Print a prefix and a place of a stream, or else the event at the entry's
+ * position, which may be hidden.  ERR_NO_EVENT: that has been scavenged, and
+ * nothing is printed.
+ */
+static enum err
+print_place(struct buf *b, const char *prefix, const struct origin *o,
+    const struct entry *entry)
 {
-	struct index_name unused;
-	bool is_linked = origin_is_linked(s, e),
-	     is_followed = e->link == LINK_RESOLVED &&
-			   index_name_parse(e->stream, &unused);
+	char stream[STREAM_MAX_META_NAME];
+	struct all_row row;
+	size_t n;
+	enum err e;
 
-	buf_add_char(b, '"');
-	if (!origin_gives_ids(s)) {
-		buf_add_int(b, e->event.number);
-	} else if (is_linked) {
-		buf_add_int(b, e->via.number);
-		buf_add_char(b, '@');
-		json_escape(b, e->via_stream);
-	} else {
-		buf_add_int(
-		    b, is_followed ? e->target_number : e->event.number);
-		buf_add_char(b, '@');
-		json_escape(b, is_followed ? e->target_stream : e->stream);
+	if (!origin_gives_ids(o)) {
+		buf_printf(b, "%s\"%" PRId64 "\"", prefix, entry->event.number);
+		return ERR_OK;
 	}
+	if ((e = tbl_all_get(o->tx, entry->event.position, &row)) != ERR_OK ||
+	    (e = tbl_streams_name(o->tx, row.stream_id, stream, &n)) != ERR_OK)
+		return e;
+	buf_printf(b, "%s\"%" PRId64 "@", prefix, row.number);
+	json_escape(b, slice(stream, n));
 	buf_add_char(b, '"');
+	return ERR_OK;
 }
 
 static enum err
 print_next(struct handling *h, struct buf *b, struct page *pg)
 {
 	struct origin_walk w = {.from = h->sub.next, .n = 1};
-	enum err e = ERR_OK;
+	enum err e;
 
-	page_reset(pg);
-	while (e == ERR_OK && page_count(pg) == 0 && w.from <= h->origin.last) {
-		e = origin_read(&h->origin, &w, pg);
-		w.from = w.next;
+	for (; w.from <= h->origin.last; w.from = w.next) {
+		page_reset(pg);
+		if ((e = origin_read(&h->origin, &w, pg)) != ERR_OK)
+			return e;
+		if (page_count(pg) == 0)
+			continue;
+		e = print_place(b, ",\"next\":", &h->origin, page_entry(pg, 0));
+		if (e != ERR_NO_EVENT)
+			return e;
 	}
-	if (e != ERR_OK)
-		return e;
-	if (page_count(pg) > 0) {
-		buf_add_str(b, ",\"next\":");
-		print_place(b, &h->origin, page_entry(pg, 0));
-	} else if (!origin_gives_ids(&h->origin)) {
-		buf_add_str(b, ",\"next\":\"");
-		buf_add_int(b, h->sub.next);
-		buf_add_char(b, '"');
-	}
+	if (!origin_gives_ids(&h->origin))
+		buf_printf(b, ",\"next\":\"%" PRId64 "\"", h->sub.next);
 	return ERR_OK;
 }
 
@@ -83,13 +85,14 @@ print_unanswered(struct handling *h, struct buf *b, struct page *pg)
 			page_reset(pg);
 			e = origin_read_one(
 			    &h->origin, block.messages[i].place, pg);
+			if (e == ERR_OK)
+				e = print_place(
+				    b, before, &h->origin, page_entry(pg, 0));
 			if (e == ERR_NO_EVENT)
 				continue;
 			if (e != ERR_OK)
 				return e;
-			buf_add_str(b, before);
 			before = ",";
-			print_place(b, &h->origin, page_entry(pg, 0));
 		}
 		number = block.number + 1;
 	}
@@ -123,7 +126,7 @@ enum err
 moving_print(struct txn *tx, struct slice stream, struct subscription_key *k,
     struct buf *b)
 {
-	struct handling h = {.tx = tx, .key = *k};
+	struct handling h = {.tx = tx, .key = *k, .keeps_links = true};
 	enum err e;
 
 	do
@@ -144,7 +147,7 @@ enum err
 moving_print_one(
     struct txn *tx, const struct subscription_key *k, struct buf *b)
 {
-	struct handling h = {.tx = tx, .key = *k};
+	struct handling h = {.tx = tx, .key = *k, .keeps_links = true};
 	enum err e = tbl_subscriptions_get(tx, &h.key, &h.sub);
 
 	if (e == ERR_OK)
@@ -327,7 +330,7 @@ claim_key(struct handling *h, bool is_migration)
 static enum err
 restore_line(struct txn *tx, struct slice text, bool is_migration)
 {
-	struct handling h = {.tx = tx};
+	struct handling h = {.tx = tx, .keeps_links = true};
 	struct subscription_text settings = {0};
 	struct line l;
 	enum err e;

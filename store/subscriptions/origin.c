@@ -199,8 +199,12 @@ check_stream(struct origin *s, struct slice name)
 	return e;
 }
 
-bool
-origin_is_linked(const struct origin *s, const struct entry *entry)
+/*
+ * Whether a link that somebody wrote leads to the entry of an index, which then
+ * is for those who may read that link's stream as well.
+ */
+static bool
+is_linked(const struct origin *s, const struct entry *entry)
 {
 	return origin_is_index(s) && entry->via_stream.n > 0;
 }
@@ -217,7 +221,7 @@ bool
 origin_needs_one_right(const struct origin *o, const struct entry *entry)
 {
 	return !origin_is_index(o) ||
-	       (entry->link == LINK_RESOLVED && !origin_is_linked(o, entry));
+	       (entry->link == LINK_RESOLVED && !is_linked(o, entry));
 }
 
 /* For an entry that names streams only in its data and metadata. */
@@ -256,7 +260,7 @@ origin_lets(struct origin *s, struct entry *entry)
 		return ERR_OK;
 	e = check_stream(
 	    s, entry->link == LINK_NONE ? entry->stream : entry->target_stream);
-	if (e == ERR_OK && origin_is_linked(s, entry))
+	if (e == ERR_OK && is_linked(s, entry))
 		e = check_stream(s, entry->via_stream);
 	return e;
 }

@@ -76,12 +76,6 @@ enum err origin_read_one(struct origin *, int64_t place, struct page *);
 bool origin_may_lead_on(const struct origin *);
 
 /*
- * Whether a link that somebody wrote leads to the entry of an index, which then
- * is for those who may read that link's stream as well.
- */
-bool origin_is_linked(const struct origin *, const struct entry *);
-
-/*
  * Whether it is an entry that an index has only for KurrentDB's readers: that
  * of a deletion, of metadata, or of an event that is hidden or gone.
  */

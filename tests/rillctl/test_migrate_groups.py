@@ -331,6 +331,7 @@ def test_an_export_keeps_the_unanswered_messages_after_one_that_is_gone(node):
     Group(node, "$ce-job").ask("PUT", "", "{}")
     Group(node, "$ce-job").take()
     node.request("DELETE", "/streams/job-1", headers=ADMIN)
+    assert rillctl(node.data / "run/rill.json", "scavenge")[0] == 0
     last = rillctl(node.data / "run/rill.json", "export")[1].splitlines()[-1]
     assert json.loads(last)["unanswered"] == ["0@job-2"]
 
