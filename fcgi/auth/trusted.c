@@ -3,6 +3,7 @@
 #include "fcgi/auth/origin.h"
 #include "fcgi/auth/trusted.h"
 #include "fcgi/server/client.h"
+#include "fcgi/server/front_trust.h"
 #include "fcgi/server/header.h"
 #include "fcgi/server/request.h"
 #include "fcgi/server/server.h"
@@ -11,8 +12,6 @@
 #include "store/base/identity.h"
 
 #define MAX_GROUPS 256
-
-#define VERIFIED "verified-by-rill-gateway" /* see protocol/relay.h */
 
 bool
 trusted_has_header(const struct request *r)
@@ -67,7 +66,8 @@ trusted_certificate_login(const struct request *r)
 	const struct conf_tls *tls = r->server->conf->tls;
 
 	if (tls == NULL || !tls->client_certificates ||
-	    !slice_is(request_header(r, HEADER_SSL_CIPHER), VERIFIED) ||
+	    !slice_is(
+		request_header(r, HEADER_SSL_CIPHER), FRONT_USER_VERIFIED) ||
 	    origin_is_foreign(r))
 		return slice("", 0);
 	return request_header(r, HEADER_SSL_COMMON_NAME);

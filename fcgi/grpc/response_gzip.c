@@ -39,13 +39,13 @@ bool
 response_gzip_is_wanted(const struct request *r)
 {
 	enum conf_compression how = r->server->conf->grpc_compression;
-	struct slice sent = request_header(r, HEADER_GRPC_ENCODING);
+	struct slice sent = request_header(r, HEADER_RPC_ENCODING);
 
 	if (how == CONF_COMPRESSION_OFF ||
 	    (how == CONF_COMPRESSION_AUTO &&
 		(sent.n == 0 || slice_is(sent, "identity"))))
 		return false;
-	return lists_gzip(request_header(r, HEADER_GRPC_ACCEPT_ENCODING));
+	return lists_gzip(request_header(r, HEADER_RPC_ACCEPT_ENCODING));
 }
 
 /* Returns the shorter form, which is in room, or else the message. */

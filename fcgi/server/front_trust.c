@@ -12,7 +12,6 @@
 #include "fcgi/server/mux_call.h"
 #include "fcgi/server/request.h"
 #include "fcgi/server/server.h"
-#include "protocol/relay.h"
 #include "store/base/alloc.h"
 #include "store/base/conf.h"
 #include "store/base/log.h"
@@ -181,7 +180,7 @@ static enum front_level
 needed_level(const struct request *r)
 {
 	if (request_has(r, HEADER_INSECURE) ||
-	    slice_is(request_header(r, HEADER_SSL_CIPHER), RELAY_USER_VERIFIED))
+	    slice_is(request_header(r, HEADER_SSL_CIPHER), FRONT_USER_VERIFIED))
 		return FRONT_GATEWAY;
 	return request_has(r, HEADER_REMOTE_ADDRESS) ? FRONT_WEB_SERVER
 						     : FRONT_UNTRUSTED;

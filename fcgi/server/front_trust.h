@@ -17,6 +17,9 @@ struct conf;
 struct front_trust;
 struct request;
 
+/* SSL_CIPHER with a user's certificate: see protocol/relay.h. */
+#define FRONT_USER_VERIFIED "verified-by-rill-gateway"
+
 /* Each level includes those before it. */
 enum front_level {
 	FRONT_UNTRUSTED,

@@ -103,7 +103,6 @@ struct request {
 /* Change the state; request.c has the steps that there are. */
 void request_step(struct request *, enum request_state);
 
-/* Make an empty request. */
 struct request *request_make(struct server *);
 
 /* Closes its connection, if it has one. */

@@ -513,9 +513,7 @@ consumer_serve(struct request *r, const struct consumer_codec *codec)
 	    !take_turn(c, r))
 		fail_because(r, ERR_UNAVAILABLE,
 		    "The node is restarting: subscribe again.");
-	/* The gateway keeps a TCP consumer, or drops it by itself. */
-	r->duplex.reports_stop =
-	    codec->protocol == CONSUMER_GRPC && c->is_confirmed;
+	r->duplex.reports_stop = codec->is_dropped_at_stop && c->is_confirmed;
 	if (r->state == REQUEST_RUNNING && duplex_must_report_stop(r))
 		groups_fail(r, c->stream, c->group, ERR_GROUP_CHANGED);
 	c->is_cut_off = r->failure.err != ERR_OK;

@@ -32,7 +32,8 @@ struct consumer_codec {
 	void (*confirm)(struct request *, struct slice stream, const char *id);
 	void (*print)(struct buf *, unsigned int form, const struct entry *);
 	enum consumer_protocol protocol;
-	enum err when_deleted; /* for groups_fail(), if it had joined */
+	enum err when_deleted;   /* for groups_fail(), if it had joined */
+	bool is_dropped_at_stop; /* else the gateway finds it another worker */
 };
 
 struct consumer_options {

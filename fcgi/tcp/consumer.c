@@ -111,7 +111,7 @@ void
 tcp_serve_consumer(struct request *r)
 {
 	static const struct consumer_codec codec = {decode_message,
-	    confirm_consumer, print_message, CONSUMER_TCP, ERR_NO_EVENT};
+	    confirm_consumer, print_message, CONSUMER_TCP, ERR_NO_EVENT, false};
 
 	consumer_serve(r, &codec);
 	if (!r->duplex.is_open)

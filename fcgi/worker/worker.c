@@ -12,6 +12,8 @@
 
 #include "fcgi/auth/auth.h"
 #include "fcgi/server/connections.h"
+#include "fcgi/server/file_shares.h"
+#include "fcgi/server/front_trust.h"
 #include "fcgi/server/output_budget.h"
 #include "fcgi/server/parking.h"
 #include "fcgi/server/queue.h"

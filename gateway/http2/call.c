@@ -143,15 +143,6 @@ call_free(struct call *c)
 	free(c);
 }
 
-void
-call_tell_client(struct call *c)
-{
-	if (!c->is_due)
-		TAILQ_INSERT_TAIL(&c->session->due, c, due);
-	c->is_due = true;
-	output_buffer_flush(&c->session->output);
-}
-
 static void
 log_failure(struct call *c, const char *why)
 {
@@ -171,14 +162,6 @@ reset_stream(struct call *c, uint32_t code)
 	    nghttp2_submit_rst_stream(
 		c->session->h2, NGHTTP2_FLAG_NONE, c->id, code),
 	    "resetting a stream");
-}
-
-void
-call_open_window(struct call *c, size_t n)
-{
-	http2_call_succeeded(c,
-	    nghttp2_session_consume_stream(c->session->h2, c->id, n),
-	    "updating a stream's window");
 }
 
 /* Nobody asks for it again. */
@@ -262,7 +245,7 @@ end_call(struct call *c, enum cause cause)
 		if (cause != STOPPING || !c->request.is_grpc)
 			reset_stream(c, reset_code_of(cause));
 	}
-	call_tell_client(c);
+	response_schedule(c);
 }
 
 static void
@@ -354,7 +337,7 @@ collect_more(struct call *c)
 			return;
 		s->favoured = c;
 	}
-	call_open_window(c, c->unconsumed - c->ahead);
+	response_open_window(c, c->unconsumed - c->ahead);
 	c->ahead = c->unconsumed;
 	output_buffer_flush(&s->output);
 }
@@ -400,7 +383,7 @@ tell_metrics(struct call *c)
 		end_call(c, NO_ROOM);
 	buf_fini(&text);
 	c->is_answered = true;
-	call_tell_client(c);
+	response_schedule(c);
 }
 
 /* Whether so many bytes more may be here; else the call has been ended. */
@@ -524,7 +507,7 @@ on_written(void *owner)
 	if (c->session->favoured == c)
 		end_turn(c->session);
 	if (!c->is_whole) {
-		call_open_window(c, n - ahead);
+		response_open_window(c, n - ahead);
 		output_buffer_flush(&c->session->output);
 	}
 }
@@ -551,7 +534,7 @@ on_output(void *owner, struct slice rest)
 		c->holds_back = false;
 		tell_body(c);
 	}
-	call_tell_client(c);
+	response_schedule(c);
 }
 
 static void
@@ -568,7 +551,7 @@ on_ended(void *owner)
 	call_timer_stop(c);
 	c->is_answered = true;
 	early_end_hold(c);
-	call_tell_client(c);
+	response_schedule(c);
 }
 
 static void

@@ -82,12 +82,6 @@ void call_take_body(struct call *, struct slice);
 /* The request has ended behind its body, and is_whole. */
 void call_take_end(struct call *);
 
-/* Let the client send n more bytes of its request. */
-void call_open_window(struct call *, size_t n);
-
-/* Have response_send() called before the loop waits. */
-void call_tell_client(struct call *);
-
 /* The answer has been sent to its end. */
 void call_sent(struct call *);
 

@@ -2,6 +2,7 @@
 
 #include "gateway/http2/call.h"
 #include "gateway/http2/call_timer.h"
+#include "gateway/http2/early_end.h"
 
 #define FIRST_MESSAGE_MS 3000
 
@@ -29,7 +30,7 @@ early_end_note_body(struct call *c, struct slice s)
 	if (e->is_held && has_first_message(e))
 		call_timer_start(c, WRITE_MS, early_end_release);
 	else if (e->is_held)
-		call_open_window(c, s.n);
+		response_open_window(c, s.n);
 }
 
 void
@@ -42,7 +43,7 @@ early_end_hold(struct call *c)
 	    (!c->request.is_two_way && e->received > 0))
 		return;
 	e->is_held = true;
-	call_open_window(c, c->unconsumed - c->ahead);
+	response_open_window(c, c->unconsumed - c->ahead);
 	call_timer_start(c, has_first_message(e) ? WRITE_MS : FIRST_MESSAGE_MS,
 	    early_end_release);
 }
@@ -53,5 +54,5 @@ early_end_release(struct call *c)
 	if (!c->early_end.is_held)
 		return;
 	c->early_end.is_held = false;
-	call_tell_client(c);
+	response_schedule(c);
 }

@@ -171,6 +171,23 @@ read_out(nghttp2_session *h2, int32_t id, uint8_t *p, size_t n, uint32_t *flags,
 }
 
 void
+response_schedule(struct call *c)
+{
+	if (!c->is_due)
+		TAILQ_INSERT_TAIL(&c->session->due, c, due);
+	c->is_due = true;
+	output_buffer_flush(&c->session->output);
+}
+
+void
+response_open_window(struct call *c, size_t n)
+{
+	http2_call_succeeded(c,
+	    nghttp2_session_consume_stream(c->session->h2, c->id, n),
+	    "updating a stream's window");
+}
+
+void
 response_send_continue(struct call *c)
 {
 	nghttp2_nv status = make_field(slice_str(":status"), slice_str("100"));

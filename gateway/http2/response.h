@@ -42,6 +42,12 @@ bool response_may_read_on(const struct call *);
 /* Tell the client what has come since the last time. */
 void response_send(struct call *);
 
+/* Let the client send n more bytes of its request. */
+void response_open_window(struct call *, size_t n);
+
+/* Have response_send() called before the loop waits. */
+void response_schedule(struct call *);
+
 /* Send status 100 to a client that waits for it before it sends the body. */
 void response_send_continue(struct call *);
 

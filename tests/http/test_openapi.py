@@ -154,6 +154,7 @@ def test_every_header_and_status_is_named():
     # The scheme "basic"; what browsers and the web UI say unasked; gRPC's.
     others = {"AUTHORIZATION", "SEC_FETCH_SITE", "X_REQUESTED_WITH",
               "ACCESS_CONTROL_REQUEST_HEADERS", "CONNECTION_NAME",
+              "GRPC_ENCODING", "GRPC_ACCEPT_ENCODING",
               "REQUIRES_LEADER", "USER_AGENT", "ORIGIN", "REFERER"}
     assert [name for name in names if name not in others and not re.search(
         rf"\b{name.replace('_', '-')}\b", text, re.I)] == []

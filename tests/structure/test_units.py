@@ -31,12 +31,13 @@ APART = {
     },
     "fcgi/grpc": {
         "batch_error": "a table of errors of its own",
-        "compression": "the only code that sees zlib's streams",
+        "compression": "inflates requests, and knows nothing of their framing",
         "group_info": "a message of its own",
         "group_settings": "a message of its own",
         "memory_streams": "streams that are not in the store",
         "read_event": "a message of its own",
         "record": "a message of its own",
+        "response_gzip": "changes a finished body, and knows nothing of its call",
         "status_details": "a format of its own",
     },
     "fcgi/http": {
@@ -89,6 +90,7 @@ APART = {
         "yaml_file": "the only code that sees libyaml",
     },
     "store/base": {
+        "conf_choices": "all layers use it, by conf.h",
         "dialect": "writes an expression again, and knows nothing of matching",
         "unicode_blocks": "a table",
     },
