@@ -9,7 +9,6 @@
 #include "fcgi/service/projection_owner.h"
 #include "store/base/identity.h"
 #include "store/node/run.h"
-#include "store/projections/moved.h"
 #include "store/projections/projection.h"
 #include "store/streams/projection_access.h"
 
@@ -45,7 +44,7 @@ projection_may_see(const struct request *r, const json_t *definition)
 
 struct reader {
 	const struct identity *who;
-	char *sources;
+	char *definition;
 };
 
 /* A run_body_f. */
@@ -55,26 +54,21 @@ check_sources(struct txn *tx, void *arg)
 	const struct reader *reader = arg;
 
 	return projection_access_check(
-	    tx, reader->who, slice_str(reader->sources));
+	    tx, reader->who, slice_str(reader->definition));
 }
 
 enum err
 projection_check_reader(const struct request *r, const json_t *definition)
 {
-	const json_t *sources = json_object_get(definition, "definition");
 	struct reader reader = {.who = r->who};
 	enum err e;
 
 	if (identity_is_admin(r->who) || is_askers(r, definition))
 		return ERR_OK;
-	if (!json_is_object(sources))
-		sources = json_object_get(moved_origin(definition), "sources");
-	reader.sources = json_dumps(
-	    sources != NULL ? sources : json_null(), JSON_ENCODE_ANY);
-	if (reader.sources == NULL)
+	if ((reader.definition = json_dumps(definition, JSON_COMPACT)) == NULL)
 		return ERR_NO_MEMORY;
 	e = run_read(r->server->store, check_sources, &reader);
-	free(reader.sources);
+	free(reader.definition);
 	return e;
 }
 

@@ -281,6 +281,8 @@ make_change(json_t *definition, void *arg)
 		return ERR_INVALID;
 	if (c->enabled != NULL)
 		enable(definition, c->enabled);
+	if (json_object_get(c->members, "definition") != NULL)
+		projection_note_sources(definition);
 	if (c->resets)
 		projection_renew(definition);
 	count_change(definition, c);

@@ -17,6 +17,7 @@
 #define PAUSE_MS    10 /* a replica may not have the newest one yet */
 #define PAGE_NAMES  100
 #define MOST_FORMER 20
+#define MAX_EARLIER 20 /* sources */
 
 bool
 projection_name_check(struct slice name, const char **why)
@@ -135,6 +136,8 @@ print_copy(const json_t *definition)
 
 	json_object_set(
 	    copy, "version", json_object_get(definition, "changes"));
+	json_object_set(copy, "earlierSources",
+	    json_object_get(definition, "earlierSources"));
 	json_object_set(copy, "epoch", json_object_get(definition, "epoch"));
 	if (json_is_object(config))
 		json_object_update_missing(copy, (json_t *)(uintptr_t)config);
@@ -423,12 +426,39 @@ projection_partitions(struct store *st, const struct projection_names *q)
 }
 
 void
+projection_note_sources(json_t *definition)
+{
+	json_t *sources = json_object_get(definition, "definition"),
+	       *earlier = json_object_get(definition, "earlierSources");
+	size_t i;
+
+	if (!json_is_object(sources))
+		sources = json_object_get(moved_origin(definition), "sources");
+	if (sources == NULL)
+		return;
+	for (i = 0; i < json_array_size(earlier); i++)
+		if (json_equal(json_array_get(earlier, i), sources))
+			return;
+	if (i == 0)
+		json_object_set_new(
+		    definition, "earlierSources", json_pack("[O]", sources));
+	else
+		json_array_append(earlier, sources);
+	/* The oldest give way to an unknown one, which counts as fromAll(). */
+	if (i == MAX_EARLIER) {
+		json_array_remove(earlier, 0);
+		json_array_set_new(earlier, 0, json_object());
+	}
+}
+
+void
 projection_renew(json_t *definition)
 {
 	char text[GUID_TEXT_LEN + 1];
 	struct guid run;
 
 	note_former(definition, definition);
+	json_object_del(definition, "earlierSources");
 	guid_random(&run);
 	guid_print(text, &run);
 	json_object_set_new(definition, "run", json_string(text));

@@ -21,6 +21,8 @@
  *   epoch      the change that last reset it; -1 if missing
  *   config     an object, see docs/projections.md
  *   definition what it reads, as its source says
+ *   earlierSources
+ *              the same for sources that it had before in this run
  *   run        a GUID, another after each reset: what is computed stands in
  *              streams that are named for it (projected.h)
  *   former     runs before, whose streams are to be removed
@@ -132,6 +134,9 @@ struct projection_names {
 	void *arg;
 };
 enum err projection_partitions(struct store *, const struct projection_names *);
+
+/* Call this before "definition" is replaced: the states keep what it read. */
+void projection_note_sources(struct json_t *definition);
 
 /* Begin anew: what was computed so far does not count any more. */
 void projection_renew(struct json_t *definition);

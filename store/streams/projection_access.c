@@ -59,17 +59,14 @@ selects_by_type(struct json_value sources)
 		   "handlesDeletedNotifications");
 }
 
-enum err
-projection_access_check(
-    struct txn *tx, const struct identity *who, struct slice text)
+static enum err
+check_sources(
+    struct txn *tx, const struct identity *who, struct json_value sources)
 {
-	struct json_value sources = {JSON_OBJECT, slice_str("{}")}, streams,
-			  categories;
+	struct json_value streams = json_member(sources, "streams"),
+			  categories = json_member(sources, "categories");
 	enum err e;
 
-	json_parse(&sources, text, NULL);
-	streams = json_member(sources, "streams");
-	categories = json_member(sources, "categories");
 	/* A source that names none may have replaced one that read anything. */
 	if (is_true(sources, "allStreams") ||
 	    (!has_elements(streams) && !has_elements(categories)))
@@ -80,4 +77,33 @@ projection_access_check(
 		e = check_each(
 		    tx, who, json_member(sources, "events"), access_many_type);
 	return e == ERR_TOO_LARGE ? ERR_DENIED : e;
+}
+
+struct json_value
+projection_access_sources(const struct json_value *definition)
+{
+	struct json_value v = json_member(*definition, "definition");
+
+	if (v.kind != JSON_OBJECT)
+		v = json_member(*definition, "sourceDefinition");
+	return v.kind == JSON_OBJECT
+		   ? v
+		   : json_member(json_member(*definition, "moved"), "sources");
+}
+
+enum err
+projection_access_check(
+    struct txn *tx, const struct identity *who, struct slice text)
+{
+	struct json_value definition, earlier;
+	struct json_iter it;
+	enum err e;
+
+	if (!json_parse(&definition, text, NULL))
+		return ERR_DENIED;
+	e = check_sources(tx, who, projection_access_sources(&definition));
+	json_iter_init(&it, json_member(definition, "earlierSources"));
+	while (e == ERR_OK && json_iter_next(&it, &earlier))
+		e = check_sources(tx, who, earlier);
+	return e;
 }

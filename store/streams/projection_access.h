@@ -9,15 +9,22 @@
 #include "store/base/slice.h"
 
 struct identity;
+struct json_value;
 struct txn;
 
 /*
- * sources is the JSON object that says what a projection reads: the member
- * "definition" of store/projections/projection.h.  Any other text counts as
- * fromAll().  Returns ERR_OK, ERR_DENIED, or the error that reading the tables
- * ended with.
+ * The object in a definition, or in its copy, that says what it reads: see
+ * store/projections/projection.h.  Of another kind if that is not known.
+ */
+struct json_value projection_access_sources(
+    const struct json_value *definition);
+
+/*
+ * Check the sources of a definition, and the earlier ones that its states come
+ * from.  Unknown ones count as fromAll().  Returns ERR_OK, ERR_DENIED, or the
+ * error that reading the tables ended with.
  */
 enum err projection_access_check(
-    struct txn *, const struct identity *who, struct slice sources);
+    struct txn *, const struct identity *who, struct slice definition);
 
 #endif

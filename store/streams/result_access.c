@@ -98,7 +98,7 @@ read_one(
 }
 
 static struct json_value
-parse(struct slice text)
+parse_or_null(struct slice text)
 {
 	struct json_value v = {JSON_NULL, {"", 0}};
 
@@ -157,7 +157,7 @@ open_verdicts(struct txn *tx, const struct identity *who)
  * What was concluded from that is dropped if it fails.
  */
 static enum err
-check_sources(const struct check *c, uint64_t version, struct slice sources)
+check_sources(const struct check *c, uint64_t version, struct slice definition)
 {
 	enum err e = open_verdicts(c->tx, c->who);
 	struct result_verdicts *v = c->tx->result_verdicts;
@@ -175,7 +175,7 @@ check_sources(const struct check *c, uint64_t version, struct slice sources)
 	v->n++;
 	v->depth++;
 	e = v->known[i].verdict =
-	    projection_access_check(c->tx, c->who, sources);
+	    projection_access_check(c->tx, c->who, definition);
 	v->depth--;
 	if (e != ERR_OK)
 		v->n = i + 1;
@@ -274,19 +274,6 @@ gives_name(const struct check *c, struct slice name, struct json_value sources)
 		   c->stream);
 }
 
-/* Of a definition or its copy: see store/projections/projection.h. */
-static struct json_value
-sources_of(struct json_value definition)
-{
-	struct json_value v = json_member(definition, "definition");
-
-	if (v.kind != JSON_OBJECT)
-		v = json_member(definition, "sourceDefinition");
-	return v.kind == JSON_OBJECT
-		   ? v
-		   : json_member(json_member(definition, "moved"), "sources");
-}
-
 static enum err
 check_version(
     struct check *c, struct slice name, const struct stream *s, int64_t number)
@@ -298,8 +285,8 @@ check_version(
 	if (e != ERR_OK)
 		return e == ERR_NO_EVENT ? ERR_OK : e;
 	version = page_entry(c->scratch, 0)->event.position;
-	definition = parse(page_entry(c->scratch, 0)->event.data);
-	sources = sources_of(definition);
+	definition = parse_or_null(page_entry(c->scratch, 0)->event.data);
+	sources = projection_access_sources(&definition);
 	if (sources.kind != JSON_OBJECT || !gives_name(c, name, sources) ||
 	    is_text(json_member(definition, "mode"), slice_str("Transient")))
 		return ERR_OK;
@@ -310,7 +297,7 @@ check_version(
 	    (e = check_same_account(c,
 		 version < c->position ? version : c->position)) != ERR_DENIED)
 		return e;
-	return check_sources(c, version, sources.text);
+	return check_sources(c, version, definition.text);
 }
 
 /* The last version before the event in hand; if there is none, the first. */
@@ -417,7 +404,7 @@ check_event(struct check *c, struct page *pg)
 {
 	const struct entry *entry = page_entry(pg, 0);
 	struct json_value stamp =
-	    json_member(parse(entry->event.metadata), "$projection");
+	    json_member(parse_or_null(entry->event.metadata), "$projection");
 	enum err e;
 
 	c->position = entry->event.position;

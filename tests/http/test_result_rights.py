@@ -97,6 +97,18 @@ def test_they_stay_closed_when_another_projection_takes_the_name(projecting: Nod
     assert readers(projecting, f"$projections-{pay}-result", {}, staff) == [401, 200]
 
 
+def test_a_source_that_was_dropped_counts_until_a_reset(projecting: Node, pay: str, staff: Headers) -> None:
+    make(projecting, pay, f"fromCategory('{pay}'){LAST}")
+    await_state(projecting, pay, SECRET)
+    projecting.append(pay, {})
+    projecting.request("PUT", f"/projection/{pay}/query", f"fromStream('{pay}').when({{$any(s) {{ s.n = 1 }} }}).outputState()",
+                       {"Content-Type": "application/javascript", **ADMIN})
+    assert readers(projecting, f"$projections-{pay}-result", {}, staff) == [401, 200]
+    assert projecting.request("GET", f"/projection/{pay}/state").status == 401
+    command(projecting, pay, "reset")
+    assert projecting.request("GET", f"/projection/{pay}/state").status == 200
+
+
 def test_a_name_that_begins_like_a_closed_one_closes_nothing(projecting: Node, pay: str) -> None:
     projecting.append(pay, {"open": 1})
     make(projecting, pay, f"fromCategory('{pay}').foreachStream(){LAST}.outputState()")
