@@ -122,6 +122,7 @@ APART = {
     },
     "store/streams": {
         "index_rewrite": "knows blocks, and nothing of links",
+        "index_visibility": "decides about rights, and reads no event",
         "interleave": "only sorts, and is tested by itself",
         "repeat": "the rules for event ids, of which there are two sets",
         "result_access": "reads events and definitions, where access.c reads only lists",
