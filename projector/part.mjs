@@ -2,7 +2,7 @@
 
 import { Feed, Unreadable } from "./feed.mjs";
 import { pause } from "./node.mjs";
-import { say } from "./say.mjs";
+import { redact, say } from "./say.mjs";
 
 const MOST_HELD = 1000; // entries
 const AGAIN_MS = 5000; // until a closed stream is tried again
@@ -96,7 +96,7 @@ export class Part {
       } catch (error) {
         if (!(error instanceof Unreadable) || !isClosed(error)) throw error;
         this.isClosed = true;
-        if (!this.#isToldOf) say(`${this.#from.name} continues without ${error.message}`);
+        if (!this.#isToldOf) say(`${this.#from.name} continues without a source, which answers ${error.status}: ${redact(error.message)}`);
         this.#isToldOf = true;
         tell();
         if (error.status === GONE) return;
@@ -146,7 +146,7 @@ export class Part {
         headers: { Accept: "application/x-ndjson" }, as: this.#from.as, signal: this.#from.signal });
       if (!ANSWERS.includes(answer.status)) {
         const why = `${path}: ${answer.body.toString().trim()}`;
-        throw answer.status < 500 ? new Unreadable(why, answer.status) : new Error(why);
+        throw answer.status < 500 ? new Unreadable(why, answer.status) : new Error(`reading a source: ${answer.status} ${redact(why)}`);
       }
       const line = answer.status === 200 ? answer.body.toString().split("\n")[0] : "";
       if (line !== "") return { path, entry: { number: JSON.parse(line).number, position: positionOf(line) } };

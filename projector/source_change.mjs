@@ -5,6 +5,7 @@
 // and what they have passed is left out until the feed is beyond them.
 
 import { LINES, address, linesOf } from "./node.mjs";
+import { redact } from "./say.mjs";
 import { namesOf } from "./source.mjs";
 
 /**
@@ -82,7 +83,7 @@ export class SourceChange {
   async #read(number) {
     const path = `${address(`$projection-${this.#current.name}`)}/${number}/forward/1`;
     const answer = await this.#node.insist("GET", path, { headers: LINES, signal: this.#signal });
-    if (answer.status !== 200) throw new Error(`reading ${path}: ${answer.status} ${answer.body}`);
+    if (answer.status !== 200) throw new Error(`reading ${redact(path)}: ${answer.status} ${answer.body}`);
     const [event] = linesOf(answer);
     return event?.number === number ? event.data?.definition ?? null : null;
   }

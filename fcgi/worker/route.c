@@ -179,8 +179,9 @@ log_failure(struct request *r)
 	failure_print(&text, r->failure.title, buf_slice(&r->failure.sentence));
 	told = buf_failed(&text) ? slice("", 0) : buf_slice(&text);
 	log_quote(method, request_header(r, HEADER_METHOD));
-	log_quote(path, r->server->conf->log_event_data ? slice_take(&uri, '?')
-							: slice_str(r->route));
+	if (!r->server->conf->log_event_data)
+		uri = slice_str(r->route);
+	log_quote(path, slice_take(&uri, '?'));
 	if (!may_flood || refusals_admit(r->server->refusals, told))
 		(is_internal ? log_error : log_warn)("request",
 		    "status=%d method=%s path=%s ms=%lld told=\"%.*s\"", status,

@@ -117,9 +117,6 @@ APART = {
         "batch": "what runs in the transaction, and may run again",
         "lot": "what becomes of jobs, which needs no thread or queue",
     },
-    "store/projections": {
-        "readers": "reads JSON with jansson, whose names clash with our parser's",
-    },
     "store/streams": {
         "index_rewrite": "knows blocks, and nothing of links",
         "index_visibility": "decides about rights, and reads no event",
