@@ -105,7 +105,9 @@ static const struct setting table[] = {
     {SETTING_REFUSED, "AuthenticationType AuthorizationType",
 	"Rill has only its own accounts and ACLs", "internal"},
     {SETTING_REFUSED, "Authorization:DefaultPolicyType",
-	"Rill has ACLs, but no stream policies", "acl"},
+	"Rill has ACLs, but no stream policies; without this setting, it "
+	"closes the streams that they restrict to all but $admins",
+	"acl"},
     {SETTING_REFUSED, "Transform", "Rill does not encrypt its files",
 	"identity"},
     {SETTING_REFUSED, "EncryptionAtRest:Enabled",

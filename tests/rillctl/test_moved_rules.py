@@ -7,8 +7,8 @@ import pytest
 
 from calls import Client, event
 from chunks import Event, Folder, Recorded, link
-from events import ADMIN, started
-from node import Node, rillctl
+from events import ADMIN, get, path, started
+from node import Node, rillctl, wait_until
 
 LOGIN = [("authorization", ADMIN["Authorization"])]
 FIRST, LAST = "first\n-", "last\n-"
@@ -28,6 +28,8 @@ class Source(Folder):
         self.flush()
         status, said = rillctl(node.data / "run/rill.json", "migrate", self.path, "--verify", *options)
         assert status == 0, said
+        wait_until(lambda: all(get(node, path(index)).status != 503 for index in ("$ce-a", "$bc-a")),
+                   60, "the indexes are built")
         return said
 
 
@@ -112,6 +114,20 @@ def test_correlation_ids_change_at_the_checkpoint(node: Node, source: Source) ->
     assert links(node, "$bc-t") == {0: "1@b"}
     for n in range(0, len(ids), 30):
         assert links(node, f"$bc-{ids[n]}") == {0: f"{n}@a"}
+
+
+def test_an_export_keeps_the_earlier_links(node: Node, source: Source, tmp_path: pathlib.Path) -> None:
+    source.linked("shop-order-1", "$ce-shop")
+    source.define(LAST)
+    source.linked("shop-order-1", "$ce-shop-order")
+    source.move_to(node)
+    (tmp_path / "lines").write_text(rillctl(node.data / "run/rill.json", "export")[1])
+    with started(Node(tmp_path / "copy", password_cost=1)) as copy:
+        status, said = rillctl(copy.data / "run/rill.json", "import", tmp_path / "lines")
+        assert status == 0, said
+        wait_until(lambda: get(copy, path("$ce-shop")).status != 503, 60, "the indexes are built")
+        assert links(copy, "$ce-shop") == {0: "0@shop-order-1"}
+        assert links(copy, "$ce-shop-order") == {0: "1@shop-order-1"}
 
 
 def test_a_move_that_renumbers_says_first_that_it_loses_the_links(node: Node, source: Source) -> None:
