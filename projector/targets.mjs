@@ -4,10 +4,10 @@
 const LONGEST_NAME = 1000; // bytes
 
 // As in name_is_reserved() of store/events/name.c.
-const RESERVED_NAMES = ["$all", "$authorization-policy-settings", "$autoscavenges", "$case-sensitive", "$epoch-information",
+const RESERVED_NAMES = ["$all", "$authorization-policy-settings", "$case-sensitive", "$epoch-information",
   "$erasures", "$persistentSubscriptionConfig", "$policies", "$scavenges", "$server-info", "$settings", "$streams", "$users",
   "$users-password-notifications"];
-const RESERVED_PREFIXES = ["$$", "$bc-", "$category-", "$ce-", "$connectors", "$et-", "$idx-", "$mem-", "$migration-",
+const RESERVED_PREFIXES = ["$$", "$auto-scavenge", "$bc-", "$category-", "$ce-", "$connectors", "$et-", "$idx-", "$mem-", "$migration-",
   "$persistentsubscription-", "$projected-", "$projection-", "$projections-", "$retired-", "$scavenges-", "$stats-", "$tag-", "$user-"];
 
 /** Whether the server gives a stream of this name a meaning. @param {string} stream */

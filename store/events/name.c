@@ -47,16 +47,15 @@ bool
 name_is_reserved(struct slice name)
 {
 	static const char *const names[] = {"$all",
-	    "$authorization-policy-settings", "$autoscavenges",
-	    "$case-sensitive", "$epoch-information", "$erasures",
-	    "$persistentSubscriptionConfig", "$policies", "$scavenges",
-	    "$server-info", "$settings", "$streams", "$users",
-	    "$users-password-notifications"};
-	static const char *const prefixes[] = {"$$", "$bc-", "$category-",
-	    "$ce-", "$connectors", "$et-", "$idx-", "$mem-", "$migration-",
-	    "$persistentsubscription-", "$projected-", "$projection-",
-	    "$projections-", "$retired-", "$scavenges-", "$stats-", "$tag-",
-	    "$user-"};
+	    "$authorization-policy-settings", "$case-sensitive",
+	    "$epoch-information", "$erasures", "$persistentSubscriptionConfig",
+	    "$policies", "$scavenges", "$server-info", "$settings", "$streams",
+	    "$users", "$users-password-notifications"};
+	static const char *const prefixes[] = {"$$", "$auto-scavenge", "$bc-",
+	    "$category-", "$ce-", "$connectors", "$et-", "$idx-", "$mem-",
+	    "$migration-", "$persistentsubscription-", "$projected-",
+	    "$projection-", "$projections-", "$retired-", "$scavenges-",
+	    "$stats-", "$tag-", "$user-"};
 	size_t i;
 
 	for (i = 0; i < sizeof(names) / sizeof(names[0]); i++)
