@@ -92,6 +92,7 @@ export class Runner {
   #kept = NONE_KEPT;
   /** Until then, a checkpoint for kept events that have changed nothing waits. @type {Promise<void> | null} */
   #slot = null;
+  #hasCaughtUp = false; // and its status has said so
   #hasKept = false; // since it was started
   #written = 0; // when something was, the last time
   /** @type {number | null} events that had been handled when it was started */
@@ -294,7 +295,7 @@ export class Runner {
       // An imported category lacks the entries of events that had been removed: what was handled comes again.
       if (feed instanceof Feed && feed.startsOver) this.#after = Math.max(this.#after, this.#progress?.last ?? -1);
       if (lines.length > 0) await this.#handle(lines, ids);
-      else if (this.#slot) await this.#writing;
+      else if (this.#slot && this.#kept.handled > 0) await this.#writing;
       else await this.#rest(feed, last);
       if (this.#ends && feed.isLive && feed.isEmpty) break;
       if (feed.isLive && feed.isEmpty) await this.#noteCaughtUp();
@@ -313,8 +314,8 @@ export class Runner {
 
   /** Whether the checkpoint of this outcome waits for a slot. @param {import("./engine/engine.mjs").Outcome} outcome */
   #defer(outcome) {
-    const isSettled = this.#progress?.progress === 100 && this.#progress.definition === this.#number && this.#careful === 0;
-    if (!isSettled || !changesNothing(outcome)) return false;
+    this.#hasCaughtUp ||= this.#progress?.progress === 100 && this.#progress.definition === this.#number;
+    if (!this.#hasCaughtUp || this.#careful > 0 || !changesNothing(outcome)) return false;
     this.#slot ??= checkpointSlot();
     return this.#slot !== null;
   }

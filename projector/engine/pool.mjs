@@ -7,28 +7,32 @@
 import { SandboxProcess } from "./process.mjs";
 
 const IDLE_MS = 30000; // for which an empty process waits for its owner's next source
-const SPARE_DELAY_MS = 1000; // starting a process would slow down the projection that has just taken the spare
+const SPARE_DELAY_MS = 1000; // without a new source, which the start of a process would slow down
 
 /** @type {Map<SandboxProcess, { owner: string, idle?: NodeJS.Timeout }>} */
 const shared = new Map();
 /** It has run no source yet. @type {SandboxProcess | null} */
 let spare = null;
+/** @type {NodeJS.Timeout | undefined} */
+let replacing;
 
 /** From now on, have a process ready for whoever needs one next. */
 export function keepSpare() {
+  replacing = undefined;
   spare ??= new SandboxProcess();
 }
 
 function unusedProcess() {
   const taken = spare;
   spare = null;
-  if (taken) setTimeout(keepSpare, SPARE_DELAY_MS).unref();
+  if (taken) replacing = setTimeout(keepSpare, SPARE_DELAY_MS).unref();
   return taken && !taken.hasEnded ? taken : new SandboxProcess();
 }
 
 /** The caller opens a realm in it at once, and calls release() when it has closed that.
  * @param {string | null} owner null: a process that is not shared @returns {SandboxProcess} */
 export function acquire(owner) {
+  replacing?.refresh();
   for (const [sandbox, use] of shared)
     if (use.owner === owner && sandbox.hasRoom) {
       clearTimeout(use.idle);

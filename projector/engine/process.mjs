@@ -95,7 +95,7 @@ export class SandboxProcess {
 
   constructor() {
     const node = [...permissions(), "--no-warnings", "--disallow-code-generation-from-strings",
-      `--max-old-space-size=${MEMORY_MB}`, ...SMALL, PROGRAM];
+      "--no-flush-bytecode", `--max-old-space-size=${MEMORY_MB}`, ...SMALL, PROGRAM];
     this.#child = spawn("setpriv", ["--no-new-privs", "--pdeathsig", "KILL", process.execPath, ...node],
       { cwd: "/", env: {}, stdio: ["pipe", "pipe", "ignore"] });
     // Only the watchdog keeps this program alive, while a reply is due.

@@ -76,7 +76,7 @@ function createRealm(hasBuiltins) {
 }
 
 /** Created after a reply, while the other side is busy with that. @type {ReturnType<typeof createRealm> | null} */
-let spare = createRealm(true);
+let spare = null;
 
 /** @param {number} realm @param {{ source: string, how: { dialect: string } }} question @returns {string} */
 function load(realm, { source, how }) {
@@ -131,7 +131,19 @@ function reply(realm, text) {
   spare ??= createRealm(true);
 }
 
+/** V8 compiles a function when it is first called: the first projection does not have to wait for that. */
+function warmUp() {
+  const how = { dialect: "kurrentdb", emits: true, isNew: true, maxStateSize: 2 };
+  const question = { do: "handle", after: -1, links: [], ids: [] };
+  const event = { streamId: "a", eventNumber: 0, position: 0, eventType: "a", updated: "", data: {} };
+  interruptibly(() => load(0, { source: "fromAll().when({$any: (_, event) => linkTo('b', event)})", how }));
+  realms.get(0)?.(`${JSON.stringify(question)}\n${JSON.stringify(event)}`);
+  realms.delete(0);
+  spare = createRealm(true);
+}
+
 function serve() {
+  warmUp();
   write("", 0);
   for (let request = read(); request !== null; request = read())
     if (request.text !== "") reply(request.realm, request.text);
