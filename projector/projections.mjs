@@ -28,7 +28,8 @@ export class Projections {
   #turns = new Turns({ perOwner: 4, total: 8 });
   #checks = new Turns({ perOwner: 4, total: 8 });
   #node;
-  /** @type {Map<string, { number: number, runner: Runner | null, busy: Promise<void> }>} */
+  #queryExpiry;
+  /** @type {Map<string, { number: number, runner: Runner | null, busy: Promise<void>, expiry?: NodeJS.Timeout }>} */
   #known = new Map();
   /** @type {Feed | null} */
   #feed = null;
@@ -36,8 +37,10 @@ export class Projections {
   /** Resolved when all that were there have been read. */
   begun;
 
-  /** @param {import("./node.mjs").Node} node */
-  constructor(node) {
+  /** @param {import("./node.mjs").Node} node
+   * @param {number} [queryExpiry] milliseconds after which an unused transient one is deleted; by default never */
+  constructor(node, queryExpiry) {
+    this.#queryExpiry = queryExpiry;
     this.#node = node;
     keepSpare();
     this.begun = this.#begin();
@@ -91,6 +94,9 @@ export class Projections {
     if (number <= known.number || this.#isStopped) return;
     known.number = number;
     this.#known.set(name, known);
+    clearTimeout(known.expiry);
+    known.expiry = this.#queryExpiry && stored.mode === "Transient" && !stored.deleted && stored.brought !== number
+      ? setTimeout(() => this.#expire(name, number, stored), this.#queryExpiry) : undefined;
     // One change after the other.
     known.busy = known.busy.then(() => this.#apply(name, number, stored)).catch((error) => say(`${name}: ${error.message}`));
   }
@@ -111,6 +117,17 @@ export class Projections {
       if (number === known.number) known.runner = new Runner(this.#node, name, number, { ...stored, runAs }, this.#turns);
     }
     if (!stored.deleted) this.#removeFormer(name, stored.former ?? []);
+  }
+
+  /** A client has read it. @param {string} name */
+  noteUse(name) {
+    this.#known.get(name)?.expiry?.refresh();
+  }
+
+  /** @param {string} name @param {number} number @param {Stored} stored */
+  async #expire(name, number, stored) {
+    if (await this.#replace(PREFIX + name, number, { ...stored, enabled: false, deleted: true }))
+      say(`${name}: deleted, since nobody has used it for ${this.#queryExpiry} ms`);
   }
 
   /** Check the source of one that rillctl has enabled. @param {string} name @param {number} number @param {Stored} stored */
@@ -207,6 +224,7 @@ export class Projections {
   async stop() {
     this.#isStopped = true;
     this.#feed?.close();
+    for (const { expiry } of this.#known.values()) clearTimeout(expiry);
     await Promise.all([...this.#known.values()].map(({ runner }) => runner?.stop()));
   }
 }

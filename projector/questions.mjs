@@ -82,8 +82,8 @@ function answerTo(node, question) {
   return inTurn(checks, owner, () => check(question));
 }
 
-/** @param {import("./node.mjs").Node} node @param {net.Socket} socket */
-async function serve(node, socket) {
+/** @param {import("./node.mjs").Node} node @param {net.Socket} socket @param {(name: string) => void} onUse */
+async function serve(node, socket, onUse) {
   socket.on("error", () => socket.destroy());
   /** @type {NodeJS.Timeout | undefined} */
   let beat;
@@ -92,6 +92,11 @@ async function serve(node, socket) {
     if (text === "") return; // somebody looks whether anybody is here
     beat = setInterval(() => socket.write(" "), BEAT_MS);
     const question = JSON.parse(text);
+    if ("used" in question) {
+      onUse(question.used);
+      socket.destroy();
+      return;
+    }
     socket.end(JSON.stringify(await answerTo(node, question)));
   } catch {
     socket.destroy();
@@ -101,14 +106,15 @@ async function serve(node, socket) {
 }
 
 /** Answer at a socket that only the node's user can open.
- * @param {string} folder @param {import("./node.mjs").Node} node @returns {Promise<net.Server>} */
-export function answerIn(folder, node) {
+ * @param {string} folder @param {import("./node.mjs").Node} node
+ * @param {(name: string) => void} onUse told when a client reads a transient projection @returns {Promise<net.Server>} */
+export function answerIn(folder, node, onUse) {
   // A socket's address has at most 107 bytes, however long the folder's is.
   const path = `/proc/self/fd/${openSync(folder, constants.O_RDONLY | constants.O_DIRECTORY)}/projector.socket`;
   // The last one's stays until then: where there is none, a node says that this program is missing.
   const draft = `${path}.new`;
   rmSync(draft, { force: true });
-  const server = net.createServer({ allowHalfOpen: true }, (socket) => serve(node, socket));
+  const server = net.createServer({ allowHalfOpen: true }, (socket) => serve(node, socket, onUse));
   return new Promise((resolve, reject) => {
     server.on("error", reject);
     server.listen(draft, () => {

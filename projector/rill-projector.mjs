@@ -34,6 +34,8 @@ Limits of a projection:
   --execution-timeout MS    CPU time for a call of a handler; default ${defaultLimits.executionTimeout}
   --compilation-timeout MS  CPU time for loading the source; default ${defaultLimits.compilationTimeout}
   --max-state-size N        characters of a state; default ${defaultLimits.maxStateSize}
+  --query-expiry MS         time for which an unused transient one is kept;
+                            default: until this program exits
 `;
 
 /** @param {string} why @returns {never} */
@@ -63,6 +65,7 @@ function readOptions() {
       "execution-timeout": { type: "string", multiple: true },
       "compilation-timeout": { type: "string", multiple: true },
       "max-state-size": { type: "string", multiple: true },
+      "query-expiry": { type: "string", multiple: true },
       help: { type: "boolean", short: "h" },
     } });
     const limits = {
@@ -70,7 +73,8 @@ function readOptions() {
       compilationTimeout: readLimit(values, "compilation-timeout", defaultLimits.compilationTimeout),
       maxStateSize: readLimit(values, "max-state-size", defaultLimits.maxStateSize),
     };
-    return { config: lastOf("config", values.config), url: lastOf("url", values.url), limits, help: values.help };
+    const queryExpiry = values["query-expiry"] && readLimit(values, "query-expiry", 0);
+    return { config: lastOf("config", values.config), url: lastOf("url", values.url), limits, queryExpiry, help: values.help };
   } catch (error) {
     return fail(`${/** @type {Error} */ (error).message}; see --help`);
   }
@@ -141,14 +145,14 @@ let isAnswering = false;
 for (;;) {
   const role = await roleOf(node);
   if (role === "master" && !projections) {
-    projections = new Projections(node);
+    projections = new Projections(node, options.queryExpiry);
     await projections.begun;
   } else if (role === "slave" && projections) {
     await projections.stop();
     projections = null;
   }
   if ((role === "master" || role === "slave") && !isAnswering) {
-    await answerIn(config.data, node);
+    await answerIn(config.data, node, (name) => projections?.noteUse(name));
     isAnswering = true;
     say(`serves ${options.url ?? config.url}`);
   }

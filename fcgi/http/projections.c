@@ -360,6 +360,9 @@ projection_show(struct request *r)
 
 	projection_begin_answer(r);
 	e = projection_find(r, r->args[0], &s);
+	if (e == ERR_OK && find_part(r) != print_status &&
+	    find_part(r) != print_statistics)
+		projection_note_use(r, &s);
 	if (e == ERR_OK)
 		e = find_part(r)(r, &s, &o);
 	projection_fini(&s.projection);

@@ -334,6 +334,15 @@ projection_tell(
 	return e;
 }
 
+void
+projection_note_use(const struct request *r, const struct projection_view *s)
+{
+	if (slice_is(
+		projection_text(s->projection.definition, "mode"), "Transient"))
+		projector_tell(r->server->conf->data,
+		    json_pack("{s:s%}", "used", s->name.p, s->name.n));
+}
+
 static bool
 has_never_run(const json_t *definition)
 {
@@ -348,6 +357,8 @@ projection_computed(struct request *r, struct slice name,
 	struct projection_view s;
 	enum err e = projection_find(r, name, &s);
 
+	if (e == ERR_OK)
+		projection_note_use(r, &s);
 	q->run = projection_text(s.projection.definition, "run");
 	q->origin = moved_origin(s.projection.definition);
 	if (e == ERR_OK && !s.is_own)

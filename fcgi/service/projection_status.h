@@ -101,4 +101,8 @@ bool projection_find_end(
 /* Fail with an error of the above, which may be ERR_NO_PROJECTION; false. */
 bool projection_fail(struct request *, enum err, struct slice name);
 
+/* A client has read more than its status: a transient one expires later. */
+void projection_note_use(
+    const struct request *, const struct projection_view *);
+
 #endif

@@ -74,6 +74,21 @@ send_all(int fd, const char *text, size_t n)
 	return true;
 }
 
+void
+projector_tell(const char *folder, json_t *notice)
+{
+	char *text = json_dumps(notice, JSON_COMPACT);
+	int fd = text != NULL ? open_connection(folder) : -1;
+
+	if (fd >= 0) {
+		if (send_all(fd, text, strlen(text)))
+			send_all(fd, "\n", 1);
+		close(fd);
+	}
+	free(text);
+	json_decref(notice);
+}
+
 static bool
 receive_all(int fd, struct buf *answer)
 {

@@ -18,6 +18,8 @@
  *                             to the third: a page of events
  *   {"fault": "Line 3: ..."}  it cannot be done; "denied": for lack of a right
  *   {}                        there are too many questions
+ *
+ * The notice {"used": NAME} keeps a transient projection from expiring.
  */
 #ifndef FCGI_SERVICE_PROJECTOR_H
 #define FCGI_SERVICE_PROJECTOR_H
@@ -39,6 +41,9 @@ struct json_t; /* jansson's */
 
 /* Whether it runs on this node: folder is the store's. */
 bool projector_is_there(const char *folder);
+
+/* Send a notice if it listens, and wait for no answer.  Drops the notice. */
+void projector_tell(const char *folder, struct json_t *notice);
 
 /*
  * Ask it, once it listens: it is given some seconds to start.  The question
