@@ -51,7 +51,7 @@ decode_event(struct request *r, const Pb__ProposedEvent *p)
 {
 	struct new_events *events = &r->pending->events;
 	struct failure *f = &r->failure;
-	size_t size = p->data.len + p->metadata.len;
+	size_t size = append_event_size(events, p);
 	const char *missing = append_missing_property(p);
 	char id[GUID_TEXT_LEN + 1];
 	enum err e;

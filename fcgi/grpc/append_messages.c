@@ -52,6 +52,28 @@ append_missing_property(const Pb__ProposedEvent *p)
 	return find_pair(p, "content-type") == NULL ? "content-type" : NULL;
 }
 
+static size_t
+size_as_utf16(struct slice utf8)
+{
+	size_t i, size = 0;
+
+	for (i = 0; i < utf8.n; i++)
+		if ((utf8.p[i] & 0xc0) != 0x80)
+			size += (utf8.p[i] & 0xf0) == 0xf0 ? 4 : 2;
+	return size;
+}
+
+size_t
+append_event_size(const struct new_events *b, const Pb__ProposedEvent *p)
+{
+	const Pb__Pair *type = find_pair(p, "type");
+	size_t size = p->data.len + p->metadata.len;
+
+	if (b->counts_types && type != NULL)
+		size += size_as_utf16(message_text(type->value));
+	return size;
+}
+
 enum err
 append_add_event(struct new_events *b, const Pb__ProposedEvent *p)
 {
@@ -61,11 +83,18 @@ append_add_event(struct new_events *b, const Pb__ProposedEvent *p)
 	struct sent_event ev = {.id = message_guid_text(p->id, id),
 	    .data = message_text(p->data),
 	    .metadata = message_text(p->metadata)};
+	const size_t size = append_event_size(b, p), before = b->bytes;
+	enum err e;
 
 	assert(type != NULL && content != NULL);
 	ev.type = message_text(type->value);
-	return new_events_add_bytes(
+	if (b->counts_types && size > b->max_event_bytes)
+		return new_events_too_large(b);
+	e = new_events_add_bytes(
 	    b, &ev, slice_is(message_text(content->value), "application/json"));
+	if (e == ERR_OK && b->counts_types)
+		b->bytes = before + size;
+	return e;
 }
 
 static Pb__Position

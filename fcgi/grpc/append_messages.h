@@ -24,6 +24,10 @@ bool append_read_expected(const Pb__WriteOptions *, int64_t *);
  */
 const char *append_missing_property(const Pb__ProposedEvent *);
 
+/* The bytes that count for max_event_bytes; a type counts as UTF-16, if at all.
+ */
+size_t append_event_size(const struct new_events *, const Pb__ProposedEvent *);
+
 /* Add an event that has both, as new_events_add_bytes() does. */
 enum err append_add_event(struct new_events *, const Pb__ProposedEvent *);
 

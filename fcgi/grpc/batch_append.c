@@ -90,7 +90,7 @@ decode_event(struct batch_append *a, const Pb__ProposedEvent *p)
 	if (e != ERR_TOO_LARGE)
 		return;
 	a->result = ERR_EVENT_TOO_LARGE;
-	large->event_size = p->data.len + p->metadata.len;
+	large->event_size = append_event_size(&a->events, p);
 	if (read_id(p->id, &id))
 		guid_print(large->event_id, &id);
 }

@@ -173,6 +173,8 @@ convert(struct request *r, const Pb__Record *m, struct slice stream)
 		    "deeply.",
 		    events->n);
 	else if (buf_error(&metadata) == ERR_TOO_LARGE ||
+		 (events->counts_types &&
+		     size_of(m) > events->max_event_bytes) ||
 		 m->data.len > events->max_event_bytes - metadata.n)
 		is_added = refuse_size(r, m, stream);
 	else if (buf_failed(&metadata))

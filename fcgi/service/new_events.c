@@ -20,8 +20,9 @@
 struct new_events
 new_events_for(struct request *r)
 {
-	return (struct new_events){
-	    .charge.request = r, .max_event_bytes = admission_max_event(r)};
+	return (struct new_events){.charge.request = r,
+	    .max_event_bytes = admission_max_event(r),
+	    .counts_types = r->server->conf->kurrentdb_limits};
 }
 
 enum err

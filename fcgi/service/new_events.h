@@ -27,6 +27,7 @@ struct new_events {
 	size_t bytes;                  /* of their types, data and metadata */
 	struct charge charge;          /* for the memory that they take */
 	size_t max_event_bytes;        /* in: data and metadata together */
+	bool counts_types;             /* in: as KurrentDB's gRPC does */
 	bool is_metadata;              /* in: they are a stream's metadata */
 	const char *title;             /* out: as in struct failure */
 	char why[NEW_EVENTS_WHY_SIZE]; /* out: its sentence */
