@@ -150,7 +150,7 @@ gossip(struct request *r)
 
 	if (!call_read_only(r, MOST_EMPTY))
 		return;
-	if ((e = members_find(r, members, &m.n_members)) != ERR_OK) {
+	if ((e = members_in_gossip(r, members, &m.n_members)) != ERR_OK) {
 		fail_with(r, e);
 		return;
 	}

@@ -68,7 +68,7 @@ describe_state(struct request *r, bool is_gossip)
 	char *text;
 
 	page_reset(r->page);
-	if (members_find(r, members, &n) != ERR_OK)
+	if (members_in_gossip(r, members, &n) != ERR_OK)
 		return NULL;
 	list = json_array();
 	for (i = 0; i < n; i++) {

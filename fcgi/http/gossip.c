@@ -291,7 +291,7 @@ serve_gossip(struct request *r)
 	    .names = conf->state_names,
 	    .has_secure_replication = is_encrypted(conf->cluster),
 	    .endpoints = endpoints};
-	enum err e = members_find(r, members, &g.n);
+	enum err e = members_in_gossip(r, members, &g.n);
 	size_t i;
 
 	if (e != ERR_OK) {

@@ -222,6 +222,8 @@ static const struct option {
 	"Whether size limits apply only where they do in KurrentDB."),
     OPTION(anonymous_gossip, FLAG, "access",
 	"Whether gossip is open although sign-in is required."),
+    OPTION(stats_stream_seconds, NUMBER, "store",
+	"Seconds between events in the stream of statistics; 0: none."),
     OPTION(scavenge_history_days, NUMBER, "store",
 	"Days for which the record of a scavenge is kept."),
     OPTION(tls, TLS, "http", "The node's certificate file; empty: no TLS."),

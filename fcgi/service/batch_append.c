@@ -192,7 +192,7 @@ is_lone(const struct batch_call *b)
 /*
  * Whether the first complete append has found no master, and is to be tried
  * again with those behind it.  They wait here, where their deadlines can pass,
- * until the store's patience is over.
+ * until the write timeout is over.
  */
 static bool
 await_master(struct batch_call *b)
@@ -202,7 +202,7 @@ await_master(struct batch_call *b)
 	if (a->result != ERR_NO_MASTER)
 		return false;
 	if (b->masterless_ms == 0)
-		b->masterless_ms = store_deadline(store_of(b));
+		b->masterless_ms = store_write_deadline(store_of(b));
 	if (clock_mono_ms() >= b->masterless_ms)
 		return false;
 	for (; a != NULL; a = a->next)

@@ -202,6 +202,8 @@ see_member(struct member *m, const struct request *r, const json_t *told)
 	*m = (struct member){.tcp = tcp_as_told(r, told),
 	    .state = is_alive ? state_of(told) : MEMBER_UNKNOWN,
 	    .is_alive = is_alive,
+	    .silent_ms = number_of(told, "ageMs",
+		(clock_now_ticks() - r->server->started) / TICKS_PER_MS),
 	    .seen = clock_now_ticks() - age * TICKS_PER_MS,
 	    .position = number_of(told, "position", 0) - 1,
 	    .skipped = number_of(told, "skippedPositions", 0),
@@ -259,6 +261,27 @@ members_find(
 		return see_cluster(members, r, n);
 	*n = 1;
 	return see_alone(members, r);
+}
+
+enum err
+members_in_gossip(
+    const struct request *r, struct member members[MEMBERS_MOST], size_t *n)
+{
+	const struct conf_cluster *c = r->server->conf->cluster;
+	enum err e = members_find(r, members, n);
+	bool has_master = false;
+	size_t i, kept = 0;
+
+	if (e != ERR_OK || c == NULL || c->gossip_expiry_seconds == 0)
+		return e;
+	for (i = 0; i < *n; i++)
+		has_master |= members[i].state == MEMBER_MASTER;
+	for (i = 0; i < *n; i++)
+		if (!has_master || members[i].is_alive ||
+		    members[i].silent_ms / 1000 < c->gossip_expiry_seconds)
+			members[kept++] = members[i];
+	*n = kept;
+	return ERR_OK;
 }
 
 struct member_tcp

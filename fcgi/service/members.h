@@ -41,6 +41,7 @@ struct member {
 	int64_t position; /* of its last event, -1: none, or not known */
 	int64_t skipped;  /* positions without events; only in a cluster */
 	int64_t priority;
+	int64_t silent_ms; /* if never heard, since this worker started */
 };
 
 /* The parts of a well-formed host[:port], or of a URL. */
@@ -63,6 +64,13 @@ struct host_port host_port_of_member(const struct member *);
  * in the request's page.  ERR_NO_MEMORY.
  */
 enum err members_find(
+    const struct request *, struct member members[MEMBERS_MOST], size_t *n);
+
+/*
+ * The same without those that have been dead for "gossip_expiry_seconds".
+ * While there is no master all stay, since this node may be the one cut off.
+ */
+enum err members_in_gossip(
     const struct request *, struct member members[MEMBERS_MOST], size_t *n);
 
 /*

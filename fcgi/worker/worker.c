@@ -24,11 +24,13 @@
 #include "fcgi/service/pending.h"
 #include "fcgi/worker/crew.h"
 #include "fcgi/worker/route.h"
+#include "fcgi/worker/stats_stream.h"
 #include "fcgi/worker/worker.h"
 #include "store/accounts/users.h"
 #include "store/base/alloc.h"
 #include "store/base/clock.h"
 #include "store/base/conf.h"
+#include "store/base/conf_cluster.h"
 #include "store/base/log.h"
 #include "store/node/clients.h"
 #include "store/node/consumer_locks.h"
@@ -79,10 +81,9 @@ wipe_variable(const char *variable)
 		explicit_bzero(value, strlen(value));
 }
 
-static void *
-bootstrap(void *arg)
+static void
+bootstrap(struct server *server)
 {
-	struct server *server = arg;
 	const struct users u = {.store = server->store,
 	    .cost = server->conf->password_cost,
 	    .as_kurrentdb = server->conf->kurrentdb_accounts,
@@ -109,6 +110,13 @@ bootstrap(void *arg)
 	}
 	wipe_variable(CONF_ADMIN_PASSWORD);
 	wipe_variable(CONF_OPS_PASSWORD);
+}
+
+static void *
+write_own_events(void *server)
+{
+	bootstrap(server);
+	stats_stream_run(server);
 	return NULL;
 }
 
@@ -277,13 +285,13 @@ serve_until_signal(struct worker *w, int listen_fd)
 	return e;
 }
 
-/* Serve, while a thread makes the accounts that a new store lacks. */
+/* Serve, while a thread writes a new store's accounts, and then statistics. */
 static enum err
 run_threads(struct worker *w, int listen_fd)
 {
 	pthread_t accounts;
 	enum err e;
-	int r = pthread_create(&accounts, NULL, bootstrap, &w->server);
+	int r = pthread_create(&accounts, NULL, write_own_events, &w->server);
 
 	if (r != 0) {
 		log_error("worker", "starting a thread: %s", strerror(r));
@@ -315,6 +323,8 @@ worker_run(const struct conf *conf, int listen_fd)
 	struct store_options o = {.program = "rill.fcgi",
 	    .conf = conf,
 	    .patience_ms = CREW_PATIENCE_MS,
+	    .write_timeout_ms =
+		conf->cluster != NULL ? conf->cluster->write_timeout_ms : 0,
 	    .last_word = crew_say_last_word,
 	    .give_up = pending_writes_give_up,
 	    .arg = w.server.writes};

@@ -24,7 +24,7 @@
 #define ADDRESSES "an array of at most 100 IP addresses, as in [\"127.0.0.1\"]"
 #define PEERS \
 	"an array of at most 100 users or IP addresses, as in [\"www-data\"]"
-#define MEMBERS 46       /* rows of members[] */
+#define MEMBERS 47       /* rows of members[] */
 #define A_YEAR  31536000 /* seconds */
 
 /* A file while it is read. */
@@ -223,6 +223,7 @@ static const struct conf_member members[MEMBERS] = {
 	.max = 100},
     {FIELD(anonymous_gossip), .read = conf_read_bool, .must = "true or false"},
     {FIELD(kurrentdb_limits), .read = conf_read_bool, .must = "true or false"},
+    NUMBER(stats_stream_seconds, 0, INT32_MAX),
     NUMBER(scavenge_history_days, 1, CONF_MAX_HISTORY_DAYS),
     {FIELD(grpc_compression), .read = conf_read_word,
 	.must = "\"auto\", \"off\", \"fastest\", \"optimal\" or \"smallest\"",

@@ -85,6 +85,7 @@ struct conf {
 	size_t ndisabled_routes;
 	bool anonymous_gossip;                  /* true */
 	bool kurrentdb_limits;                  /* see rill.json(5); false */
+	unsigned stats_stream_seconds;          /* 0: none is written */
 	unsigned scavenge_history_days;         /* 30 */
 	enum conf_compression grpc_compression; /* "auto" */
 	struct conf_tls *tls;         /* NULL: the gateway does not encrypt */
@@ -117,6 +118,10 @@ struct conf *conf_default(const char *data);
 
 /* Clears the pointer; accepts NULL inside. */
 void conf_free(struct conf **);
+
+/* In the 404 of such a route.  rillctl tells it from a missing stream by this.
+ */
+#define CONF_ROUTE_IS_OFF "This route is turned off"
 
 /* Whether disabled_routes has this route, or one above it. */
 bool conf_disables_route(const struct conf *, const char *route);

@@ -120,6 +120,10 @@ static const struct conf_member members[] = {
 	.must = "the common name of the nodes' certificates"},
     {FIELD(client_auth_optional), .read = conf_read_bool,
 	.must = "true or false"},
+    {FIELD(write_timeout_ms), .read = conf_read_unsigned, .min = 1,
+	.max = CONF_MAX_WRITE_TIMEOUT_MS},
+    {FIELD(gossip_expiry_seconds), .read = conf_read_unsigned,
+	.max = INT32_MAX},
 };
 #define MEMBERS (sizeof(members) / sizeof(members[0]))
 

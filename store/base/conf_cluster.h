@@ -30,6 +30,10 @@ enum conf_acks {
 /* Accepted for the files of 0.3.  Replicas go by "durability". */
 enum conf_replica_durability { CONF_REPLICA_DISK, CONF_REPLICA_OS };
 
+#define CONF_MAX_WRITE_TIMEOUT_MS                  \
+	20000 /* a waiting write may hold a thread \
+	       */
+
 struct conf_node {
 	char *listen; /* HOST:PORT, as in the file */
 	char *url;    /* where clients find it; as conf.url */
@@ -62,6 +66,9 @@ struct conf_cluster {
 	bool use_tls;      /* in place of those: the files of conf.tls */
 	char *common_name; /* with use_tls; NULL: that of its own certificate */
 	bool client_auth_optional; /* in nodes' certificates; false */
+
+	unsigned write_timeout_ms;      /* 0: not set */
+	unsigned gossip_expiry_seconds; /* 0: dead members stay in gossip */
 };
 
 /*

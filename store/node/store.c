@@ -71,6 +71,14 @@ store_deadline(const struct store *st)
 	return clock_mono_ms() + st->options.patience_ms;
 }
 
+int64_t
+store_write_deadline(const struct store *st)
+{
+	return st->options.write_timeout_ms > 0
+		   ? clock_mono_ms() + st->options.write_timeout_ms
+		   : store_deadline(st);
+}
+
 bool
 store_vouched(struct store *st)
 {

@@ -27,6 +27,7 @@ struct store_options {
 	const char *program;     /* for the registration; must stay */
 	const struct conf *conf; /* must stay */
 	int64_t patience_ms;
+	int64_t write_timeout_ms; /* 0: patience_ms */
 	/*
 	 * Called by each thread that waits for an append when the process must
 	 * end, because another of its threads hangs in the library.  It answers
@@ -67,6 +68,9 @@ bool store_is_open(struct store *);
 
 /* When an operation that begins now gives up, in clock_mono_ms(). */
 int64_t store_deadline(const struct store *);
+
+/* The same for a write that waits for a master, or for a majority. */
+int64_t store_write_deadline(const struct store *);
 
 /* Wait until it is open.  ERR_UNAVAILABLE: not by the deadline. */
 enum err store_await(struct store *, int64_t deadline);

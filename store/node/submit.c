@@ -181,8 +181,8 @@ write_in_cluster(struct store *st, const struct change *c,
 struct submit_start
 submit_start_now(struct store *st)
 {
-	return (struct submit_start){
-	    clock_now_ticks(), role_acked(store_role(st)), store_deadline(st)};
+	return (struct submit_start){clock_now_ticks(),
+	    role_acked(store_role(st)), store_write_deadline(st)};
 }
 
 enum err
@@ -325,7 +325,7 @@ static void
 write_in_order(
     struct store *st, struct append *const *appends, size_t n, bool waits)
 {
-	int64_t deadline = store_deadline(st);
+	int64_t deadline = store_write_deadline(st);
 	size_t tried, settled, i;
 	enum err outage = ERR_NO_MASTER;
 
@@ -340,7 +340,7 @@ write_in_order(
 		appends += settled;
 		n -= settled;
 		if (settled > 0)
-			deadline = store_deadline(st);
+			deadline = store_write_deadline(st);
 		else if (clock_mono_ms() < deadline &&
 			 (waits || outage == ERR_NOT_ACKED))
 			clock_sleep_ms(LOOK_AGAIN_MS);

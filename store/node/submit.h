@@ -25,7 +25,7 @@ struct store;
  * Write, on whichever node is master: see writer.h for what is returned.
  * ERR_INVALID: the same event id stands twice in an append, or a stream in
  * several, or see append.h; refusal.h says it in words.
- * ERR_NO_MASTER: none was found in the store's patience, and nothing was
+ * ERR_NO_MASTER: none was found by store_write_deadline(), and nothing was
  * written.  ERR_NOT_ACKED: it may have been written, and it is safe to repeat.
  */
 enum err submit_change(struct store *, const struct change *);
@@ -58,7 +58,7 @@ enum err submit_change_later(
 struct submit_start {
 	int64_t ticks;
 	uint64_t acked;   /* below that position all was there already */
-	int64_t deadline; /* as store_deadline() */
+	int64_t deadline; /* as store_write_deadline() */
 };
 
 struct submit_start submit_start_now(struct store *);

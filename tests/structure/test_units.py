@@ -64,6 +64,7 @@ APART = {
     "fcgi/worker": {
         "anonymous": "the list of what is open to everybody",
         "crew": "the threads, not the process",
+        "stats_stream": "a thread's own loop, which serves no request",
     },
     "gateway": {
         "http1_proxy": "connections whose protocol is known",

@@ -310,7 +310,8 @@ an_unknown_key_is_refused_with_the_known_ones(void **state)
 	    "stats, strict_leader, strict_schemas, kurrentdb_accounts, "
 	    "strict_url, state_names, http_cache_seconds, "
 	    "dashboard_metrics, disabled_routes, anonymous_gossip, "
-	    "kurrentdb_limits, scavenge_history_days, grpc_compression, "
+	    "kurrentdb_limits, stats_stream_seconds, "
+	    "scavenge_history_days, grpc_compression, "
 	    "tcp_port, "
 	    "secure_tcp_port, tls, "
 	    "cluster";
@@ -511,7 +512,8 @@ what_editors_add_is_read_over(void **state)
 	    "stats, strict_leader, strict_schemas, kurrentdb_accounts, "
 	    "strict_url, state_names, http_cache_seconds, "
 	    "dashboard_metrics, disabled_routes, anonymous_gossip, "
-	    "kurrentdb_limits, scavenge_history_days, grpc_compression, "
+	    "kurrentdb_limits, stats_stream_seconds, "
+	    "scavenge_history_days, grpc_compression, "
 	    "tcp_port, "
 	    "secure_tcp_port, tls, "
 	    "cluster");
