@@ -1,10 +1,12 @@
 #include "config.h"
 
+#include <fnmatch.h>
 #include <openssl/err.h>
 #include <openssl/x509v3.h>
 #include <stdlib.h>
 #include <string.h>
 
+#include "store/base/alloc.h"
 #include "store/base/conf.h"
 #include "store/ctl/address.h"
 #include "store/ctl/trust.h"
@@ -15,16 +17,34 @@ static const struct conf *local;
 /* The node serves it for a while after the file was replaced. */
 static EVP_PKEY *last_key;
 
+/* Follows a value ${env:NAME}, as rill does.  NULL: not set, or empty. */
+static const char *
+setting_in_environment(const char *name)
+{
+	const char *value = getenv(name);
+	char *other;
+
+	if (value != NULL && fnmatch("${env:?*}", value, 0) == 0) {
+		other = xstrdup(value + strlen("${env:"));
+		other[strlen(other) - 1] = '\0';
+		value = getenv(other);
+		free(other);
+	}
+	return value != NULL && *value != '\0' ? value : NULL;
+}
+
 /* Under `docker exec`, rillctl has the variables that the node was given. */
 static const char *
 password_in_environment(void)
 {
 	static const char *const names[] = {"KURRENTDB_CERTIFICATE_PASSWORD",
-	    "EVENTSTORE_CERTIFICATE_PASSWORD", NULL};
+	    "EVENTSTORE_CERTIFICATE_PASSWORD",
+	    "KURRENTDB_CERTIFICATE_PRIVATE_KEY_PASSWORD",
+	    "EVENTSTORE_CERTIFICATE_PRIVATE_KEY_PASSWORD", NULL};
 	const char *password = getenv(CONF_TLS_PASSWORD), *const * name;
 
 	for (name = names; password == NULL && *name != NULL; name++)
-		password = getenv(*name);
+		password = setting_in_environment(*name);
 	return password;
 }
 
