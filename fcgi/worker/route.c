@@ -92,6 +92,18 @@ route_begin(struct request *r)
 	return to;
 }
 
+/* The setting of KurrentDB that turns a route on. */
+static const char *
+enabling_setting(struct slice route)
+{
+	if (slice_starts(route, "/admin") || slice_starts(route, "/web"))
+		return "DisableAdminUi=false";
+	if (slice_starts(route, "/stats") || slice_starts(route, "/metrics"))
+		return "DisableStatsOnHttp=false";
+	return slice_starts(route, "/gossip") ? "DisableGossipOnHttp=false"
+					      : "EnableAtomPubOverHttp=true";
+}
+
 /* After auth_check(), which has verified that the projector is the caller. */
 static bool
 check_enabled(struct request *r, const struct route *to)
@@ -99,9 +111,11 @@ check_enabled(struct request *r, const struct route *to)
 	return to->call != NULL ||
 	       !conf_disables_route(r->server->conf, path_of(to)) ||
 	       program_is(r) ||
-	       fail_because(r, ERR_NO_ROUTE,
-		   "This route is turned off: see disabled_routes in "
-		   "rill.json.");
+	       fail_format(r, ERR_NO_ROUTE,
+		   CONF_ROUTE_IS_OFF
+		   ": %s. If the node has KurrentDB's settings, set %s; "
+		   "otherwise change disabled_routes in rill.json.",
+		   path_of(to), enabling_setting(slice_str(path_of(to))));
 }
 
 static bool

@@ -85,7 +85,7 @@ ctl_groups_list(struct ctl_remote *r)
 	r->tolerated[0] = is_of_stream ? 404 : 0;
 	status = ctl_remote_get(
 	    r, is_of_stream ? "/subscriptions/*" : "/subscriptions");
-	if (is_of_stream && r->call.status == 404)
+	if (is_of_stream && r->call.status == 404 && status == EX_NOINPUT)
 		return ctl_text_fail(
 		    status, "%s has no consumer groups", r->args->subject);
 	if (status == EX_OK)

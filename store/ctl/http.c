@@ -13,6 +13,7 @@
 #include "store/base/alloc.h"
 #include "store/base/buf.h"
 #include "store/base/clock.h"
+#include "store/base/conf.h"
 #include "store/ctl/address.h"
 #include "store/ctl/http.h"
 #include "store/ctl/http_perform.h"
@@ -513,6 +514,9 @@ explain_refusal(struct exchange *x)
 
 	call->may_pass = call->status / 100 == 5 || call->status == 408;
 	shorten_why(x);
+	if (call->status == 404 &&
+	    strstr(call->why, CONF_ROUTE_IS_OFF ": /") != NULL)
+		return ERR_NO_ROUTE;
 	n = strlen(call->why);
 	if (call->status == 401 && !x->http->has_login)
 		snprintf(call->why + n, sizeof(call->why) - n,

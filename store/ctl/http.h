@@ -86,7 +86,7 @@ struct ctl_call {
  * ERR_NO_STREAM for 404, ERR_DELETED for 410, ERR_DENIED for 401,
  * ERR_WRONG_VERSION, ERR_TOO_LARGE for 413, ERR_INVALID for all else that the
  * node finds wrong with the request; ERR_UNAVAILABLE: there was no answer, or
- * it is the node's fault.
+ * it is the node's fault.  ERR_NO_ROUTE: the node has turned the route off.
  */
 enum err ctl_http_call(struct ctl_http *, struct ctl_call *);
 

@@ -42,7 +42,7 @@ fetch_metadata(struct ctl_remote *r, struct json_value *metadata, bool need_be)
 	r->tolerated[0] = need_be ? 0 : 404;
 	status = ctl_remote_get(r, METADATA);
 	text = slice_trim(buf_slice(&r->text));
-	if (!need_be && r->call.status == 404)
+	if (!need_be && r->call.status == 404 && status == EX_NOINPUT)
 		status = EX_OK;
 	if (status != EX_OK ||
 	    json_parse(metadata, text.n == 0 ? slice_str("{}") : text, NULL))

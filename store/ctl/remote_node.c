@@ -103,7 +103,7 @@ refuse_stranger(const struct ctl_remote *r)
 	    "%s responds, but it is not a Rill node", ctl_http_node(r->http));
 }
 
-/* The figures are left out for a caller who is not allowed to read them. */
+/* The figures are left out if they are turned off, or closed to the caller. */
 int
 ctl_status_remote(struct ctl_remote *r)
 {
@@ -133,7 +133,7 @@ ctl_status_remote(struct ctl_remote *r)
 	if (role == NULL)
 		return ctl_text_fail(EX_UNAVAILABLE,
 		    "the node is neither master nor replica at the moment");
-	return status == EX_NOPERM ? EX_OK : status;
+	return status == EX_NOPERM || r->call.status == 404 ? EX_OK : status;
 }
 
 /* In ticks; 0: it does not say. */
