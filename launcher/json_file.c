@@ -117,7 +117,7 @@ value_text(const struct json_file *f, struct json_value v)
 	return text;
 }
 
-/* Unknown names outside the root section are .NET's, and are not reported. */
+/* Unknown names outside the root section and Kestrel's are not reported. */
 static void
 add_setting(const struct json_file *f, const char *name, struct json_value v)
 {
@@ -125,10 +125,9 @@ add_setting(const struct json_file *f, const char *name, struct json_value v)
 	    .name = setting_table_strip_root(name), .value = "unread"};
 	const struct setting *row = setting_table_find(o.name).row;
 	bool acts = row != NULL && row->kind != SETTING_IGNORED;
-	bool needs_root =
-	    !f->is_in_config && strncasecmp(name, "Kestrel:", 8) != 0;
+	bool is_kestrels = strncasecmp(name, "Kestrel:", 8) == 0;
 
-	if (o.name == name && (!acts || needs_root))
+	if (o.name == name && !is_kestrels && (!acts || !f->is_in_config))
 		return;
 	if (f->is_in_config && strncasecmp(name, "KurrentDB:", 10) == 0)
 		o.source = FROM_JSON_FILE;

@@ -1,5 +1,6 @@
 #include "config.h"
 
+#include <limits.h>
 #include <stdlib.h>
 #include <strings.h>
 #include <sys/param.h>
@@ -17,6 +18,8 @@
 #include "store/accounts/account.h"
 #include "store/base/conf.h"
 #include "store/base/conf_tls.h"
+
+#define MINUTE_MS 60000
 
 /* The absolute path that a setting names, or NULL. */
 static const char *
@@ -186,6 +189,45 @@ apply_size(struct plan *p, const struct overrides *o, const char *name,
 	plan_require(p, key, json_integer(bytes));
 }
 
+static bool
+has_store(const char *db)
+{
+	return access(arena_printf("%s/rill", db), F_OK) == 0;
+}
+
+static void
+refuse_if_store_in(const struct overrides *o, const char *other)
+{
+	if (has_store(other))
+		overrides_refuse(o, "Db",
+		    arena_printf("there is no store here, but %s has one; move "
+				 "its subfolder rill here, or create an empty "
+				 "one to start a new store",
+			arena_absolute(other)));
+}
+
+/*
+ * Rill once took ${env:NAME} literally, ranked JSON files by name alone, and
+ * missed settings behind comments.  Its store may be where that led.
+ */
+static void
+check_former_folders(const struct overrides *o)
+{
+	const struct override *db = overrides_get(o, "Db"), *each;
+
+	if (db == NULL || has_store(db->value))
+		return;
+	if (db->variable != NULL)
+		refuse_if_store_in(o, arena_printf("${env:%s}", db->variable));
+	if (db->source > FROM_JSON_FILE)
+		return;
+	for (each = o->items; each < o->items + o->n; each++)
+		if (each->match.row == db->match.row)
+			refuse_if_store_in(o, each->value);
+	refuse_if_store_in(o, "/var/lib/kurrentdb");
+	refuse_if_store_in(o, "/var/lib/eventstore");
+}
+
 static void
 apply_storage(struct plan *p, const struct overrides *o)
 {
@@ -196,6 +238,8 @@ apply_storage(struct plan *p, const struct overrides *o)
 		overrides_refuse(
 		    o, "Db", "~ is not expanded; give the full path");
 	p->is_temporary = overrides_bool(o, "MemDb", false);
+	if (!p->is_temporary)
+		check_former_folders(o);
 	if (p->is_temporary ||
 	    overrides_bool(o, "UnsafeDisableFlushToDisk", false))
 		plan_default(p, "durability", json_string("os"));
@@ -245,6 +289,32 @@ apply_compression(struct plan *p, const struct overrides *o)
 	plan_require(p, "grpc_compression", json_string(ours[level]));
 }
 
+static void
+apply_statistics(struct plan *p, const struct overrides *o)
+{
+	static const char *const names[] = {
+	    "None", "Stream", "File", "StreamAndFile", NULL};
+	int storage =
+	    find_enum(overrides_text(o, "StatsStorage", "File"), names);
+	int seconds = overrides_number(o, "StatsPeriodSec", 30);
+	bool has_stream =
+	    storage >= 0 && strstr(names[storage], "Stream") != NULL;
+
+	if (overrides_bool(o, "WriteStatsToDb", has_stream) && seconds > 0)
+		plan_default(p, "stats_stream_seconds", json_integer(seconds));
+}
+
+static void
+apply_query_expiry(struct plan *p, const struct overrides *o)
+{
+	int minutes = overrides_number(o, "ProjectionsQueryExpiry", 0);
+
+	if (overrides_get(o, "ProjectionsQueryExpiry") != NULL &&
+	    minutes <= INT_MAX / MINUTE_MS)
+		json_object_set_new(p->projector_options, "--query-expiry",
+		    json_sprintf("%d", MAX(minutes, 1) * MINUTE_MS));
+}
+
 /* Event Store 5 had none of these, so it gets the projector's defaults. */
 static void
 apply_projection_limits(struct plan *p, const struct overrides *o)
@@ -289,6 +359,7 @@ apply_projections(struct plan *p, const struct overrides *o)
 		    o, "RunProjections", "expected None, System or All");
 	if (strcmp(names[which], "All") == 0) {
 		apply_projection_limits(p, o);
+		apply_query_expiry(p, o);
 		return;
 	}
 	p->wants_projector = false;
@@ -321,7 +392,7 @@ is_only_rills_insecure(const struct plan *p, const struct overrides *o)
 	const struct override *each;
 
 	for (each = o->items; each < o->items + o->n; each++)
-		if (each->match.row != NULL &&
+		if (override_is_kurrentdbs(each) &&
 		    (strcmp(each->label, "--insecure") != 0 ||
 			strcmp(each->value, "true") != 0))
 			return false;
@@ -345,6 +416,7 @@ kurrentdb_apply(struct plan *p, struct overrides *o)
 		overrides_check_strays(o);
 		return;
 	}
+	overrides_add_kestrel_variables(o);
 	overrides_check(o);
 	p->as_kurrentdb = true;
 	p->has_old_names = overrides_have_source(o, FROM_EVENTSTORE) &&
@@ -354,6 +426,7 @@ kurrentdb_apply(struct plan *p, struct overrides *o)
 	apply_http(p, o);
 	apply_compression(p, o);
 	apply_storage(p, o);
+	apply_statistics(p, o);
 	apply_projections(p, o);
 	kurrentdb_network_apply(p, o);
 }

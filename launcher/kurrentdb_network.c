@@ -128,6 +128,31 @@ apply_replication_heartbeat(const struct overrides *o, json_t *cluster)
 	console_say("a leader that is silent for %d ms is replaced", 2 * ms);
 }
 
+/* A write has no separate phases here, so the longest of the three counts. */
+static void
+apply_write_timeout(const struct overrides *o, json_t *cluster)
+{
+	static const char *const names[] = {
+	    "WriteTimeoutMs", "PrepareTimeoutMs", "CommitTimeoutMs", NULL};
+	int i, ms = 0;
+
+	for (i = 0; names[i] != NULL; i++)
+		ms = MAX(ms, overrides_number(o, names[i], 0));
+	if (ms > 0)
+		json_object_set_new(cluster, "write_timeout_ms",
+		    json_integer(MIN(ms, CONF_MAX_WRITE_TIMEOUT_MS)));
+}
+
+static void
+apply_dead_member_removal(const struct overrides *o, json_t *cluster)
+{
+	int seconds = overrides_number(o, "DeadMemberRemovalPeriodSec", -1);
+
+	if (seconds >= 0)
+		json_object_set_new(cluster, "gossip_expiry_seconds",
+		    json_integer(MAX(seconds, 1)));
+}
+
 static void
 apply_cluster(struct plan *p, const struct overrides *o, int size)
 {
@@ -146,6 +171,8 @@ apply_cluster(struct plan *p, const struct overrides *o, int size)
 	if (overrides_bool(o, "UnsafeAllowSurplusNodes", overrides_are_v5(o)))
 		json_object_set_new(cluster, "admits_surplus", json_true());
 	apply_replication_heartbeat(o, cluster);
+	apply_write_timeout(o, cluster);
+	apply_dead_member_removal(o, cluster);
 	secure_cluster(p, o, cluster);
 	plan_require(p, "cluster", cluster);
 	if (overrides_are_v5(o) || overrides_get(o, "IntHttpPort") != NULL)

@@ -144,6 +144,24 @@ overrides_add_environment(struct overrides *all)
 			add_variable(all, environ[i], FROM_KURRENTDB);
 }
 
+void
+overrides_add_kestrel_variables(struct overrides *all)
+{
+	struct override o = {.source = FROM_KESTREL};
+	char **entry;
+
+	for (entry = environ; *entry != NULL; entry++) {
+		o.label =
+		    arena_printf("%.*s", (int)strcspn(*entry, "="), *entry);
+		if (fnmatch("?(ASPNETCORE_|DOTNET_)Kestrel@(__|:)*", o.label,
+			FNM_EXTMATCH | FNM_CASEFOLD) != 0 ||
+		    (o.value = getenv(o.label)) == NULL)
+			continue;
+		o.name = strcasestr(o.label, "Kestrel");
+		overrides_add(all, o);
+	}
+}
+
 /* An empty value leaves synonyms alone: they were settings of their own. */
 static bool
 is_removed(const struct overrides *all, const struct override *o)
@@ -183,13 +201,21 @@ overrides_finish(struct overrides *all)
 	all->n = kept;
 }
 
+bool
+override_is_kurrentdbs(const struct override *o)
+{
+	return o->match.row != NULL &&
+	       (o->source == FROM_FLAG ||
+		   !slice_starts(slice_str(o->match.row->names), "Kestrel:"));
+}
+
 size_t
 overrides_count_known(const struct overrides *all)
 {
 	size_t i, n = 0;
 
 	for (i = 0; i < all->n; i++)
-		n += all->items[i].match.row != NULL;
+		n += override_is_kurrentdbs(&all->items[i]);
 	return n;
 }
 
@@ -281,6 +307,13 @@ shown_value(const struct override *o)
 	return is_kind(o, SETTING_SECRET) ? "(hidden)" : o->value;
 }
 
+static bool
+is_harmless(const struct override *o)
+{
+	return o->match.row->harmless != NULL &&
+	       strcasecmp(o->value, o->match.row->harmless) == 0;
+}
+
 /* NULL: nothing is wrong with its value. */
 static const char *
 find_objection(const struct override *o)
@@ -298,8 +331,7 @@ find_objection(const struct override *o)
 	if (row->kind == SETTING_NUMBER &&
 	    (*end != '\0' || n < INT_MIN || n > INT_MAX))
 		return "expected a whole number of at most 32 bits";
-	if (row->kind == SETTING_REFUSED &&
-	    (row->harmless == NULL || strcasecmp(o->value, row->harmless) != 0))
+	if (row->kind == SETTING_REFUSED && !is_harmless(o))
 		return row->note;
 	return NULL;
 }
@@ -318,6 +350,9 @@ report_known(const struct overrides *all, const struct override *o)
 		console_warn("%s=%s: %s", o->label, shown_value(o), objection);
 	else if (winner != o)
 		console_say("%s is overridden by %s", o->label, winner->label);
+	else if (o->match.row->warns && !is_harmless(o))
+		console_warn("WARNING: %s has no meaning in Rill: %s", o->label,
+		    o->match.row->note);
 	else if (is_kind(o, SETTING_IGNORED))
 		console_say("%s has no meaning in Rill: %s", o->label,
 		    o->match.row->note);

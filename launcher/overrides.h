@@ -17,6 +17,7 @@ enum override_source {
 	FROM_OTHER_JSON,
 	FROM_JSON_FILE, /* the section KurrentDB of a file in config/ */
 	FROM_YAML_FILE,
+	FROM_KESTREL, /* a variable Kestrel__* */
 	FROM_EVENTSTORE,
 	FROM_KURRENTDB,
 	FROM_FLAG
@@ -54,7 +55,14 @@ void overrides_add_environment(struct overrides *);
  */
 void overrides_finish(struct overrides *);
 
-/* How many have a name that is in the table. */
+/* Any .NET program may have these: add them only beside KurrentDB's own. */
+void overrides_add_kestrel_variables(struct overrides *);
+
+/* Whether it is in the table, and shows that the node stands in for KurrentDB.
+ */
+bool override_is_kurrentdbs(const struct override *);
+
+/* How many do. */
 size_t overrides_count_known(const struct overrides *);
 
 bool overrides_have_source(const struct overrides *, enum override_source);

@@ -26,6 +26,10 @@ static const struct setting table[] = {
     {SETTING_NUMBER, .names = "ProjectionCompilationTimeout"},
     {SETTING_NUMBER, .names = "ProjectionExecutionTimeout"},
     {SETTING_NUMBER, .names = "MaxProjectionStateSize"},
+    {SETTING_NUMBER, .names = "ProjectionsQueryExpiry"},
+    {SETTING_BOOL, .names = "WriteStatsToDb"},
+    {SETTING_TEXT, .names = "StatsStorage"},
+    {SETTING_NUMBER, .names = "StatsPeriodSec"},
 
     {SETTING_BOOL, .names = "Insecure"},
     {SETTING_BOOL, .names = "DisableTls"},
@@ -89,6 +93,10 @@ static const struct setting table[] = {
     {SETTING_BOOL, .names = "ReadOnlyReplica"},
     {SETTING_BOOL, .names = "UnsafeAllowSurplusNodes"},
     {SETTING_NUMBER, .names = "NodePriority"},
+    {SETTING_NUMBER, .names = "DeadMemberRemovalPeriodSec"},
+    {SETTING_NUMBER, .names = "WriteTimeoutMs"},
+    {SETTING_NUMBER, .names = "PrepareTimeoutMs"},
+    {SETTING_NUMBER, .names = "CommitTimeoutMs"},
     {SETTING_TEXT, .names = "ReplicationIp IntIp"},
     {SETTING_PORT, .names = "ReplicationPort IntTcpPort"},
     {SETTING_OPTIONAL,
@@ -103,59 +111,70 @@ static const struct setting table[] = {
 	.names = "ReplicationHeartbeatTimeout IntTcpHeartbeatTimeout"},
 
     {SETTING_REFUSED, "AuthenticationType AuthorizationType",
-	"Rill has only its own accounts and ACLs", "internal"},
+	"Rill has only its own accounts and ACLs", .harmless = "internal"},
     {SETTING_REFUSED, "Authorization:DefaultPolicyType",
 	"Rill has ACLs, but no stream policies; without this setting, it "
 	"closes the streams that they restrict to all but $admins",
-	"acl"},
+	.harmless = "acl"},
     {SETTING_REFUSED, "Transform", "Rill does not encrypt its files",
-	"identity"},
+	.harmless = "identity"},
     {SETTING_REFUSED, "EncryptionAtRest:Enabled",
-	"Rill does not encrypt its files", "false"},
+	"Rill does not encrypt its files", .harmless = "false"},
     {SETTING_REFUSED, "Archiver Archive:Enabled",
-	"Rill neither reads nor writes an archive", "false"},
+	"Rill neither reads nor writes an archive", .harmless = "false"},
     {SETTING_REFUSED,
 	"CertificateSubjectName CertificateThumbprint "
 	"TrustedRootCertificateSubjectName TrustedRootCertificateThumbprint",
 	.note =
 	    "Rill reads certificates from files, not from a certificate store"},
     {SETTING_REFUSED, "ExtSecureTcpPort* IntSecureTcpPort*",
-	"with CertificateFile, Rill serves TLS on the usual ports", "0"},
+	"with CertificateFile, Rill serves TLS on the usual ports",
+	.harmless = "0"},
     {SETTING_REFUSED, "UseInternalSsl* DisableInsecureTcp*",
-	"with CertificateFile, Rill serves TLS on the usual ports", "false"},
+	"with CertificateFile, Rill serves TLS on the usual ports",
+	.harmless = "false"},
 
     {SETTING_IGNORED,
 	"StartStandardProjections GossipOnSingleNode "
 	"SecondaryIndexing:Enabled",
 	.note = "it is always on"},
+    {SETTING_IGNORED, "AdminOnExt* GossipOnExt*",
+	"all ports serve the same routes, and check rights", "true",
+	.warns = true},
+    {SETTING_IGNORED, "DisableFirstLevelHttpAuthorization",
+	"all routes check rights", "false", .warns = true},
+    {SETTING_IGNORED, "EnableUnixSocket",
+	"no socket gives all rights without a password", "false",
+	.warns = true},
+    {SETTING_IGNORED, "TcpPlugin:TcpReadTimeoutMs TcpReadTimeoutMs",
+	"a read that has waited is answered, not dropped", .warns = true},
     {SETTING_IGNORED,
-	"AdminOnExt* GossipOnExt* DisableFirstLevelHttpAuthorization",
-	.note = "all ports serve the same routes, and check rights"},
+	"ConnectionPendingSendBytesThreshold ConnectionQueueSizeThreshold",
+	"a slow client is paused, so no queue grows", .warns = true},
     {SETTING_IGNORED, "EnableTrustedAuth",
-	.note = "name the proxy's address with --set trusted_auth"},
-    {SETTING_IGNORED, "Connectors:Enabled", .note = "there are no connectors"},
+	.note = "name the proxy's address with --set trusted_auth",
+	.harmless = "false", .warns = true},
+    {SETTING_IGNORED, "Connectors:Enabled", .note = "there are no connectors",
+	.harmless = "false", .warns = true},
     {SETTING_IGNORED, "TelemetryOptout", .note = "there is no telemetry"},
     {SETTING_IGNORED, "Index", .note = "indexes are part of the store"},
     {SETTING_IGNORED, "UnsafeIgnoreHardDelete",
-	.note = "a tombstone is permanent"},
+	.note = "a tombstone is permanent", .harmless = "false", .warns = true},
     {SETTING_IGNORED,
 	"Log LogConfig LogLevel LogConsoleFormat LogFileSize LogFileInterval "
 	"LogFileRetentionCount DisableLogFile LogHttpRequests "
 	"LogFailedAuthenticationAttempts StructuredLog*",
-	.note = "there is one log, on standard error"},
+	.note = "there is one log, on standard error", .warns = true},
     {SETTING_IGNORED,
 	"GossipIntervalMs GossipAllowedDifferenceMs GossipTimeoutMs "
-	"DeadMemberRemovalPeriodSec LeaderElectionTimeoutMs "
-	"PrepareCount CommitCount PrepareTimeoutMs "
-	"CommitTimeoutMs WriteTimeoutMs MaxTruncation "
+	"LeaderElectionTimeoutMs "
+	"PrepareCount CommitCount "
+	"MaxTruncation "
 	"DisableInternalTcpTls IntHttpPortAdvertiseAs* "
 	"IntSecureTcpPortAdvertiseAs* SslTargetHost* SslValidateServer*",
 	.note = "it tunes KurrentDB's replication"},
     {SETTING_IGNORED,
-	"TcpPlugin:TcpReadTimeoutMs TcpReadTimeoutMs "
-	"ConnectionPendingSendBytesThreshold ConnectionQueueSizeThreshold "
-	"EnableUnixSocket ExtHttpPrefixes* "
-	"IntHttpPrefixes* HttpPrefixes* AddInterfacePrefixes* "
+	"ExtHttpPrefixes* IntHttpPrefixes* HttpPrefixes* AddInterfacePrefixes* "
 	"ExtSecureTcpPortAdvertiseAs*",
 	.note = "it tunes KurrentDB's connections"},
     {SETTING_IGNORED,
@@ -171,12 +190,12 @@ static const struct setting table[] = {
 	"BetterOrdering*",
 	.note = "it tunes KurrentDB's storage engine"},
     {SETTING_IGNORED,
-	"ProjectionThreads ProjectionsQueryExpiry FaultOutOfOrderProjections "
+	"ProjectionThreads FaultOutOfOrderProjections "
 	"MaxPartitionStateCacheSize",
 	.note = "it tunes KurrentDB's projection engine"},
     {SETTING_IGNORED,
-	"WorkerThreads ReaderThreadsCount InitializationThreads StatsPeriodSec "
-	"StatsStorage WriteStatsToDb EnableHistograms RemoveDevCerts "
+	"WorkerThreads ReaderThreadsCount InitializationThreads "
+	"EnableHistograms RemoveDevCerts "
 	"AuthenticationConfig AuthorizationConfig CertificateStoreLocation "
 	"CertificateStoreName TrustedRootCertificateStoreLocation "
 	"TrustedRootCertificateStoreName MonoMinThreadpoolSize* Defines* "

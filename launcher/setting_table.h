@@ -33,6 +33,7 @@ struct setting {
 	const char *names;
 	const char *note;
 	const char *harmless; /* NULL: no value is */
+	bool warns;           /* it is ignored, and users may notice */
 };
 
 struct setting_match {

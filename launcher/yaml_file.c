@@ -51,6 +51,32 @@ scalar_text(const struct yaml_file *f, const yaml_node_t *node)
 	return arena_printf("%s", text);
 }
 
+/* Rill once read all documents, so a later one may say where the events are. */
+static void
+check_ignored(const struct yaml_file *f, const struct override *o,
+    const yaml_node_t *node)
+{
+	const struct setting *row = setting_table_find(o->name).row;
+	const bool is_db = row == setting_table_find("Db").row;
+	const struct override *used;
+	const char *value;
+
+	if (!is_db && row != setting_table_find("MemDb").row)
+		return;
+	used = overrides_get(f->overrides, o->name);
+	value = scalar_text(f, node);
+	if (used != NULL &&
+	    (used->source > FROM_YAML_FILE || strcmp(used->value, value) == 0))
+		return;
+	if (is_db ? access(value, F_OK) == 0
+		  : strcasecmp(value, "false") == 0 &&
+			overrides_bool(f->overrides, "MemDb", false))
+		console_die(
+		    "%s=%s is not in the first document, so the node might "
+		    "start without its events; move it there, or remove it",
+		    o->label, value);
+}
+
 static void
 add_leaf(struct yaml_file *f, const char *name, const yaml_node_t *node)
 {
@@ -60,6 +86,10 @@ add_leaf(struct yaml_file *f, const char *name, const yaml_node_t *node)
 
 	o.label = arena_printf(
 	    "%s:%zu: %s", f->path, node->start_mark.line + 1, o.name);
+	if (f->has_settings) {
+		check_ignored(f, &o, node);
+		return;
+	}
 	if (row != NULL &&
 	    (row->kind != SETTING_IGNORED || node->type == YAML_SCALAR_NODE))
 		o.value = scalar_text(f, node);
@@ -116,9 +146,9 @@ add_root(struct yaml_file *f, const yaml_node_t *root)
 			     "KurrentDB reads only the first; to use it, "
 			     "remove the --- before it",
 		    f->path, line);
-	else if (root->type == YAML_MAPPING_NODE)
+	if (root->type == YAML_MAPPING_NODE)
 		add_mapping(f, "", root);
-	else
+	else if (!f->has_settings)
 		console_die(
 		    "%s:%zu: expected lines of the form \"Name: value\"",
 		    f->path, line);

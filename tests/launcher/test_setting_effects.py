@@ -1,6 +1,7 @@
 """What clients and other nodes see of KurrentDB's settings."""
 
 import socket
+import subprocess
 import time
 from collections.abc import Callable
 from pathlib import Path
@@ -14,6 +15,7 @@ from authority import DAY, Authority, Pair, openssl
 from calls import Client, event, trailers
 from events import basic
 from node import START_SECONDS, Node, free_port, wait_until
+from rillctl_client import rillctl
 from users import call
 
 GENEROUS_TIMEOUTS = "--projection-compilation-timeout=60000", "--projection-execution-timeout=60000"
@@ -183,3 +185,70 @@ def test_a_projection_faults_at_the_given_state_size(start: Callable) -> None:
 @pytest.mark.parametrize("level, ours", [("NoCompression", "off"), ("1", "fastest")])
 def test_the_compression_level_is_a_name_or_a_number(what_if: Callable, level: str, ours: str) -> None:
     assert what_if("--dev", f"--compression-level={level}").settings["grpc_compression"] == ours
+
+
+def test_a_connection_beyond_kestrels_limit_waits_for_another_to_end(launch: Callable, tmp_path: Path) -> None:
+    node = launch(f"--db={tmp_path}/db", "--insecure", Kestrel__Limits__MaxConcurrentConnections=1)
+    with client_of(node) as first:
+        assert first.gossip().members
+        second = socket.create_connection((node.host, node.port), START_SECONDS)
+        second.sendall(b"GET /ping HTTP/1.0\r\n\r\n")
+        node.await_line("limit: reached: connections")
+    with second:
+        assert second.recv(12).endswith(b" 200")
+
+
+@pytest.mark.parametrize("limit", ["append-size", "append-event-size"])
+def test_grpc_counts_the_event_type_as_utf16(start: Callable, limit: str) -> None:
+    kind = "type\N{EURO SIGN}\N{GRINNING FACE}"
+    room = 1000 - len(kind.encode("utf-16-le"))
+    with client_of(start("--insecure", f"--max-{limit}=1000")) as client:
+        client.append("s", event(b"1" * room, kind))
+        with pytest.raises(grpc.RpcError) as refused:
+            client.append("s", event(b"1" * (room + 1), kind))
+    assert trailers(refused.value)["exception"] == f"maximum-{limit}-exceeded"
+
+
+def test_statistics_are_written_to_a_stream(start: Callable) -> None:
+    node = start("--disable-tls", "--write-stats-to-db", "--stats-period-sec=1")
+    stream = f"/streams/%24stats-{node.host}:{node.port}"
+    wait_until(lambda: call(node, "GET", f"{stream}/1").status == 200, START_SECONDS, "there are two")
+    assert call(node, "GET", f"{stream}/1").json().keys() == call(node, "GET", "/stats?group=false").json().keys()
+    assert call(node, "GET", f"{stream}/metadata").json() == {"$maxAge": 10 * DAY}
+
+
+def projector_command(node: Node) -> list[str]:
+    children = Path(f"/proc/{node.process.pid}/task/{node.process.pid}/children").read_text().split()
+    commands = (Path(f"/proc/{pid}/cmdline").read_text() for pid in children)
+    return next((each.split("\0")[:-1] for each in commands if "rill-projector" in each), [])
+
+
+def test_a_transient_projection_expires_unless_it_is_read(start: Callable) -> None:
+    """The setting is in minutes, so the test runs rill's command again with a shorter time."""
+    first = start("--insecure", "--run-projections=All", "--projections-query-expiry=2", *GENEROUS_TIMEOUTS)
+    wait_until(lambda: projector_command(first), START_SECONDS, "the projector runs")
+    command = projector_command(first)
+    assert command[-2:] == ["--query-expiry", "120000"] and first.stop() == 0
+    node = start("--insecure")
+
+    def exists(path: str) -> bool:
+        return call(node, "GET", f"/projection/{path}").status == 200
+
+    with subprocess.Popen([*command[:-1], "4000", "--url", node.base]) as projector:
+        try:
+            wait_until(lambda: call(node, "GET", "/info").json()["projectionsMode"] == "All", START_SECONDS, "it serves")
+            for mode, name in ("onetime", "lasting"), ("transient", "read"), ("transient", "idle"):
+                assert node.request("POST", f"/projections/{mode}?name={name}", "fromStream('in').when({$any() {}})",
+                                    {"Content-Type": "application/json"}).status == 201
+            wait_until(lambda: exists("read/state") and not exists("idle"), START_SECONDS, "it expires")
+            assert exists("read") and exists("lasting")
+        finally:
+            projector.terminate()
+
+
+def test_rillctl_follows_a_reference_to_the_certificates_password(launch: Callable, tmp_path: Path) -> None:
+    variables = {"KURRENTDB_CERTIFICATE_PASSWORD": "${env:SECRET}", "SECRET": "one"}
+    launch(f"--db={tmp_path}/db", f"--certificate-file={as_pkcs12(Authority(tmp_path).node(), 'one')}", **variables)
+    done = rillctl("", "streams", "--data", tmp_path / "db/rill", RILL_USER="admin", RILL_PASSWORD="changeit",
+                   **variables)
+    assert done.returncode == 0, done.stderr

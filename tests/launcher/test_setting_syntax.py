@@ -116,3 +116,37 @@ def test_json_files_have_kurrentdbs_precedence(
     (r'{"Db": "a\u0000"}', "expected text")], ids=lambda text: text[:8])
 def test_bad_json_is_refused_with_its_cause(with_json: Callable, text: str, cause: str) -> None:
     assert cause in with_json({"config/a.json": text}).refusal
+
+
+@pytest.mark.parametrize("first, second", [("", "Db: {}"), ("Db: /none", "KurrentDB:\n  Db: {}"),
+                                           ("MemDb: true", "MemDb: false")])
+def test_a_later_document_that_chooses_another_store_stops_the_start(
+        with_yaml: Callable, tmp_path: Path, first: str, second: str) -> None:
+    text = f"Dev: true\n{first}\n---\n{second.format(tmp_path)}"
+    assert "is not in the first document" in with_yaml(text).refusal
+    assert with_yaml(text, KURRENTDB_DB="/none", KURRENTDB_MEM_DB="false").status == 0
+
+
+def test_a_store_that_another_json_file_names_is_not_left_behind(with_json: Callable, tmp_path: Path) -> None:
+    files = {"config/a.json": '{"KurrentDB": {"Db": "/opt/new"}}', "config/b.json": '{"Db": "/opt/old"}'}
+    (tmp_path / "old/rill").mkdir(parents=True)
+    assert "/opt/old has one" in with_json(files).refusal
+    (tmp_path / "new/rill").mkdir(parents=True)
+    assert with_json(files).status == 0
+
+
+def test_a_store_under_an_unresolved_reference_is_not_left_behind(
+        what_if: Callable, tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    (tmp_path / "${env:DISK}/rill").mkdir(parents=True)
+    monkeypatch.chdir(tmp_path)
+    assert "${env:DISK} has one" in what_if(EVENTSTORE_DB="${env:DISK}", DISK=tmp_path).refusal
+
+
+def test_a_kestrel_variable_alone_changes_nothing(launch: Callable, tmp_path: Path) -> None:
+    node = launch(tmp_path / "data", until="master", Kestrel__Limits__MaxConcurrentConnections="2")
+    assert "Kestrel" not in node.output
+
+
+@pytest.mark.parametrize("value, warns", [("true", True), ("false", False)])
+def test_an_ignored_setting_that_users_notice_is_a_warning(what_if: Callable, value: str, warns: bool) -> None:
+    assert ("WARNING: --enable-unix-socket" in what_if("--dev", f"--enable-unix-socket={value}").said) == warns
