@@ -22,6 +22,9 @@ const FIRST_LOOK_MS = 200; // until it serves: clients may be waiting for that
 // For V8: keep the young generation at its first size, and collect before the heap has multiplied.  These work when set
 // after the start, so it does not matter who starts this program.
 const SMALL = ["--semi-space-growth-factor=1", "--heap-growing-percent=30"];
+// Optimize only what is really hot: the compiler's threads would otherwise take a quarter of the CPU time while the first
+// projections start.  Later versions of V8 do not have the flag.
+const OPTIMIZE_LATER = parseInt(process.versions.node, 10) <= 20 ? ["--interrupt-budget=1000000"] : [];
 const HELP = `usage: rill-projector [--config FILE] [--url URL] [LIMIT...]
 
 Runs this node's user-defined projections while the node is master.
@@ -130,7 +133,7 @@ if (options.help) {
   process.exit();
 }
 Object.assign(defaultLimits, options.limits);
-SMALL.forEach((flag) => setFlagsFromString(flag));
+for (const flag of [...SMALL, ...OPTIMIZE_LATER]) setFlagsFromString(flag);
 process.umask(0o077);
 const config = readConfig(options.config ?? (process.env.RILL_CONFIG || "/etc/rill/rill.json"));
 const node = new Node(options.url ?? config.url, keyIn(config.data), config.trust);
