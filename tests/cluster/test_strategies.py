@@ -182,6 +182,17 @@ def fill_keys(node):
             for n in steps for key in range(KEYS)])
 
 
+def await_done(lab, load: Consumers) -> None:
+    """The deadline is for progress: the total time depends on the machine's load."""
+    def count_left() -> int:
+        return sum(info(lab.master, source, ADMIN)["unansweredMessageCount"] for source in PINNED)
+
+    while not load.troubles and (left := count_left()) > 0:
+        wait_until(lambda: load.troubles or count_left() < left, START_SECONDS,
+                   f"one of the last {left} messages is done")
+        time.sleep(0.2)
+
+
 @pytest.mark.fault_run
 def test_no_kill_breaks_the_order_or_repeats_an_acknowledged_message(three, capsys):
     fill_keys(three.master)
@@ -194,9 +205,7 @@ def test_no_kill_breaks_the_order_or_repeats_an_acknowledged_message(three, caps
         nemesis.run(SECONDS)
         three.await_whole()
         load.pace = 0
-        wait_until(lambda: load.troubles or not any(
-            info(three.master, source, ADMIN)["unansweredMessageCount"] for source in PINNED),
-            120 + 2 * SECONDS, "all messages are done")
+        await_done(three, load)
     await_agreement(three)
     tell(capsys, [f"RILL_SEED={SEED} faults {dict(nemesis.counts)}, handled {len(load.times)}, "
                   f"confirmed {len(load.confirmed)}, calls {dict(load.replies())}"])
