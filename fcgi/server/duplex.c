@@ -86,7 +86,7 @@ duplex_fill(struct request *r)
 bool
 duplex_wait(struct request *r, int64_t deadline)
 {
-	r->wait.hears = true;
+	r->wait.hears = !r->duplex.body.has_ended;
 	r->answering_ms = INT_MAX;
 	return streaming_wait(r, deadline);
 }

@@ -56,7 +56,7 @@ struct consumer {
 	struct slice stream, group;
 	const struct consumer_codec *codec;
 	unsigned int form;
-	bool is_index, needs_master, is_confirmed;
+	bool is_index, needs_master, is_confirmed, has_answered;
 	bool is_cut_off;             /* by the server, so leaving is no try */
 	struct task_consumer member; /* as the group last told it */
 	struct deliveries sent;
@@ -120,6 +120,7 @@ consumer_answer(struct consumer *c, enum task_answer what, struct guid id,
 		reason.n = 0;
 	verdict_add(&c->answers, &(struct verdict){what, id, d.place, reason});
 	c->nanswers++;
+	c->has_answered = true;
 	return buf_failed(&c->answers) ? "The server is out of memory." : NULL;
 }
 
@@ -313,6 +314,8 @@ print_messages(struct consumer *c, struct request *r)
 			e->event.id = e->answer;
 		d.id = e->event.id;
 		d.place = is_all ? (int64_t)e->event.position : e->event.number;
+		if (d.place == EVENT_NUMBER_TOMB)
+			d.place = -1;     /* the group finds it by its id */
 		if (d.place < c->highest) /* it may be a redelivery */
 			deliveries_forget(&c->sent, d.place);
 		else
@@ -371,6 +374,7 @@ take_messages(struct consumer *c, struct request *r)
 		t.n = TASK_MOST_MESSAGES;
 	t.page = r->page;
 	t.keeps_order = true;
+	t.named = 1u << SUBSCRIPTION_AS_KURRENTDB;
 	if (c->timings_ms <= clock_mono_ms())
 		report_timings(c, &t.consumer.profile);
 	poll_look(r, task_channel(&t, c->member.seat));
@@ -473,6 +477,19 @@ receive_answers(struct consumer *c, struct request *r)
 	return RECEIVED_FAILURE;
 }
 
+/*
+ * Whether the call goes on after the client's last message.  A client that
+ * half-closes after it has answered is stopping: whatever it got now would time
+ * out until it is parked.
+ */
+static bool
+only_listens(const struct consumer *c, const struct request *r)
+{
+	return c->codec->protocol == CONSUMER_GRPC && c->stream.n > 0 &&
+	       !c->has_answered && !r->streaming.is_broken &&
+	       !r->duplex.body.is_aborted;
+}
+
 /* False: the worker is stopping. */
 static bool
 take_turn(struct consumer *c, struct request *r)
@@ -483,12 +500,14 @@ take_turn(struct consumer *c, struct request *r)
 
 	do {
 		got = receive_answers(c, r);
-		if (got == RECEIVED_FAILURE || got == RECEIVED_END ||
+		if (got == RECEIVED_FAILURE ||
+		    (got == RECEIVED_END && !only_listens(c, r)) ||
 		    !deliver(c, r))
 			return true;
+		if (got == RECEIVED_MESSAGE)
+			c->next_ms = 0; /* buffered answers end no wait */
 		has_room = r->reply.body.n == 0 || streaming_send(r);
-	} while (has_room && clock_mono_ms() < end &&
-		 (got == RECEIVED_MESSAGE || c->next_ms == 0));
+	} while (has_room && clock_mono_ms() < end && c->next_ms == 0);
 	r->wait.gives_way = has_room && c->next_ms == 0;
 	return duplex_wait(r, c->next_ms);
 }

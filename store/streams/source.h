@@ -115,6 +115,9 @@ enum err source_event(
 /* Add the newest one that is shown to an empty page.  ERR_NO_EVENT. */
 enum err source_newest(struct txn *, struct source *, struct page *);
 
+/* Resolve the page's links.  The source needs only its who and filter. */
+enum err source_follow(struct txn *, struct source *, struct page *);
+
 /* Show entries of an index as the links that they are, from index first on. */
 void source_unfollow(struct page *, size_t first);
 

@@ -30,9 +30,6 @@ enum err source_time_ranges(struct txn *, const struct source *,
 enum err source_read_in_time(
     struct txn *, struct source *, struct source_walk *, struct page *);
 
-/* Follow the page's links, for a kind that has to know what they lead to. */
-enum err source_follow(struct txn *, struct source *, struct page *);
-
 /* Begin within the places that there are; if there are none, first > last. */
 static inline void
 source_walk_begin(const struct source *s, struct source_walk *w)

@@ -232,10 +232,14 @@ fetch(struct handling *h)
 }
 
 bool
-consumers_want_links(const struct task *t)
+consumers_want_links(const struct handling *h)
 {
-	return t->consumer.seat != 0 ||
-	       (t->named & 1u << SUBSCRIPTION_AS_KURRENTDB) != 0;
+	if ((h->task->named & 1u << SUBSCRIPTION_AS_KURRENTDB) != 0)
+		return true;
+	/* An older worker's consumer could not acknowledge a tombstone. */
+	if (h->task->consumer.seat != 0)
+		return !h->origin.has_tombstone;
+	return h->sub.settings.numbers[SUBSCRIPTION_AS_KURRENTDB] != 0;
 }
 
 enum err

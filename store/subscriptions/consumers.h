@@ -14,7 +14,6 @@
 #include "store/bdb/tbl_consumers.h"
 
 struct handling;
-struct task;
 
 enum consumer_state {
 	CONSUMER_SEATED,
@@ -54,8 +53,8 @@ enum err consumers_join(struct handling *);
 /* TASK_TAKE. */
 enum err consumers_take(struct handling *);
 
-/* Whether its consumer wants bare links: see origin.h. */
-bool consumers_want_links(const struct task *);
+/* Whether the task's consumer gets bare links and tombstones: see origin.h. */
+bool consumers_want_links(const struct handling *);
 
 /* TASK_LEAVE, TASK_EVICT. */
 enum err consumers_leave(struct handling *);

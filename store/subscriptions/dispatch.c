@@ -167,8 +167,8 @@ dispatch_check_right(struct dispatch *d, struct entry *entry)
 
 	if (source_set_has(&d->closed, number))
 		return ERR_DENIED;
-	if (origin_is_bare_link(s, entry) &&
-	    !consumers_want_links(d->h->task)) {
+	if ((s->has_tombstone || origin_is_bare_link(s, entry)) &&
+	    !consumers_want_links(d->h)) {
 		source_set_add(&d->held, origin_order_key(s, entry));
 		return ERR_DENIED;
 	}

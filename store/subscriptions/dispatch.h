@@ -67,8 +67,8 @@ uint32_t dispatch_other_owner(struct dispatch *, const struct message *);
 bool dispatch_claim(struct dispatch *, struct message *);
 
 /*
- * As origin_lets().  Also ERR_DENIED: it is a bare link, and the consumer wants
- * none.
+ * As origin_lets().  Also ERR_DENIED: it is a bare link or a tombstone, and
+ * the consumer wants none.
  */
 enum err dispatch_check_right(struct dispatch *, struct entry *);
 

@@ -58,6 +58,8 @@ start_group(struct handling *h)
 		numbers[SUBSCRIPTION_RESOLVES_LINKS] =
 		    origin_is_index(&h->origin);
 	h->key.is_filtered = h->sub.settings.filter_len > 0;
+	if (h->origin.has_tombstone) /* only earlier groups get it */
+		h->sub.start = origin_end(&h->origin);
 	h->sub.next = h->sub.checkpoint = h->sub.start;
 	h->sub.made = h->now;
 	h->sub.has_progress = h->task->has_progress;

@@ -36,7 +36,8 @@ print_place(struct buf *b, const char *prefix, const struct origin *o,
 	enum err e;
 
 	if (!origin_gives_ids(o)) {
-		buf_printf(b, "%s\"%" PRId64 "\"", prefix, entry->event.number);
+		buf_printf(
+		    b, "%s\"%" PRId64 "\"", prefix, origin_place(o, entry));
 		return ERR_OK;
 	}
 	if ((e = tbl_all_get(o->tx, entry->event.position, &row)) != ERR_OK ||

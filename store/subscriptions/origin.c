@@ -60,6 +60,11 @@ origin_open(struct origin *o, struct txn *tx, bool with_right)
 	    index_links_are_wanted(s->filter))
 		e = ERR_DENIED;
 	o->last = e == ERR_OK ? s->stream.last : -1;
+	o->has_tombstone = e == ERR_DELETED && o->keeps_links && s->is_own &&
+			   !name_is_meta(o->name) &&
+			   s->stream.last < EVENT_NUMBER_TOMB - 1;
+	if (o->has_tombstone)
+		o->last = s->stream.first = s->stream.last + 1;
 	s->who = identity_server();
 	s->follows_links = o->resolves_links || origin_is_index(o);
 	/* From now on: whether everybody may read what was read. */
@@ -146,6 +151,10 @@ origin_read(struct origin *o, struct origin_walk *asked, struct page *pg)
 		asked->next = first <= o->last ? first : o->last + 1;
 	if (asked->next > o->last)
 		return ERR_OK;
+	if (o->has_tombstone) {
+		e = origin_read_one(o, asked->next++, pg);
+		return e == ERR_NO_EVENT ? ERR_OK : e;
+	}
 	end = asked->next + MOST_LOOKED_AT;
 	do {
 		w.from = asked->next;
@@ -167,10 +176,13 @@ enum err
 origin_read_one(struct origin *o, int64_t place, struct page *pg)
 {
 	size_t before = page_count(pg);
-	enum err e = place > o->last
-			 ? ERR_NO_EVENT
-			 : source_event(o->tx, &o->source, place, pg);
+	enum err e;
 
+	if (place > o->last)
+		return ERR_NO_EVENT;
+	e = o->has_tombstone && place == o->last
+		? stream_tombstone(o->tx, o->name, pg)
+		: source_event(o->tx, &o->source, place, pg);
 	if (e == ERR_OK)
 		give_ids(o, pg, before);
 	return e;
@@ -242,13 +254,24 @@ compare_with_read(const struct origin *o, struct entry *entry)
 	return e == ERR_NO_EVENT ? ERR_DENIED : e;
 }
 
+/* origin_resolve_remaining() checks the right to its target. */
+static bool
+points_into_index(const struct entry *entry)
+{
+	struct index_name unused;
+
+	return entry->link == LINK_BROKEN &&
+	       index_name_parse(entry->target_stream, &unused);
+}
+
 enum err
 origin_lets(struct origin *s, struct entry *entry)
 {
 	enum err e;
 
 	/* A stream itself may be read by who asks for its messages. */
-	if (s->source.is_own && entry->link == LINK_NONE)
+	if (s->source.is_own &&
+	    (entry->link == LINK_NONE || points_into_index(entry)))
 		return ERR_OK;
 	if (!s->source.is_own && s->source.stream.is_public)
 		return ERR_OK;
@@ -265,10 +288,21 @@ origin_lets(struct origin *s, struct entry *entry)
 	return e;
 }
 
+enum err
+origin_resolve_remaining(const struct origin *o, struct page *pg)
+{
+	static const struct filter everything;
+	struct source reader = {
+	    .who = o->who, .filter = &everything, .follows_any_link = true};
+	enum err e = source_follow(o->tx, &reader, pg);
+
+	return e == ERR_BEHIND || e == ERR_TOO_LARGE ? ERR_OK : e;
+}
+
 int64_t
 origin_end(const struct origin *s)
 {
-	int64_t last = s->source.stream.last;
+	int64_t last = s->has_tombstone ? s->last : s->source.stream.last;
 
 	return last == EVENT_NUMBER_TOMB ? last : last + 1;
 }
@@ -276,7 +310,7 @@ origin_end(const struct origin *s)
 int64_t
 origin_place(const struct origin *s, const struct entry *e)
 {
-	return source_place(&s->source, e);
+	return s->has_tombstone ? s->last : source_place(&s->source, e);
 }
 
 struct guid

@@ -3,7 +3,8 @@
  *
  * It has places, which are numbers, or positions in $all; some of them may be
  * empty.  Without a filter, $all has the events of ordinary streams, each once;
- * by KurrentDB's rules it has links and system events too.
+ * by KurrentDB's rules it has links and system events too.  A stream's
+ * tombstone has the place after its last event, not its own number.
  */
 #ifndef STORE_SUBSCRIPTIONS_ORIGIN_H
 #define STORE_SUBSCRIPTIONS_ORIGIN_H
@@ -30,11 +31,12 @@ struct origin {
 	const struct filter *filter; /* takes no others; NULL: takes all */
 	bool resolves_links;
 	bool as_kurrentdb;
-	bool keeps_links;    /* an index has bare links too */
+	bool keeps_links;    /* it has bare links, or a tombstone, too */
 	bool by_correlation; /* see origin_order_key() */
 	struct index_rule correlation;
 	struct source source; /* open, as the server sees it */
 	int64_t last;         /* the last place; -1: there is none */
+	bool has_tombstone;   /* at the last place, and nothing else */
 	/*
 	 * The last stream that was asked about, and whether its events may be
 	 * read.  It is a copy: the page that had the name may be another by
@@ -89,6 +91,13 @@ enum err origin_lets(struct origin *, struct entry *);
 
 /* Whether that depends on the stream of origin_number() alone. */
 bool origin_needs_one_right(const struct origin *, const struct entry *);
+
+/*
+ * Resolve the page's links that only KurrentDB resolves, such as those into
+ * indexes, with the rights of who asks.  They stay unresolved while such an
+ * index is being built, or if the page has no room.
+ */
+enum err origin_resolve_remaining(const struct origin *, struct page *);
 
 /* The place of what comes next, also if nothing is there now. */
 int64_t origin_end(const struct origin *);

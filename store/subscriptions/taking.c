@@ -497,9 +497,11 @@ take_messages(struct dispatch *d)
 		return e;
 	if (origin_is_index(&h->origin) && !h->origin.resolves_links)
 		source_unfollow(d->page, 0);
+	if (h->origin.resolves_links && consumers_want_links(h))
+		e = origin_resolve_remaining(&h->origin, d->page);
 	h->task->goes_on = has_more(d);
 	note_progress(d, before);
-	return ERR_OK;
+	return e;
 }
 
 static size_t

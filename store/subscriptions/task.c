@@ -54,9 +54,9 @@ open_origin(struct handling *h)
 
 	if (!is_manager && has_acl && (e = check_consumer(h)) != ERR_OK)
 		return e;
-	/* A fetcher skips bare links, or leaves them to connected consumers. */
+	/* Who wants no bare links skips them, unless others are connected. */
 	if (h->task->kind == TASK_TAKE && !h->sub.has_roster)
-		h->keeps_links = consumers_want_links(h->task);
+		h->keeps_links = consumers_want_links(h);
 	return handling_open(
 	    h, h->task->stream, h->task->who, is_manager || has_acl);
 }

@@ -71,7 +71,7 @@ struct task {
 	bool removes_acl;   /* else the acl stays if the settings have none */
 	bool has_progress;  /* the start is where it stood in another store */
 
-	/* TASK_TAKE.  A fetcher may have named SUBSCRIPTION_AS_KURRENTDB. */
+	/* TASK_TAKE.  A consumer may have named SUBSCRIPTION_AS_KURRENTDB. */
 	size_t n;          /* messages at most */
 	struct page *page; /* gets them, in the order of delivery */
 	bool keeps_order;  /* it may get several of one pinned stream */

@@ -240,6 +240,16 @@ def test_who_says_no_more_gets_an_answer_to_that(node, client, stream):
     await_info(node, stream, unansweredMessageCount=1, totalInFlightMessages=0)
 
 
+def test_a_listener_stays_after_a_half_close_until_it_cancels(node, client, stream) -> None:
+    make(node, stream)
+    with client.consume(stream) as consumer:
+        consumer.said.put(None)
+        for _ in range(3):
+            fill(node, stream, 2)
+            assert numbers(consumer.take(2)) == [0, 1]
+    await_info(node, stream, connections=[], totalInFlightMessages=0)
+
+
 def test_messages_of_an_index_are_answered_for_by_their_links(node, client):
     category = new_name("kind").replace("-", "")
     make(node, f"$ce-{category}")

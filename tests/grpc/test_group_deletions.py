@@ -1,4 +1,4 @@
-"""A group on an index gets what a read of it gets, including deletions."""
+"""A group gets what a reader gets: deletions, tombstones, and the targets of links."""
 
 import json
 from collections.abc import Iterator
@@ -12,6 +12,8 @@ from groups import answer_for, group, info, make, take
 from node import Node
 from test_consumers import await_info
 from test_write import signed_in
+
+TOMBSTONE = 2 ** 63 - 1
 
 
 @pytest.fixture(scope="module")
@@ -90,17 +92,19 @@ def test_a_deletion_is_pinned_with_its_stream(node: Node, client: GroupClient, w
 
 def test_a_fetch_skips_deletions(node: Node, client: GroupClient, word: str) -> None:
     source = f"$ce-{word}"
-    client.create(source, headers=signed_in())
+    make(node, source)
     delete_only_stream(node, client, word)
     assert take(node, source) == []
     assert info(node, source)["unansweredMessageCount"] == 0
 
 
-def test_a_fetch_can_ask_for_deletions(node: Node, client: GroupClient, word: str) -> None:
+@pytest.mark.parametrize("query", ["&rules=kurrentdb", ""])
+def test_a_fetch_gets_deletions_by_its_own_rules_or_the_groups(
+        node: Node, client: GroupClient, word: str, query: str) -> None:
     source = f"$ce-{word}"
-    make(node, source)
+    make(node, source, kurrentdbRules=not query)
     delete_only_stream(node, client, word)
-    lines = get(node, group(source, 9) + "?format=ndjson&rules=kurrentdb", headers=ADMIN).body
+    lines = get(node, group(source, 9) + "?format=ndjson" + query, headers=ADMIN).body
     ids = [json.loads(line)["messageId"] for line in lines.splitlines()]
     assert len(ids) == 2 and f"$${word}-1" in lines.decode()
     answer_for(node, source, ids)
@@ -117,3 +121,58 @@ def test_a_fetch_leaves_deletions_to_a_connected_consumer(
         assert take(node, source) == []
         consumer.ack(*held)
         assert consumer.take()[0].link.data == f"0@$${word}-1".encode()
+
+
+@pytest.mark.parametrize("strategy", ["RoundRobin", "Pinned"])
+@pytest.mark.parametrize("events", [0, 2])
+def test_a_tombstone_is_a_message_like_any_other(
+        node: Node, client: GroupClient, word: str, events: int, strategy: str) -> None:
+    make(node, word, namedConsumerStrategy=strategy)
+    with client.consume(word).begin() as consumer:
+        for _ in range(events):
+            write(node, word, [event()])
+            consumer.ack(*consumer.take())
+        client.delete(word, method="Tombstone")
+        first = consumer.take()
+        assert first[0].event.number == TOMBSTONE
+        consumer.nack("RETRY", *first)
+        assert consumer.take()[0].retries == 1
+        consumer.nack("PARK", *first)
+        await_info(node, word, parkedMessageCount=1, unansweredMessageCount=0)
+        client.empty_parked("ReplayParked", word, headers=signed_in())
+        assert contents(consumer.take()) == contents(first)
+        consumer.ack(*first)
+        await_info(node, word, parkedMessageCount=0, unansweredMessageCount=0)
+
+
+def test_a_later_group_gets_no_tombstone(node: Node, client: GroupClient, word: str) -> None:
+    client.delete(word, method="Tombstone")
+    client.create(word, headers=signed_in())
+    assert take(node, word) == []
+
+
+@pytest.mark.parametrize("rules", [False, True])
+def test_a_fetch_gets_a_tombstone_only_by_kurrentdbs_rules(
+        node: Node, client: GroupClient, word: str, rules: bool) -> None:
+    make(node, word, kurrentdbRules=rules)
+    write(node, word, [event()])
+    client.delete(word, method="Tombstone")
+    assert info(node, word)["unansweredMessageCount"] == len(take(node, word)) == int(rules)
+
+
+@pytest.mark.parametrize("headers", [(), signed_in()], ids=["anonymous", "admin"])
+def test_links_into_an_index_are_resolved_as_in_a_read(
+        node: Node, client: GroupClient, word: str, headers: Any) -> None:
+    write_history(node, client, word)
+    for target in [f"{n}@$ce-{word}" for n in range(16)] + [f" 1@{word}-5", f" 0@{word}-6"]:
+        write(node, word, [event(target, event_type="$>")])
+    set_metadata(node, f"{word}-5", {"$acl": {"$r": "$admins"}})
+    client.create(word, headers=signed_in(), resolve_links=True)
+    read = [each.event for each in client.read(word, 50, headers, links=True)
+            if each.HasField("event")]
+    assert f"$ce-{word}".encode() in [each.event.stream.name for each in read]
+    with client.consume(word, buffer=50, headers=headers) as consumer:
+        got = consumer.take(len(read))
+        assert contents(got) == contents(read)
+        consumer.ack(*got)
+        await_info(node, word, unansweredMessageCount=0)

@@ -1,4 +1,4 @@
-"""A group on an index has the same messages after an export and an import."""
+"""A group has the same messages after an export and an import."""
 
 import json
 import pathlib
@@ -38,3 +38,16 @@ def test_entries_of_deleted_streams_stay_pending(tmp_path: pathlib.Path, source:
     with started(Node(tmp_path / "new", password_cost=1)) as new:
         run(new, "import", export)
         assert fetch(new, source, 9) == pending
+
+
+def test_a_tombstone_stays_pending(tmp_path: pathlib.Path) -> None:
+    export = tmp_path / "export.ndjson"
+    with started(Node(tmp_path / "old", password_cost=1)) as old:
+        fill(old, "user", 3)
+        make(old, "user")
+        old.request("DELETE", path("user"), headers={"ES-HardDelete": "true"})
+        held, = fetch(old, "user", 9)
+        export.write_text(run(old, "export"))
+    with started(Node(tmp_path / "new", password_cost=1)) as new:
+        run(new, "import", export)
+        assert fetch(new, "user", 9) == [held]
