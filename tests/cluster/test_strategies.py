@@ -69,6 +69,17 @@ def test_a_restart_at_a_replica_drops_the_consumers_of_all_nodes(three, join) ->
     assert numbers(join(replica).take(3)) == [0, 1, 2]
 
 
+def test_a_consumer_at_a_replica_acknowledges_a_tombstone(three, join) -> None:
+    make(three.master, "work")
+    consumer = join(three.followers[0])
+    three.master.request("DELETE", "/streams/work", headers={"ES-HardDelete": "true"})
+    tombstone, = consumer.take()
+    assert tombstone.event.number == 2 ** 63 - 1
+    consumer.ack(tombstone)
+    wait_until(lambda: info(three.master, "work")["unansweredMessageCount"] == 0,
+               START_SECONDS, "it is acknowledged")
+
+
 def test_standbys_get_nothing_until_the_first_consumers_node_is_lost(three, join):
     def handle(consumer, node):
         for _ in range(10):
