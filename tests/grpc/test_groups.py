@@ -82,7 +82,7 @@ def test_impossible_settings_are_refused(client, stream, given, why):
     status, trailers, told = refused(client.create, stream, **given)
     assert (status, trailers["exception"]) == (
         grpc.StatusCode.INTERNAL, "persistent-subscription-failed")
-    assert why in told and trailers["reason"] == told
+    assert why in trailers["reason"] and trailers["reason"] in told and stream in told
     assert refused(client.info, stream)[0] == grpc.StatusCode.NOT_FOUND
 
 
