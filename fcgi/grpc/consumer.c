@@ -77,7 +77,7 @@ consume(struct request *r)
 {
 	static const struct consumer_codec codec = {decode_request,
 	    print_confirmation, read_response_message, CONSUMER_GRPC,
-	    ERR_GROUP_CHANGED, true};
+	    ERR_GROUP_CHANGED, true, true};
 
 	consumer_serve(r, &codec);
 }

@@ -485,7 +485,7 @@ receive_answers(struct consumer *c, struct request *r)
 static bool
 only_listens(const struct consumer *c, const struct request *r)
 {
-	return c->codec->protocol == CONSUMER_GRPC && c->stream.n > 0 &&
+	return c->codec->allows_half_close && c->stream.n > 0 &&
 	       !c->has_answered && !r->streaming.is_broken &&
 	       !r->duplex.body.is_aborted;
 }

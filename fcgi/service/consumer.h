@@ -34,6 +34,7 @@ struct consumer_codec {
 	enum consumer_protocol protocol;
 	enum err when_deleted;   /* for groups_fail(), if it had joined */
 	bool is_dropped_at_stop; /* else the gateway finds it another worker */
+	bool allows_half_close;  /* else the end of its input unsubscribes */
 };
 
 struct consumer_options {

@@ -111,7 +111,8 @@ void
 tcp_serve_consumer(struct request *r)
 {
 	static const struct consumer_codec codec = {decode_message,
-	    confirm_consumer, print_message, CONSUMER_TCP, ERR_NO_EVENT, false};
+	    confirm_consumer, print_message, CONSUMER_TCP, ERR_NO_EVENT, false,
+	    false};
 
 	consumer_serve(r, &codec);
 	if (!r->duplex.is_open)
