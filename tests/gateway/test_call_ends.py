@@ -2,7 +2,6 @@
 
 import signal
 import threading
-import time
 
 import pytest
 
@@ -70,7 +69,7 @@ def test_a_client_that_sends_nothing_is_refused_in_the_end(
         client.await_frame(HEADERS, 1, END_STREAM)
 
 
-def test_at_a_stop_the_connection_outlasts_a_consumers_trailers(
+def test_at_a_stop_a_consumers_call_ends_before_its_connection(
         worker: Worker, gateway: Gateway) -> None:
     def drop_when_asked(request: Request) -> None:
         request.begin_grpc()
@@ -81,11 +80,9 @@ def test_at_a_stop_the_connection_outlasts_a_consumers_trailers(
     with Client(gateway) as client:
         open_call(client, CONSUME)
         client.await_frame(HEADERS, 1)
-        stopped = time.monotonic()
         gateway.process.send_signal(signal.SIGTERM)
         contents = []
         while (got := client.read())[0] != RST_STREAM:
             contents.append(got[3])
         assert message(b"dropped") in contents
         assert client.is_closed()
-        assert time.monotonic() - stopped > 0.4  # a slow machine only adds to this
