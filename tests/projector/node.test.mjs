@@ -21,7 +21,8 @@ async function readThroughProxy(statusOf) {
     }
   } finally {
     feed.close();
-    server.close().closeAllConnections();
+    server.close();
+    server.closeAllConnections();
   }
 }
 
