@@ -209,7 +209,7 @@ def test_deletions(client, state, version, exception):
         actual = -1 if state == "missing" else 1
         assert told["actual-version"] == str(actual)
         # Python's client takes the whole sentence apart.
-        assert re.fullmatch(rf"WrongExpectedVersion\. Stream: {stream}, "
+        assert re.fullmatch(rf"Delete failed due to WrongExpectedVersion\. Stream: {stream}, "
                             rf"Expected version: -?\d+, Actual version: {actual}", details)
 
 
