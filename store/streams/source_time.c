@@ -147,39 +147,65 @@ source_read_in_time(
 	return e;
 }
 
-/* Move a place past the events that are older than ticks. */
-static enum err
-pass_older(struct txn *tx, struct source *s, int64_t ticks, int64_t *place)
-{
-	struct page *pg = page_new();
-	struct source_walk w = {.next = *place};
-	size_t scanned = 0;
-	enum err e = ERR_OK;
+/* The search for the first event of a time. */
+struct seek {
+	struct txn *tx;
+	struct source *source;
+	struct page *page;
+	int64_t ticks;
+	int64_t place; /* behind the older events that were met */
+	size_t scanned;
+};
 
-	while (scanned < MAX_SCANNED && w.next <= s->stream.last) {
+/*
+ * ERR_NO_EVENT: the range has none.  System events of $all do not count: a
+ * node writes its first accounts before it takes in another server's history.
+ */
+static enum err
+seek_in_range(struct seek *k, const struct stream_range *r)
+{
+	struct source *s = k->source;
+	struct source_walk w = {.next = r->from};
+	const struct entry *entry;
+	enum err e;
+
+	k->place = r->from;
+	for (; w.next <= r->to; k->scanned += 1 + w.passed) {
+		if (k->scanned >= MAX_SCANNED)
+			return ERR_OK;
 		w = (struct source_walk){.from = w.next, .n = 1};
-		page_reset(pg);
-		if ((e = s->kind->read(tx, s, &w, pg)) != ERR_OK)
-			break;
-		scanned += 1 + w.passed;
-		if (page_count(pg) == 0)
+		page_reset(k->page);
+		if ((e = s->kind->read(k->tx, s, &w, k->page)) != ERR_OK)
+			return e;
+		if (page_count(k->page) == 0)
 			continue;
-		if (page_entry(pg, 0)->event.created >= ticks)
-			break;
-		*place = w.next;
+		entry = page_entry(k->page, 0);
+		if (entry->event.created < k->ticks)
+			k->place = w.next;
+		else if (!s->is_all || !name_is_system(entry->stream))
+			return ERR_OK;
 	}
-	page_free(&pg);
-	return e;
+	return ERR_NO_EVENT;
 }
 
 enum err
 source_find_time(
     struct txn *tx, struct source *s, int64_t ticks, int64_t *place)
 {
+	struct seek k = {.tx = tx, .source = s, .ticks = ticks};
 	struct time_ranges places;
+	size_t i;
 	enum err e = source_time_ranges(
 	    tx, s, &(struct time_window){.since = ticks}, &places);
 
-	*place = places.n > 0 ? places.ranges[0].from : s->stream.last + 1;
-	return e == ERR_OK ? pass_older(tx, s, ticks, place) : e;
+	*place = s->stream.last + 1;
+	if (e != ERR_OK || places.n == 0)
+		return e;
+	k.page = page_new();
+	for (i = 0, e = ERR_NO_EVENT; i < places.n && e == ERR_NO_EVENT; i++)
+		e = seek_in_range(&k, &places.ranges[i]);
+	page_free(&k.page);
+	if (e == ERR_OK || places.ranges[places.n - 1].to == s->stream.last)
+		*place = k.place;
+	return e == ERR_NO_EVENT ? ERR_OK : e;
 }

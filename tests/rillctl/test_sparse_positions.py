@@ -167,7 +167,7 @@ def test_a_filter_that_takes_nothing_still_sends_a_checkpoint(moved):
 
 @pytest.mark.parametrize("time, first", [("13:21", 1), ("14:10", MIDDLE), ("14:59", 99)])
 def test_a_search_by_time_finds_its_event(moved, time, first):
-    url = f"/streams/%24all/0/forward/1?since=2023-11-14T22:{time}Z"
+    url = f"/streams/%24all/0/forward/1?since=2023-11-14T22:{time}Z&until=2024-01-01"
     assert orders_on(get(moved, url, headers=ADMIN).json()) == [first]
 
 

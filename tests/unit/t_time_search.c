@@ -185,6 +185,32 @@ a_seek_finds_the_first_event_of_its_time(void **state)
 	    fixture_run(*state, TXN_READ, check_seeks, NULL), ERR_OK);
 }
 
+/* A txn_body_f.  arg is a time, and becomes its place in $all. */
+static enum err
+seek_all(struct txn *tx, void *arg)
+{
+	struct source s = {.name = slice_str("$all"), .who = identity_server()};
+
+	assert_int_equal(source_open(tx, &s), ERR_OK);
+	return source_find_time(tx, &s, *(int64_t *)arg, arg);
+}
+
+static void
+a_seek_passes_the_accounts_before_a_moved_history(void **state)
+{
+	struct fixture *f = *state;
+	int64_t within = START + 3, after = START + 100;
+
+	f->now = START + JUMP;
+	fixture_put_type(f, "$users", "$User");
+	f->now = START;
+	fixture_fill(f, "meter-1", 10, 1);
+	assert_int_equal(fixture_run(f, TXN_READ, seek_all, &within), ERR_OK);
+	assert_int_equal(within, 4);
+	assert_int_equal(fixture_run(f, TXN_READ, seek_all, &after), ERR_OK);
+	assert_int_equal(after, 11);
+}
+
 int
 main(void)
 {
@@ -195,6 +221,7 @@ main(void)
 		an_older_store_is_searched_before_and_after_its_upgrade),
 	    FIXTURE_TEST(a_few_clock_steps_cause_no_scan),
 	    FIXTURE_TEST(a_seek_finds_the_first_event_of_its_time),
+	    FIXTURE_TEST(a_seek_passes_the_accounts_before_a_moved_history),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
