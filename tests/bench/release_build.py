@@ -7,7 +7,7 @@ from load import Missing, need, run
 from node import BUILD, SOURCE
 
 COMMIT, VERSION = "7a774c6c", "0.3.0"
-FOLDER = BUILD.resolve() / "bench" / COMMIT
+FOLDER = BUILD.resolve() / "bench-results" / COMMIT
 
 
 def find(named):

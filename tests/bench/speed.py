@@ -180,7 +180,7 @@ def read_options():
                         help="the build folder that tags-unused compares with")
     parser.add_argument("--folder", default=".",
                         help="where the stores are: the disk is measured")
-    parser.add_argument("--out", default="bench", help="for the results")
+    parser.add_argument("--out", default="bench-results", help="for the results")
     parser.add_argument("--keep", action="store_true",
                         help="what --out has of parts that are not measured")
     parser.add_argument("--publish", action="store_true",
