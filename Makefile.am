@@ -201,7 +201,7 @@ include tests/files.am
 include tests/unit/files.am
 include tests/lint/files.am
 include tests/fuzz/files.am
-include tests/bench/files.am
+include bench/files.am
 
 # The Debian packages: built below deb/ from what a distribution has, and put into dist/.
 if !HAVE_RAFT

@@ -20,7 +20,7 @@ COMMENT = re.compile(r"/\*.*?\*/|//[^\n]*", re.S)
 COMMENT_OR_LITERAL = re.compile(f"{COMMENT.pattern}|{LITERAL.pattern}", re.S)
 
 
-def files(*endings, folders=PROGRAM_FOLDERS + ("tests",)):
+def files(*endings, folders=PROGRAM_FOLDERS + ("tests", "bench")):
     """Paths below the folders, relative to the top, in order."""
     found = []
     for folder in folders:

@@ -7,7 +7,7 @@ import pytest
 import source
 
 PAGES = ("HACKING.md", "docs/fastcgi.md")
-FOLDERS = source.PROGRAM_FOLDERS + ("projector", "tests", "www", "docs")
+FOLDERS = source.PROGRAM_FOLDERS + ("projector", "tests", "bench", "www", "docs")
 MADE = {"tests/http.t"}  # of tests/pytest.sh
 SUFFIXES = ("", ".c", ".h")  # a unit goes by its name alone
 
@@ -52,7 +52,7 @@ def test_make_can_make_what_people_are_told_to():
     told = " ".join(re.findall(r"(?:`|\n)make ([^`#\n]+)", text)).split()
     goals = {word for word in told if re.fullmatch("[a-z][a-z-]+", word)}
     goals |= set(re.findall(r"\bcheck-[a-z]+", text))
-    rules = "".join(map(source.text, ["Makefile.am", *source.files(".am", folders=["tests"])]))
+    rules = "".join(map(source.text, ["Makefile.am", *source.files(".am", folders=["tests", "bench"])]))
     assert goals - set(re.findall(r"[\w-]+", rules)) == set()
 
 

@@ -1,4 +1,4 @@
-"""tests/bench/steady.py: which part of a run make bench counts."""
+"""bench/steady.py: which part of a run make bench counts."""
 
 import itertools
 import runpy
@@ -7,7 +7,7 @@ import pytest
 
 import source
 
-steady = runpy.run_path(str(source.TOP / "tests/bench/steady.py"))
+steady = runpy.run_path(str(source.TOP / "bench/steady.py"))
 
 
 def watch(rates, clients=1):

@@ -1,10 +1,10 @@
-"""tests/bench/targets.py: when make bench calls a target met, and how it prints one."""
+"""bench/targets.py: when make bench calls a target met, and how it prints one."""
 
 import runpy
 
 import source
 
-targets = runpy.run_path(str(source.TOP / "tests/bench/targets.py"))
+targets = runpy.run_path(str(source.TOP / "bench/targets.py"))
 Target = targets["Target"]
 
 

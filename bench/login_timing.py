@@ -25,7 +25,7 @@ import tempfile
 import time
 
 os.environ.setdefault("RILL_BUILDDIR", os.getcwd())
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "support"))
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "tests/support"))
 
 from node import START_SECONDS, Node, wait_until  # noqa: E402
 

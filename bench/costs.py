@@ -23,7 +23,7 @@ import sys
 import tempfile
 
 HERE = pathlib.Path(__file__).resolve().parent
-sys.path[:0] = [str(HERE.parent / "support")]
+sys.path[:0] = [str(HERE.parent / "tests/support")]
 os.environ.setdefault("RILL_BUILDDIR", os.getcwd())
 
 from contenders import Disk, Empty  # noqa: E402

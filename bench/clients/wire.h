@@ -1,8 +1,8 @@
 /*
  * wire - a benchmark client's socket, with or without TLS.
  */
-#ifndef TESTS_BENCH_WIRE_H
-#define TESTS_BENCH_WIRE_H
+#ifndef BENCH_CLIENTS_WIRE_H
+#define BENCH_CLIENTS_WIRE_H
 
 #include <openssl/types.h>
 #include <stdbool.h>

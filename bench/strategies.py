@@ -18,7 +18,7 @@ import sys
 import tempfile
 
 HERE = pathlib.Path(__file__).resolve().parent
-sys.path[:0] = [str(HERE.parent / "support")]
+sys.path[:0] = [str(HERE.parent / "tests/support")]
 os.environ.setdefault("RILL_BUILDDIR", os.getcwd())
 
 from events import ADMIN, await_accounts  # noqa: E402

@@ -26,7 +26,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#include "tests/bench/times.h"
+#include "bench/clients/times.h"
 
 #define HEAD_BYTES   4096
 #define EVENT_BYTES  300

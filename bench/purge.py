@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """What a purge of a large store takes, and what it costs those who append meanwhile.
 
-    tests/bench/purge.py [--events 10000000] [--streams 10000] [--bytes 300]
+    bench/purge.py [--events 10000000] [--streams 10000] [--bytes 300]
         [--clients 16] [--seconds 20] [--folder FOLDER]
 
 A node of its own gets --events events, and one stream in a thousand is deleted.  Then
@@ -22,7 +22,7 @@ import sys
 import tempfile
 import time
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "support"))
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "tests/support"))
 
 from events import ADMIN, EVENTS, get, started  # noqa: E402
 from node import Node  # noqa: E402

@@ -2,15 +2,15 @@
  * calls - what the load generator's connections (calls.c) share with its modes
  * (modes.c), which say what a call sends and what it makes of the answer.
  */
-#ifndef TESTS_BENCH_CALLS_H
-#define TESTS_BENCH_CALLS_H
+#ifndef BENCH_CLIENTS_CALLS_H
+#define BENCH_CLIENTS_CALLS_H
 
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
-#include "tests/bench/asked.h"
-#include "tests/bench/times.h"
+#include "bench/clients/asked.h"
+#include "bench/clients/times.h"
 
 #define MESSAGE_HEAD 5
 #define ANSWER_BYTES 4096

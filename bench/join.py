@@ -2,7 +2,7 @@
 """A node joins a large store while clients append: how long until it has caught up and
 votes, and the most memory that each agent has beside the cache.
 
-    RILL_BUILDDIR=build python3 tests/bench/join.py [--events 10000000]
+    RILL_BUILDDIR=build python3 bench/join.py [--events 10000000]
 
 A lone node is filled and becomes a cluster with a second one.  The third joins under
 small appends, is wiped, and joins again under appends of 16 MiB as well.  Needs wrk, and

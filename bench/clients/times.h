@@ -1,8 +1,8 @@
 /*
  * times - how long answers took, of a load generator.
  */
-#ifndef TESTS_BENCH_TIMES_H
-#define TESTS_BENCH_TIMES_H
+#ifndef BENCH_CLIENTS_TIMES_H
+#define BENCH_CLIENTS_TIMES_H
 
 #include <stddef.h>
 #include <stdint.h>

@@ -14,7 +14,7 @@ import tempfile
 import threading
 import time
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "support"))
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "tests/support"))
 
 from events import await_accounts  # noqa: E402
 from load import append_rate, fill  # noqa: E402

@@ -23,7 +23,7 @@ import tempfile
 
 HERE = pathlib.Path(__file__).resolve().parent
 os.environ.setdefault("RILL_BUILDDIR", os.getcwd())
-sys.path[:0] = [str(HERE), str(HERE.parent / "support"), str(HERE.parent / "fronts")]
+sys.path[:0] = [str(HERE), str(HERE.parent / "tests/support"), str(HERE.parent / "tests/fronts")]
 
 import front  # noqa: E402
 from events import await_accounts, event, write  # noqa: E402

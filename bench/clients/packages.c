@@ -23,8 +23,8 @@
 #include <sys/resource.h>
 #include <unistd.h>
 
+#include "bench/clients/times.h"
 #include "protocol/relay.h"
-#include "tests/bench/times.h"
 
 #define EVENT_BYTES   300
 #define BEAT_US       750000

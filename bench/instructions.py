@@ -16,7 +16,7 @@ import sys
 import tempfile
 
 HERE = pathlib.Path(__file__).resolve().parent
-sys.path[:0] = [str(HERE.parent / "support")]
+sys.path[:0] = [str(HERE.parent / "tests/support")]
 os.environ.setdefault("RILL_BUILDDIR", os.getcwd())
 
 from contenders import PlainNode  # noqa: E402

@@ -2,8 +2,8 @@
  * asked - what gRPC clients send: the messages of protocol/ that a load
  * generator needs, by their numbers.
  */
-#ifndef TESTS_BENCH_ASKED_H
-#define TESTS_BENCH_ASKED_H
+#ifndef BENCH_CLIENTS_ASKED_H
+#define BENCH_CLIENTS_ASKED_H
 
 #include <stddef.h>
 #include <stdint.h>

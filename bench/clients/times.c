@@ -4,7 +4,7 @@
 #include <stdlib.h>
 #include <time.h>
 
-#include "tests/bench/times.h"
+#include "bench/clients/times.h"
 
 int64_t
 times_now_us(void)

@@ -6,7 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "tests/bench/calls.h"
+#include "bench/clients/calls.h"
 
 #define READ   "/event_store.client.streams.Streams/Read"
 #define APPEND "/event_store.client.streams.Streams/Append"

@@ -39,8 +39,8 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#include "tests/bench/calls.h"
-#include "tests/bench/wire.h"
+#include "bench/clients/calls.h"
+#include "bench/clients/wire.h"
 
 #define OUT_BYTES    ((size_t)256 << 10)
 #define FRAME_BYTES  ((size_t)17 << 10) /* nghttp2 gives no more at once */

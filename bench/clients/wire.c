@@ -5,7 +5,7 @@
 #include <openssl/ssl.h>
 #include <sys/socket.h>
 
-#include "tests/bench/wire.h"
+#include "bench/clients/wire.h"
 
 #define READ_BYTES ((size_t)256 << 10)
 

@@ -10,7 +10,7 @@ import tempfile
 import threading
 import time
 
-TESTS = pathlib.Path(__file__).resolve().parent.parent
+TESTS = pathlib.Path(__file__).resolve().parents[1] / "tests"
 sys.path += [str(TESTS / "support"), str(TESTS / "cluster")]
 
 from lab import Lab  # noqa: E402

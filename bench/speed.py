@@ -26,7 +26,7 @@ import traceback
 
 HERE = pathlib.Path(__file__).resolve().parent
 os.environ.setdefault("RILL_BUILDDIR", os.getcwd())
-sys.path[:0] = [str(HERE), *(str(HERE.parent / part)
+sys.path[:0] = [str(HERE), *(str(HERE.parent / "tests" / part)
                              for part in ("support", "fronts", "cluster"))]
 
 import chart  # noqa: E402
@@ -157,7 +157,7 @@ def write_results(options, measured):
     print("\n" + "\n".join(results.all_tables(measured)))
     if options.publish:
         results.put_into(SOURCE / "docs/benchmarks.md", "\n".join([
-            f"![{chart.TITLE}](../tests/bench/results/targets.svg)", "",
+            f"![{chart.TITLE}](../bench/results/targets.svg)", "",
             *results.targets_table(parts), ""]))
 
 
@@ -184,7 +184,7 @@ def read_options():
     parser.add_argument("--keep", action="store_true",
                         help="what --out has of parts that are not measured")
     parser.add_argument("--publish", action="store_true",
-                        help="--out is tests/bench/results, and docs/benchmarks.md is updated")
+                        help="--out is bench/results, and docs/benchmarks.md is updated")
     options = parser.parse_args()
     options.parts = list(dict.fromkeys(
         part for name in options.parts
@@ -195,7 +195,7 @@ def read_options():
     if not growth.SMALLEST < options.growth < 9:
         parser.error("--growth is a number from 5 to 8")
     if options.publish:
-        options.out = SOURCE / "tests/bench/results"
+        options.out = SOURCE / "bench/results"
     options.parts = options.parts or list(MEASURES)
     return options
 

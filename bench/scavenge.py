@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """What scavenging frees, and what it costs those who append meanwhile.
 
-    tests/bench/scavenge.py [--events 200000] [--streams 1000] [--bytes 300]
+    bench/scavenge.py [--events 200000] [--streams 1000] [--bytes 300]
         [--max-count 5] [--seconds 15] [--rounds 2] [--clients 64] [--cache 64]
 
 A node of its own gets --events events in --streams streams with $maxCount.
@@ -23,7 +23,7 @@ import tempfile
 import time
 import uuid
 
-sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "support"))
+sys.path.insert(0, str(pathlib.Path(__file__).resolve().parents[1] / "tests/support"))
 
 from node import BUILD, Node, wait_until  # noqa: E402
 
