@@ -1,0 +1,95 @@
+// The first page: whether all is well, and where to look if it is not.
+
+import { isIn, json, user } from "../api.js";
+import { concernList, housekeeping } from "./warnings.js";
+import { fill, h, onChange } from "../dom.js";
+import { keepLooking } from "../groups/groups.js";
+import { activityPanel, diskPanel, groupsPanel, membersPanel, projectionsPanel, streamsPanel } from "./panels.js";
+import { present } from "./samples.js";
+
+const HOUSEKEEPING_EVERY = 10; // looks
+const PATIENCE_MS = 8000;
+
+/**
+ * @typedef {import("./panels.js").Panel} Panel
+ * @typedef {import("./panels.js").Health | "unknown" | "refused"} Outcome
+ */
+
+/** @type {Partial<Record<Outcome, [string, string]>>} */
+const TAGS = { well: ["OK", "tag"], watch: ["Watch", "tag idle"], urgent: ["Attention", "tag warn"], unknown: ["Unknown", "tag warn"] };
+
+/** One that cannot be read says so, and never shows what was true before. @param {Panel} panel */
+function card({ title, href, look, body }) {
+  const tag = h("span"), fault = h("p", { class: "dim note" });
+  const element = h("section", { class: "card", "aria-label": title }, h("div", { class: "title small" }, h("h2", null, h("a", { href }, title)), tag), body, fault);
+
+  /** @param {import("../api.js").ApiError} error @returns {Outcome} */
+  function explain({ status, name, message }) {
+    fill(fault, status === 401 ? (user() ? "Your account may not see this." : "Sign in to see this.") : name === "TimeoutError" ? "The node does not answer." : message);
+    return status === 401 ? "refused" : "unknown";
+  }
+
+  return {
+    title,
+    element,
+    /** @param {import("./panels.js").Sources} sources */
+    async look(sources) {
+      const outcome = await look(sources).catch(explain), [word, kind] = TAGS[outcome] ?? ["", ""];
+      body.hidden = outcome === "refused" || outcome === "unknown";
+      fault.hidden = !body.hidden;
+      element.classList.toggle("urgent", outcome === "urgent");
+      tag.className = kind;
+      fill(tag, word);
+      return outcome;
+    },
+  };
+}
+
+/** @param {{ title: string, outcome: Outcome }[]} found @param {boolean} hasConcerns @returns {[string, string]} a sentence and its class */
+function verdict(found, hasConcerns) {
+  const named = (/** @type {Outcome} */ wanted) => found.filter(({ outcome }) => outcome === wanted).map(({ title }) => title.toLowerCase()).join(", ");
+  if (found.every(({ outcome }) => outcome === "unknown")) return ["The node does not answer.", "urgent"];
+  if (named("urgent") !== "") return [`Needs attention: ${named("urgent")}.`, "urgent"];
+  if (named("unknown") !== "") return [`Could not be checked: ${named("unknown")}.`, "urgent"];
+  if (named("watch") !== "") return [`Worth watching: ${named("watch")}.`, "watch"];
+  if (hasConcerns) return ["Running normally, but see below.", "watch"];
+  return [named("refused") === "" && isIn("$admins") ? "All is well." : "All is well in what you can see.", "well"];
+}
+
+/** @param {{ main: Element, signal: AbortSignal }} view */
+export async function overviewView({ main, signal }) {
+  document.title = "Overview · Rill";
+  const upper = [activityPanel(), membersPanel(), diskPanel()].map(card), lower = [groupsPanel(), projectionsPanel(), streamsPanel()].map(card);
+  const said = h("p", { role: "status" }), chores = h("div");
+  const say = onChange((/** @type {[string, string]} */ [sentence, kind]) => {
+    said.className = `verdict ${kind}`;
+    fill(said, sentence);
+  });
+  let looks = 0;
+
+  /** @param {AbortSignal} limit */
+  async function tidy(limit) {
+    const found = await housekeeping(limit);
+    fill(chores, found.length > 0 ? concernList(found) : null);
+  }
+
+  async function look() {
+    // A node that hangs must not go on looking well.
+    const limit = AbortSignal.any([signal, AbortSignal.timeout(PATIENCE_MS)]);
+    const read = (/** @type {string} */ path) => json(path, { signal: limit });
+    const sources = { read, gossip: read("/gossip"), now: present(limit) };
+    const [found] = await Promise.all([Promise.all([...upper, ...lower].map(async (each) => ({ title: each.title, outcome: await each.look(sources) }))),
+      looks++ % HOUSEKEEPING_EVERY === 0 && tidy(limit)]);
+    say(verdict(found, chores.hasChildNodes()));
+    return found;
+  }
+
+  fill(main, h("div", { class: "title" }, h("h1", null, "Overview"), said), chores,
+    h("div", { class: "overview" }, upper.map((each) => each.element), lower.map((each) => each.element)),
+    user() ? null : h("p", { class: "dim center" }, "Only what is public is shown. ", h("a", { href: "#/sign-in" }, "Sign in"), " to see the rest."));
+  // Where sign-in is required, even the streams are refused, and the refusal is the page.
+  if ((await look()).at(-1)?.outcome === "refused") await json("/streams?count=1", { signal });
+  keepLooking(signal, async () => {
+    await look();
+  });
+}
