@@ -1,5 +1,4 @@
-# One Makefile for everything.  A folder's part of it is in its files.am: of a room, which
-# sources it has, one a line.
+# One Makefile for everything.  Each top folder lists its sources in its files.am.
 
 rillexecdir = $(libexecdir)/rill
 rillconfdir = $(sysconfdir)/rill
@@ -19,42 +18,40 @@ DISTCLEANFILES =
 EXTRA_DIST = LICENSE autogen.sh .ci .clang-format .editorconfig .dockerignore \
 	CHANGES.md Containerfile HACKING.md docs
 
+# lib: what knows nothing of events.
+
+noinst_LIBRARIES = lib/libbase.a
+include lib/files.am
+lib_libbase_a_SOURCES = $(lib_files)
+base_libs = lib/libbase.a $(NETTLE_LIBS) $(SYSTEMD_LIBS)
+
+dist_man_MANS = lib/config/rill.json.5
+EXTRA_DIST += lib/config/rill.json
+
 # store: the only code that sees Berkeley DB.
 
-noinst_LIBRARIES = store/librill.a
-include store/accounts/files.am
-include store/base/files.am
-include store/bdb/files.am
-include store/events/files.am
-include store/node/files.am
-include store/projections/files.am
-include store/settings/files.am
-include store/streams/files.am
-include store/subscriptions/files.am
-include store/upkeep/files.am
-store_librill_a_SOURCES = $(store_accounts_files) $(store_base_files) \
-	$(store_bdb_files) $(store_events_files) $(store_node_files) \
-	$(store_projections_files) $(store_settings_files) $(store_streams_files) \
-	$(store_subscriptions_files) $(store_upkeep_files)
-store_libs = store/librill.a $(DB_LIBS) $(JANSSON_LIBS) $(NETTLE_LIBS) \
-	$(PCRE2_LIBS) $(SYSTEMD_LIBS) $(UUID_LIBS)
+noinst_LIBRARIES += store/librill.a
+include store/files.am
+store_librill_a_SOURCES = $(store_files)
+store_libs = store/librill.a $(base_libs) $(DB_LIBS) $(JANSSON_LIBS) \
+	$(PCRE2_LIBS) $(UUID_LIBS)
+
+# migrate: moving in from another server, or from its files.
+
+noinst_LIBRARIES += migrate/libmigrate.a
+include migrate/files.am
+migrate_libmigrate_a_SOURCES = $(migrate_files)
+
+# rillctl: the command line.  Scripts know the built program as store/rillctl.
 
 bin_PROGRAMS = store/rillctl
-include store/ctl/files.am
-include store/ctl/migrate/files.am
-store_rillctl_SOURCES = $(store_ctl_files) $(store_ctl_migrate_files)
-store_rillctl_LDADD = $(tls_libs) $(store_libs) protocol/libprotocol.a $(CRYPT_LIBS) \
-	$(LIBCURL_LIBS) $(PROTOBUF_LIBS)
+include rillctl/files.am
+store_rillctl_SOURCES = $(rillctl_files)
+store_rillctl_LDADD = migrate/libmigrate.a $(store_libs) protocol/libprotocol.a \
+	$(CRYPT_LIBS) $(LIBCURL_LIBS) $(OPENSSL_LIBS) $(PROTOBUF_LIBS)
 
-dist_man_MANS = store/rill.json.5 store/rillctl.1
-EXTRA_DIST += store/rill.json store/rillctl.bash
-
-# tls: reads certificates.
-
-noinst_LIBRARIES += tls/libtls.a
-include tls/files.am
-tls_libtls_a_SOURCES = $(tls_files)
-tls_libs = tls/libtls.a $(OPENSSL_LIBS)
+dist_man_MANS += rillctl/rillctl.1
+EXTRA_DIST += rillctl/rillctl.bash
 
 # cluster-agent: looks after the store.
 
@@ -64,15 +61,14 @@ cluster_agent_libagent_a_SOURCES = $(cluster_agent_files)
 
 sbin_PROGRAMS = cluster-agent/rill-agent
 cluster_agent_rill_agent_SOURCES = cluster-agent/main.c
-cluster_agent_rill_agent_LDADD = cluster-agent/libagent.a $(tls_libs) $(store_libs) \
+cluster_agent_rill_agent_LDADD = cluster-agent/libagent.a $(store_libs) $(OPENSSL_LIBS) \
 	protocol/libprotocol.a $(LIBCURL_LIBS) $(PROTOBUF_LIBS) $(RAFT_LIBS)
 # No other program uses libraft.
 cluster-agent/%.o tests/unit/%.o: agent_cflags = $(RAFT_CFLAGS)
 
 dist_man_MANS += cluster-agent/rill-agent.8
 
-# gateway: HTTP/2 for gRPC clients, and the TCP protocol.  Of the store's library it uses what
-# needs no database.
+# gateway: HTTP/2 for gRPC clients, and the TCP protocol.
 
 noinst_LIBRARIES += gateway/libgateway.a
 include gateway/files.am
@@ -80,9 +76,8 @@ gateway_libgateway_a_SOURCES = $(gateway_files)
 
 sbin_PROGRAMS += gateway/rill-gateway
 gateway_rill_gateway_SOURCES = gateway/main.c
-gateway_rill_gateway_LDADD = gateway/libgateway.a $(tls_libs) store/librill.a \
-	protocol/libprotocol.a $(HTTP_PARSER_LIBS) $(NETTLE_LIBS) $(NGHTTP2_LIBS) \
-	$(PROTOBUF_LIBS) $(SYSTEMD_LIBS) $(UV_LIBS)
+gateway_rill_gateway_LDADD = gateway/libgateway.a $(base_libs) protocol/libprotocol.a \
+	$(HTTP_PARSER_LIBS) $(NGHTTP2_LIBS) $(OPENSSL_LIBS) $(PROTOBUF_LIBS) $(UV_LIBS)
 
 dist_man_MANS += gateway/rill-gateway.8
 
@@ -96,7 +91,8 @@ $(protocol_schemas:.proto=.pb-c.h): %.pb-c.h: %.proto
 	    $(srcdir)/$*.proto
 $(protocol_schemas:.proto=.pb-c.c): %.pb-c.c: %.pb-c.h
 $(protocol_libprotocol_a_OBJECTS) $(store_librill_a_OBJECTS) $(store_rillctl_OBJECTS) \
-	$(cluster_agent_libagent_a_OBJECTS) $(gateway_libgateway_a_OBJECTS): | $(protocol_made)
+	$(migrate_libmigrate_a_OBJECTS) $(cluster_agent_libagent_a_OBJECTS) \
+	$(gateway_libgateway_a_OBJECTS): | $(protocol_made)
 BUILT_SOURCES += $(protocol_made)
 CLEANFILES += $(protocol_made)
 EXTRA_DIST += $(protocol_schemas) protocol/mux.h protocol/relay.h
@@ -104,16 +100,8 @@ EXTRA_DIST += $(protocol_schemas) protocol/mux.h protocol/relay.h
 # fcgi: the worker, and the only code that sees FastCGI.
 
 noinst_LIBRARIES += fcgi/libworker.a
-include fcgi/auth/files.am
-include fcgi/grpc/files.am
-include fcgi/http/files.am
-include fcgi/server/files.am
-include fcgi/service/files.am
-include fcgi/tcp/files.am
-include fcgi/worker/files.am
-fcgi_libworker_a_SOURCES = $(fcgi_auth_files) $(fcgi_grpc_files) \
-	$(fcgi_http_files) $(fcgi_server_files) $(fcgi_service_files) \
-	$(fcgi_tcp_files) $(fcgi_worker_files)
+include fcgi/files.am
+fcgi_libworker_a_SOURCES = $(fcgi_files)
 
 # The bytes of a C array.
 fcgi/openapi.inc: $(srcdir)/fcgi/openapi.json Makefile
@@ -141,11 +129,9 @@ dist_man_MANS += projector/rill-projector.8
 
 bin_PROGRAMS += launcher/rill
 include launcher/files.am
-launcher_rill_SOURCES = $(launcher_files) store/ctl/migrate/chunk.c \
-	store/ctl/migrate/chunk_cursor.c store/ctl/migrate/folder.c \
-	store/ctl/migrate/log_record.c
-launcher_rill_LDADD = $(tls_libs) store/librill.a $(JANSSON_LIBS) $(NETTLE_LIBS) \
-	$(SYSTEMD_LIBS) $(UUID_LIBS) $(YAML_LIBS)
+launcher_rill_SOURCES = $(launcher_files)
+launcher_rill_LDADD = migrate/libmigrate.a store/librill.a $(base_libs) $(JANSSON_LIBS) \
+	$(OPENSSL_LIBS) $(UUID_LIBS) $(YAML_LIBS)
 EXTRA_launcher_rill_DEPENDENCIES = launcher/srcdir
 launcher/srcdir: Makefile
 	$(AM_V_GEN)$(MKDIR_P) $(@D) && printf %s "$$(realpath $(top_srcdir))" >$@

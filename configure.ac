@@ -1,6 +1,6 @@
 AC_PREREQ([2.69])
 AC_INIT([rill], [0.5.0])
-AC_CONFIG_SRCDIR([store/base/err.h])
+AC_CONFIG_SRCDIR([lib/err.h])
 AC_CONFIG_AUX_DIR([build-aux])
 AC_CONFIG_HEADERS([config.h])
 AM_INIT_AUTOMAKE([1.16 foreign no-define subdir-objects tar-ustar no-dist-gzip dist-xz

@@ -15,8 +15,8 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "store/base/err.h"
-#include "store/node/control.h"
+#include "lib/err.h"
+#include "store/process/ipc/control.h"
 
 struct cluster;
 struct conf;

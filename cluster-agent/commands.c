@@ -5,18 +5,18 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "cluster-agent/archivist.h"
 #include "cluster-agent/cluster.h"
 #include "cluster-agent/commands.h"
-#include "cluster-agent/group_history.h"
-#include "cluster-agent/purger.h"
-#include "cluster-agent/scavenger.h"
+#include "cluster-agent/jobs/archivist.h"
+#include "cluster-agent/jobs/group_history.h"
+#include "cluster-agent/jobs/purger.h"
+#include "cluster-agent/jobs/scavenger.h"
 #include "cluster-agent/supervisor.h"
-#include "store/base/clock.h"
-#include "store/base/conf.h"
-#include "store/base/log.h"
-#include "store/node/control.h"
-#include "store/upkeep/keeper.h"
+#include "lib/clock.h"
+#include "lib/config/conf.h"
+#include "lib/log.h"
+#include "store/maintenance/keeper.h"
+#include "store/process/ipc/control.h"
 
 #define PROGRESS_MS 250  /* from one line to the next */
 #define LOOK_MS     20   /* whether a client that holds something is there */
@@ -285,7 +285,7 @@ show_group_history(struct control_client *cl, const json_t *request, void *arg)
 	    json_pack("{s:i}", "stepSeconds", GROUP_HISTORY_STEP_MS / 1000));
 }
 
-/* cluster_commands.h checks the arguments. */
+/* cluster-agent/membership/commands.h checks the arguments. */
 static void
 ask_cluster(struct control_client *cl, const json_t *request, void *arg)
 {

@@ -13,11 +13,11 @@
 #include <unistd.h>
 
 #include "cluster-agent/control.h"
-#include "store/base/alloc.h"
-#include "store/base/clock.h"
-#include "store/base/files.h"
-#include "store/base/log.h"
-#include "store/node/control.h"
+#include "lib/alloc.h"
+#include "lib/clock.h"
+#include "lib/files/files.h"
+#include "lib/log.h"
+#include "store/process/ipc/control.h"
 
 #define ACCEPT_REST_MS 100 /* when descriptors or memory are out */
 

@@ -1,8 +1,8 @@
 /*
  * control - the agent's end of the control socket.
  *
- * store/node/control.h says what goes over the socket.  A few threads of their
- * own answer, so nothing that a client does or a command takes keeps the
+ * store/process/ipc/control.h says what goes over the socket.  A few threads of
+ * their own answer, so nothing that a client does or a command takes keeps the
  * custodian from watching; a client that says nothing is left after
  * CONTROL_REQUEST_MS, and one that does not read after as long.
  */
@@ -11,7 +11,7 @@
 
 #include <stdbool.h>
 
-#include "store/base/err.h"
+#include "lib/err.h"
 
 struct control;
 struct control_client;

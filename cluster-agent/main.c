@@ -7,10 +7,10 @@
 #include <sysexits.h>
 
 #include "cluster-agent/supervisor.h"
-#include "store/base/alloc.h"
-#include "store/base/conf.h"
-#include "store/base/log.h"
-#include "store/base/option.h"
+#include "lib/alloc.h"
+#include "lib/config/conf.h"
+#include "lib/log.h"
+#include "lib/option.h"
 
 static const char usage[] =
     "usage: rill-agent [--config FILE]\n"

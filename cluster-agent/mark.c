@@ -6,8 +6,8 @@
 #include <string.h>
 
 #include "cluster-agent/mark.h"
-#include "store/base/files.h"
-#include "store/base/log.h"
+#include "lib/files/files.h"
+#include "lib/log.h"
 
 void
 mark_note(const char *dir, const char *name, json_t *line, const char *topic)

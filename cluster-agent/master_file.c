@@ -11,8 +11,8 @@
 #include <unistd.h>
 
 #include "cluster-agent/master_file.h"
-#include "store/base/alloc.h"
-#include "store/base/log.h"
+#include "lib/alloc.h"
+#include "lib/log.h"
 
 /* 0 when there is no file, or none that can be right. */
 static json_int_t

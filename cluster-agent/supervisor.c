@@ -15,10 +15,10 @@
 
 #include "cluster-agent/custodian.h"
 #include "cluster-agent/supervisor.h"
-#include "store/base/clock.h"
-#include "store/base/conf.h"
-#include "store/base/log.h"
-#include "store/node/custody.h"
+#include "lib/clock.h"
+#include "lib/config/conf.h"
+#include "lib/log.h"
+#include "store/process/custody.h"
 
 #define FIRST_PAUSE_MS 100
 #define LAST_PAUSE_MS  2000

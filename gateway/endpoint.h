@@ -8,8 +8,8 @@
 #include <stdint.h>
 #include <sys/socket.h>
 
-#include "store/base/address.h"
-#include "store/base/buf.h"
+#include "lib/buf.h"
+#include "lib/net/address.h"
 
 struct endpoint {
 	struct address address;

@@ -1,8 +1,8 @@
 #include "config.h"
 
-#include "gateway/fastcgi.h"
 #include "gateway/gateway.h"
-#include "store/base/clock.h"
+#include "gateway/upstream/fastcgi.h"
+#include "lib/clock.h"
 
 /* A connection that holds more of all room gets none of its last half. */
 #define MODEST_SHARE 16 /* the 16th part */

@@ -13,8 +13,8 @@
 #include "gateway/metrics.h"
 #include "gateway/options.h"
 #include "gateway/output_buffer.h"
-#include "gateway/worker_pool.h"
-#include "store/base/log.h"
+#include "gateway/upstream/worker_pool.h"
+#include "lib/log.h"
 
 #define GATEWAY_NO_FILES "The gateway has reached its limit of open files."
 

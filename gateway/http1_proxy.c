@@ -6,7 +6,7 @@
 
 #include "gateway/http1_proxy.h"
 #include "gateway/transport.h"
-#include "store/base/alloc.h"
+#include "lib/alloc.h"
 
 /*
  * So many checks find nothing new if the web server has nothing to add: more

@@ -10,8 +10,8 @@
 
 #include "gateway/gateway.h"
 #include "gateway/listen_socket.h"
-#include "store/base/alloc.h"
-#include "store/base/clock.h"
+#include "lib/alloc.h"
+#include "lib/clock.h"
 
 #define BACKLOG    4096
 #define RELEASE_MS 5000 /* for systemd to close a socket that was dropped */

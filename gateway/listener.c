@@ -12,11 +12,11 @@
 #include "gateway/listener.h"
 #include "gateway/protocol_detection.h"
 #include "gateway/tcp/session.h"
-#include "gateway/tls_context.h"
-#include "gateway/tls_handshake.h"
+#include "gateway/tls/context.h"
+#include "gateway/tls/handshake.h"
 #include "gateway/transport.h"
-#include "store/base/alloc.h"
-#include "store/base/clock.h"
+#include "lib/alloc.h"
+#include "lib/clock.h"
 
 #define KEEPALIVE_S 60
 

@@ -5,8 +5,8 @@
 
 #include "gateway/listener.h"
 #include "gateway/options.h"
-#include "store/base/alloc.h"
-#include "store/base/log.h"
+#include "lib/alloc.h"
+#include "lib/log.h"
 
 static int
 carry_out(enum options_wish wish, const struct options *o)

@@ -6,7 +6,7 @@
 
 #include <stdint.h>
 
-#include "store/base/buf.h"
+#include "lib/buf.h"
 
 /* How a call ended. */
 enum outcome {

@@ -5,8 +5,8 @@
 #include <stdlib.h>
 
 #include "gateway/options.h"
-#include "store/base/option.h"
-#include "store/base/alloc.h"
+#include "lib/alloc.h"
+#include "lib/option.h"
 
 #define NUMBER_DIGITS 9
 

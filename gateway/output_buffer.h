@@ -12,7 +12,7 @@
 #include <sys/queue.h>
 #include <uv.h>
 
-#include "store/base/buf.h"
+#include "lib/buf.h"
 
 /* So many bytes may wait; who has more to write had better wait, too. */
 #define OUTPUT_BUFFER_FULL 65536

@@ -6,8 +6,8 @@
 #include "gateway/http2/session.h"
 #include "gateway/protocol_detection.h"
 #include "gateway/transport.h"
-#include "store/base/alloc.h"
-#include "store/base/clock.h"
+#include "lib/alloc.h"
+#include "lib/clock.h"
 
 #define PREFACE "PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n"
 #define METRICS "GET /gateway/metrics "

@@ -6,7 +6,7 @@
 
 #include "gateway/connection.h"
 #include "gateway/transport.h"
-#include "store/base/alloc.h"
+#include "lib/alloc.h"
 
 #define RECORD_SIZE     SSL3_RT_MAX_PLAIN_LENGTH
 #define RECORD_OVERHEAD 96

@@ -14,7 +14,7 @@
 #include <time.h>
 #include <uv.h>
 
-#include "store/base/buf.h"
+#include "lib/buf.h"
 
 /* Free it in the callback of uv_close(). */
 uv_tcp_t *transport_new(uv_loop_t *);

@@ -7,7 +7,7 @@
 
 #include "launcher/arena.h"
 #include "launcher/console.h"
-#include "store/base/alloc.h"
+#include "lib/alloc.h"
 
 struct block {
 	struct block *next;

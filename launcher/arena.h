@@ -7,7 +7,7 @@
 #ifndef LAUNCHER_ARENA_H
 #define LAUNCHER_ARENA_H
 
-#include "store/base/slice.h"
+#include "lib/slice.h"
 
 char *arena_printf(const char *fmt, ...)
     __attribute__((format(printf, 1, 2), returns_nonnull));

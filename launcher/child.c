@@ -12,7 +12,7 @@
 
 #include "launcher/child.h"
 #include "launcher/console.h"
-#include "store/base/clock.h"
+#include "lib/clock.h"
 
 #define CANNOT_RUN 127
 

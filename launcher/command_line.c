@@ -8,9 +8,9 @@
 #include "launcher/console.h"
 #include "launcher/health.h"
 #include "launcher/network.h"
-#include "launcher/overrides.h"
 #include "launcher/plan.h"
-#include "store/base/encoding.h"
+#include "launcher/settings/overrides.h"
+#include "lib/encoding.h"
 
 #define DIGITS "0123456789"
 

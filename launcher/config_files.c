@@ -8,10 +8,10 @@
 #include "launcher/config_files.h"
 #include "launcher/console.h"
 #include "launcher/plan.h"
-#include "store/base/conf.h"
-#include "store/base/conf_cluster.h"
-#include "store/base/conf_tls.h"
-#include "store/base/encoding.h"
+#include "lib/config/cluster.h"
+#include "lib/config/conf.h"
+#include "lib/config/tls.h"
+#include "lib/encoding.h"
 
 /* An image's RILL_CONFIG names this link, so that rillctl finds the node. */
 #define CONFIG_LINK "/run/rill/rill.json"

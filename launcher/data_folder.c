@@ -16,9 +16,9 @@
 #include "launcher/data_folder.h"
 #include "launcher/plan.h"
 #include "launcher/temporary_folder.h"
-#include "store/base/files.h"
-#include "store/base/node_folder.h"
-#include "store/node/log_fingerprint.h"
+#include "lib/files/files.h"
+#include "lib/files/node_folder.h"
+#include "store/process/log_fingerprint.h"
 
 #define KURRENTDB_FOLDER  "/var/lib/kurrentdb"
 #define EVENTSTORE_FOLDER "/var/lib/eventstore"

@@ -13,11 +13,11 @@
 #include "launcher/console.h"
 #include "launcher/dev_certificate.h"
 #include "launcher/plan.h"
-#include "store/base/address.h"
-#include "store/base/conf_text.h"
-#include "store/base/conf_tls.h"
-#include "store/base/files.h"
-#include "tls/bundle.h"
+#include "lib/config/text.h"
+#include "lib/config/tls.h"
+#include "lib/files/files.h"
+#include "lib/net/address.h"
+#include "lib/tls/bundle.h"
 
 #define DAY_S      86400L
 #define VALID_DAYS 820 /* Apple's systems refuse more than 825 */

@@ -11,14 +11,14 @@
 #include "launcher/console.h"
 #include "launcher/data_folder.h"
 #include "launcher/dev_certificate.h"
-#include "launcher/kurrentdb.h"
-#include "launcher/move_plan.h"
+#include "launcher/move/plan.h"
 #include "launcher/network.h"
-#include "launcher/overrides.h"
 #include "launcher/plan.h"
 #include "launcher/ports.h"
 #include "launcher/run_lock.h"
-#include "launcher/supervision.h"
+#include "launcher/settings/kurrentdb.h"
+#include "launcher/settings/overrides.h"
+#include "launcher/supervisor.h"
 
 static void
 abort_start(int signal)

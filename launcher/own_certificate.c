@@ -8,9 +8,9 @@
 #include "launcher/arena.h"
 #include "launcher/own_certificate.h"
 #include "launcher/plan.h"
-#include "store/base/conf_text.h"
-#include "store/base/conf_tls.h"
-#include "tls/bundle.h"
+#include "lib/config/text.h"
+#include "lib/config/tls.h"
+#include "lib/tls/bundle.h"
 
 static const char *
 tls_setting(const struct plan *p, const char *key)

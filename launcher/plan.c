@@ -6,7 +6,7 @@
 #include "launcher/console.h"
 #include "launcher/network.h"
 #include "launcher/plan.h"
-#include "store/base/conf_text.h"
+#include "lib/config/text.h"
 
 void
 plan_default(struct plan *p, const char *key, json_t *value)

@@ -11,7 +11,7 @@
 #include <stdbool.h>
 
 #include "launcher/programs.h"
-#include "store/node/move_state.h"
+#include "store/process/move_state.h"
 
 #define PLAN_HTTP_PORT   2113
 #define PLAN_TCP_PORT    1113

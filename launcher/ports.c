@@ -7,7 +7,7 @@
 #include "launcher/network.h"
 #include "launcher/plan.h"
 #include "launcher/ports.h"
-#include "store/base/conf_text.h"
+#include "lib/config/text.h"
 
 static void
 refuse_port(

@@ -13,7 +13,7 @@
 #include "launcher/child.h"
 #include "launcher/console.h"
 #include "launcher/run_lock.h"
-#include "store/base/clock.h"
+#include "lib/clock.h"
 
 #define HANDOVER_MS 5000 /* for a node that is stopping */
 #define MAX_HOLDERS 1024

@@ -13,7 +13,7 @@
 #include "launcher/console.h"
 #include "launcher/run_lock.h"
 #include "launcher/temporary_folder.h"
-#include "store/base/alloc.h"
+#include "lib/alloc.h"
 
 #define PREFIX "/rill-temporary."
 

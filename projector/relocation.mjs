@@ -1,5 +1,5 @@
 // Recognizes the rill.json of a node's folder that was copied, moved or mounted elsewhere.  Its paths and its URL are
-// the original's, until rill starts there and writes it again.  See store/base/conf_relocate.h.
+// the original's, until rill starts there and writes it again.  See lib/config/relocate.h.
 
 import { existsSync, realpathSync, statSync } from "node:fs";
 import { dirname, join } from "node:path";

@@ -1,6 +1,6 @@
 // A limit on work that runs at once, of which no one owner gets all.
 
-/** Without the account's version (fcgi/auth/maker.h), which its user could change by setting a password.
+/** Without the account's version (fcgi/auth/projection_owner.h), which its user could change by setting a password.
  * @param {string | null} owner */
 const identityOf = (owner) => owner?.replace(/^\$account;\d+;/, "") ?? "";
 

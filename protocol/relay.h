@@ -15,8 +15,8 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "store/base/be.h"
-#include "store/base/buf.h"
+#include "lib/be.h"
+#include "lib/buf.h"
 
 /* What the paths of the calls below begin with. */
 #define RELAY_SERVICE "/rill.Tcp/"

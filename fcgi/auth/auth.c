@@ -7,22 +7,22 @@
 #include "fcgi/auth/auth.h"
 #include "fcgi/auth/checks.h"
 #include "fcgi/auth/credentials.h"
-#include "fcgi/auth/origin.h"
-#include "fcgi/auth/program.h"
+#include "fcgi/auth/cross_site.h"
+#include "fcgi/auth/projector.h"
 #include "fcgi/auth/throttle.h"
 #include "fcgi/auth/trusted.h"
 #include "fcgi/server/client.h"
 #include "fcgi/server/header.h"
 #include "fcgi/server/request.h"
 #include "fcgi/server/server.h"
+#include "lib/alloc.h"
+#include "lib/clock.h"
+#include "lib/config/conf.h"
+#include "lib/identity.h"
+#include "lib/log.h"
 #include "store/accounts/account.h"
-#include "store/base/alloc.h"
-#include "store/base/clock.h"
-#include "store/base/conf.h"
-#include "store/base/identity.h"
-#include "store/base/log.h"
-#include "store/node/store.h"
-#include "store/node/tally.h"
+#include "store/process/stats/tally.h"
+#include "store/process/store.h"
 
 struct auth {
 	struct credentials *credentials;
@@ -484,7 +484,7 @@ check_certificate(struct request *r)
 	    "The client certificate names no account, or a disabled one.");
 }
 
-/* Conclude with what a function of program.h has returned. */
+/* Conclude with what a function of projector.h has returned. */
 static bool
 admit_program(struct request *r, enum err e)
 {

@@ -9,7 +9,7 @@
 
 #include <stdbool.h>
 
-#include "store/base/slice.h"
+#include "lib/slice.h"
 
 struct auth;
 struct conf;

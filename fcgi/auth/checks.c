@@ -5,8 +5,8 @@
 #include <stdlib.h>
 
 #include "fcgi/auth/checks.h"
-#include "store/base/alloc.h"
-#include "store/base/mutex.h"
+#include "lib/alloc.h"
+#include "lib/mutex.h"
 
 struct checks {
 	struct mutex mutex;

@@ -11,10 +11,10 @@
 
 #include "fcgi/auth/credentials.h"
 #include "fcgi/server/header.h"
-#include "store/base/be.h"
-#include "store/base/identity.h"
-#include "store/base/log.h"
-#include "store/base/mutex.h"
+#include "lib/be.h"
+#include "lib/identity.h"
+#include "lib/log.h"
+#include "lib/mutex.h"
 
 #define SCHEME "Basic "
 

@@ -23,8 +23,8 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "lib/slice.h"
 #include "store/accounts/account.h"
-#include "store/base/slice.h"
 
 #define CREDENTIALS_GOOD_MS (5 * 60 * 1000) /* since it was last used */
 #define CREDENTIALS_BAD_MS  (60 * 1000)     /* since it was checked */

@@ -7,10 +7,10 @@
 
 #include "fcgi/auth/credentials.h"
 #include "fcgi/auth/throttle.h"
-#include "store/base/alloc.h"
-#include "store/base/be.h"
-#include "store/base/log.h"
-#include "store/base/mutex.h"
+#include "lib/alloc.h"
+#include "lib/be.h"
+#include "lib/log.h"
+#include "lib/mutex.h"
 
 #define ENTRIES     4096
 #define WAYS        8 /* entries where one key may stand */

@@ -18,8 +18,8 @@
 
 #include <stdint.h>
 
-#include "store/base/address.h"
-#include "store/base/slice.h"
+#include "lib/net/address.h"
+#include "lib/slice.h"
 
 #define THROTTLE_FREE_PAIR    5   /* failures of an address with a login */
 #define THROTTLE_FREE_LOGIN   20  /* of all addresses with a login */

@@ -1,15 +1,15 @@
 #include "config.h"
 
-#include "fcgi/auth/origin.h"
+#include "fcgi/auth/cross_site.h"
 #include "fcgi/auth/trusted.h"
 #include "fcgi/server/client.h"
-#include "fcgi/server/front_trust.h"
+#include "fcgi/server/fastcgi/front_trust.h"
 #include "fcgi/server/header.h"
 #include "fcgi/server/request.h"
 #include "fcgi/server/server.h"
-#include "store/base/conf.h"
-#include "store/base/conf_tls.h"
-#include "store/base/identity.h"
+#include "lib/config/conf.h"
+#include "lib/config/tls.h"
+#include "lib/identity.h"
 
 #define MAX_GROUPS 256
 

@@ -6,7 +6,7 @@
 
 #include <stdbool.h>
 
-#include "store/base/slice.h"
+#include "lib/slice.h"
 
 struct request;
 

@@ -7,16 +7,16 @@
 #include "fcgi/grpc/errors.h"
 #include "fcgi/grpc/response_gzip.h"
 #include "fcgi/server/callers.h"
+#include "fcgi/server/fastcgi/request_body.h"
 #include "fcgi/server/header.h"
-#include "fcgi/server/intake.h"
 #include "fcgi/server/meter.h"
 #include "fcgi/server/request.h"
 #include "fcgi/server/server.h"
-#include "fcgi/service/admission.h"
-#include "fcgi/service/pending.h"
-#include "store/base/be.h"
-#include "store/base/conf.h"
-#include "store/events/message.h"
+#include "fcgi/service/append/admission.h"
+#include "fcgi/service/pending_write.h"
+#include "lib/be.h"
+#include "lib/config/conf.h"
+#include "store/events/protobuf.h"
 
 /* In front of each message: whether it is compressed, and its length. */
 #define PREFIX 5

@@ -6,11 +6,11 @@
 #include <zlib.h>
 
 #include "fcgi/grpc/compression.h"
-#include "fcgi/server/intake.h"
+#include "fcgi/server/fastcgi/request_body.h"
 #include "fcgi/server/request.h"
 #include "fcgi/server/server.h"
-#include "store/base/conf.h"
-#include "store/events/message.h"
+#include "lib/config/conf.h"
+#include "store/events/protobuf.h"
 
 #define STEP_BYTES ((size_t)64 << 10)
 

@@ -6,8 +6,8 @@
 
 #include <stddef.h>
 
-#include "store/base/err.h"
-#include "store/base/slice.h"
+#include "lib/err.h"
+#include "lib/slice.h"
 
 struct request;
 

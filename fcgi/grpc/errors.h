@@ -11,7 +11,7 @@
 
 #include <protobuf-c/protobuf-c.h>
 
-#include "store/base/err.h"
+#include "lib/err.h"
 
 struct buf;
 struct request;

@@ -9,9 +9,9 @@
 #include "fcgi/server/header.h"
 #include "fcgi/server/request.h"
 #include "fcgi/server/server.h"
-#include "store/base/be.h"
-#include "store/base/conf.h"
-#include "store/events/message.h"
+#include "lib/be.h"
+#include "lib/config/conf.h"
+#include "store/events/protobuf.h"
 
 #define PREFIX    5 /* whether a message is compressed, and its length */
 #define MIN_BYTES 256

@@ -7,7 +7,7 @@
 #include "fcgi/server/request.h"
 #include "fcgi/service/members.h"
 #include "protocol/records.pb-c.h"
-#include "store/events/message.h"
+#include "store/events/protobuf.h"
 
 #define STREAMS_PACKAGE "kurrentdb.protocol.v2.streams"
 #define TYPE_SIZE       128

@@ -13,7 +13,7 @@
 #include <stdbool.h>
 
 #include "fcgi/grpc/code.h"
-#include "store/base/slice.h"
+#include "lib/slice.h"
 
 struct buf;
 struct request;

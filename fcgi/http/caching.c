@@ -5,8 +5,8 @@
 #include "fcgi/http/response.h"
 #include "fcgi/server/request.h"
 #include "fcgi/server/server.h"
-#include "store/base/conf.h"
-#include "store/streams/stream.h"
+#include "lib/config/conf.h"
+#include "store/read/stream.h"
 
 /* The request headers on which an answer from a stream depends. */
 #define VARY_LINKS                                            \

@@ -6,7 +6,7 @@
 
 #include <stdbool.h>
 
-#include "store/base/err.h"
+#include "lib/err.h"
 
 struct request;
 

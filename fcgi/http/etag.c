@@ -2,7 +2,7 @@
 
 #include "fcgi/http/etag.h"
 #include "fcgi/server/header.h"
-#include "store/base/buf.h"
+#include "lib/buf.h"
 
 int32_t
 etag_hash(const char *name)

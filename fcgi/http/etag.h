@@ -11,7 +11,7 @@
 #include <stdint.h>
 
 #include "fcgi/http/media.h"
-#include "store/base/slice.h"
+#include "lib/slice.h"
 
 struct buf;
 

@@ -1,16 +1,16 @@
 #include "config.h"
 
-#include "fcgi/auth/program.h"
+#include "fcgi/auth/projector.h"
 #include "fcgi/http/etag.h"
 #include "fcgi/http/filtering.h"
 #include "fcgi/http/options.h"
 #include "fcgi/server/header.h"
 #include "fcgi/server/request.h"
 #include "fcgi/server/uri.h"
-#include "store/base/clock.h"
-#include "store/base/json_pointer.h"
-#include "store/events/expression.h"
+#include "lib/clock.h"
+#include "lib/json/pointer.h"
 #include "store/events/filter.h"
+#include "store/events/filter_expression.h"
 #include "store/events/query.h"
 
 #define LONGEST_TIME 64

@@ -10,7 +10,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "store/base/slice.h"
+#include "lib/slice.h"
 
 struct buf;
 struct etag;
@@ -25,8 +25,9 @@ bool filtering_parse_time(struct slice, int64_t *ticks);
 bool filtering_read(struct request *, struct filter *);
 
 /*
- * Read the filter of /streams/$all/filtered, an expression: see expression.h.
- * Free it with filter_fini(), unless the reply says what is wrong with it.
+ * Read the filter of /streams/$all/filtered, an expression: see
+ * store/events/filter_expression.h. Free it with filter_fini(), unless the
+ * reply says what is wrong with it.
  */
 bool filtering_read_expression(struct request *, struct filter *);
 

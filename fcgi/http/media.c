@@ -5,7 +5,7 @@
 
 #include "fcgi/http/media.h"
 #include "fcgi/server/header.h"
-#include "store/base/buf.h"
+#include "lib/buf.h"
 
 #define COUNT(a)   (sizeof(a) / sizeof(*(a)))
 #define RANGES_MAX 32

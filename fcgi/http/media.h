@@ -11,7 +11,7 @@
 #include <stdbool.h>
 #include <stddef.h>
 
-#include "store/base/slice.h"
+#include "lib/slice.h"
 
 struct buf;
 

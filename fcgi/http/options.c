@@ -9,9 +9,9 @@
 #include "fcgi/server/request.h"
 #include "fcgi/server/server.h"
 #include "fcgi/service/master.h"
-#include "store/node/role.h"
-#include "store/node/store.h"
-#include "store/streams/append.h"
+#include "store/process/role.h"
+#include "store/process/store.h"
+#include "store/write/append.h"
 
 #define MOST_TAGS 32 /* of If-Match: for each a write may be tried */
 

@@ -6,11 +6,11 @@
 #include "fcgi/http/caching.h"
 #include "fcgi/http/errors.h"
 #include "fcgi/http/response.h"
+#include "fcgi/server/fastcgi/request_body.h"
 #include "fcgi/server/header.h"
-#include "fcgi/server/intake.h"
 #include "fcgi/server/meter.h"
 #include "fcgi/server/request.h"
-#include "store/base/alloc.h"
+#include "lib/alloc.h"
 
 /* What scripts of other origins may send, and what they may read. */
 static const char cors_allowed[] =

@@ -5,7 +5,7 @@
 
 #include "fcgi/server/base_url.h"
 #include "fcgi/server/header.h"
-#include "store/base/buf.h"
+#include "lib/buf.h"
 
 #define PORT_HTTP  80
 #define PORT_HTTPS 443

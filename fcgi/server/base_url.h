@@ -7,7 +7,7 @@
 #ifndef FCGI_SERVER_BASE_URL_H
 #define FCGI_SERVER_BASE_URL_H
 
-#include "store/base/slice.h"
+#include "lib/slice.h"
 
 struct buf;
 

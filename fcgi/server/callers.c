@@ -8,10 +8,10 @@
 #include "fcgi/server/header.h"
 #include "fcgi/server/request.h"
 #include "fcgi/server/server.h"
-#include "store/base/conf.h"
-#include "store/bdb/tbl_consumers.h"
-#include "store/base/json.h"
-#include "store/base/identity.h"
+#include "lib/config/conf.h"
+#include "lib/identity.h"
+#include "lib/json/json.h"
+#include "store/bdb/tables/consumers.h"
 
 struct caller {
 	struct clients_caller is;

@@ -1,12 +1,12 @@
 /*
- * callers - who makes a gRPC call, noted for store/node/clients.h.
+ * callers - who makes a gRPC call, noted for store/process/stats/clients.h.
  */
 #ifndef FCGI_SERVER_CALLERS_H
 #define FCGI_SERVER_CALLERS_H
 
 #include <stdint.h>
 
-#include "store/node/clients.h"
+#include "store/process/stats/clients.h"
 
 struct consumer_profile;
 struct request;

@@ -6,7 +6,7 @@
 #include "fcgi/server/header.h"
 #include "fcgi/server/request.h"
 #include "fcgi/server/server.h"
-#include "store/base/conf.h"
+#include "lib/config/conf.h"
 
 bool
 client_peer(const struct request *r, struct address *a)

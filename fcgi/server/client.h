@@ -6,7 +6,7 @@
 
 #include <stdbool.h>
 
-#include "store/base/address.h"
+#include "lib/net/address.h"
 
 struct request;
 

@@ -12,8 +12,8 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "store/base/buf.h"
-#include "store/base/err.h"
+#include "lib/buf.h"
+#include "lib/err.h"
 
 struct request;
 

@@ -3,8 +3,8 @@
 #include <strings.h>
 
 #include "fcgi/server/header.h"
-#include "store/base/hex.h"
-#include "store/base/json.h"
+#include "lib/hex.h"
+#include "lib/json/json.h"
 
 #define VERSION_MIN (-4)
 

@@ -10,8 +10,8 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "store/base/buf.h"
-#include "store/base/slice.h"
+#include "lib/buf.h"
+#include "lib/slice.h"
 
 /* s without the spaces and tabs around it. */
 struct slice header_trim(struct slice s);

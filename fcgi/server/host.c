@@ -8,8 +8,8 @@
 #include "fcgi/server/host.h"
 #include "fcgi/server/request.h"
 #include "fcgi/server/server.h"
-#include "store/base/conf.h"
-#include "store/base/log.h"
+#include "lib/config/conf.h"
+#include "lib/log.h"
 
 /* The name in name[:port]; of [address]:port the part in brackets. */
 static struct slice

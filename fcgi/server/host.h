@@ -12,7 +12,7 @@
 
 #include <stdbool.h>
 
-#include "store/base/slice.h"
+#include "lib/slice.h"
 
 struct conf;
 struct request;

@@ -3,8 +3,8 @@
 #include "fcgi/server/meter.h"
 #include "fcgi/server/request.h"
 #include "fcgi/server/server.h"
-#include "store/base/clock.h"
-#include "store/node/store.h"
+#include "lib/clock.h"
+#include "store/process/store.h"
 
 static const char *const method_names[TALLY_METHODS] = {
     [TALLY_GET] = "GET",

@@ -4,7 +4,7 @@
 #ifndef FCGI_SERVER_METER_H
 #define FCGI_SERVER_METER_H
 
-#include "store/node/tally.h"
+#include "store/process/stats/tally.h"
 
 struct request;
 

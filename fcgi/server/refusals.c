@@ -5,9 +5,9 @@
 #include <stdlib.h>
 
 #include "fcgi/server/refusals.h"
-#include "store/base/alloc.h"
-#include "store/base/clock.h"
-#include "store/base/log.h"
+#include "lib/alloc.h"
+#include "lib/clock.h"
+#include "lib/log.h"
 
 #define KINDS      16
 #define TOLD_BYTES 56 /* by which the kinds are known */

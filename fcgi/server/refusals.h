@@ -10,7 +10,7 @@
 
 #include <stdbool.h>
 
-#include "store/base/slice.h"
+#include "lib/slice.h"
 
 #define REFUSALS_MS   10000
 #define REFUSALS_MOST 20 /* lines of a kind in that time */

@@ -6,7 +6,7 @@
 
 #include <stdbool.h>
 
-#include "store/base/buf.h"
+#include "lib/buf.h"
 
 /* A longer body is refused: pretty printing can grow a page 60 times. */
 #define REPLY_MAX_BODY ((size_t)256 << 20)

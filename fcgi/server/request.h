@@ -11,19 +11,19 @@
 #include <fcgiapp.h>
 #include <stdbool.h>
 
-#include "fcgi/server/duplex.h"
 #include "fcgi/server/failure.h"
-#include "fcgi/server/front_trust.h"
-#include "fcgi/server/headers.h"
-#include "fcgi/server/input_budget.h"
+#include "fcgi/server/fastcgi/front_trust.h"
+#include "fcgi/server/fastcgi/params.h"
+#include "fcgi/server/limits/input_budget.h"
 #include "fcgi/server/meter.h"
-#include "fcgi/server/parking.h"
-#include "fcgi/server/poll.h"
 #include "fcgi/server/protocol.h"
 #include "fcgi/server/response_cache.h"
-#include "fcgi/server/streaming.h"
 #include "fcgi/server/uri.h"
-#include "fcgi/server/waiting.h"
+#include "fcgi/server/waiting/duplex.h"
+#include "fcgi/server/waiting/poll.h"
+#include "fcgi/server/waiting/streaming.h"
+#include "fcgi/server/waiting/suspension.h"
+#include "fcgi/server/waiting/waiting.h"
 #include "store/accounts/account.h"
 #include "store/events/name.h"
 #include "store/events/page.h"
@@ -45,7 +45,8 @@ enum request_state {
 	REQUEST_RUNNING, /* a thread serves it: its reply is being made */
 	REQUEST_WRITING, /* the same, and left is an append to carry out */
 	REQUEST_WAITING, /* the same, and it is to be parked now */
-	REQUEST_PARKED,  /* it waits without a thread: see parking.h */
+	REQUEST_PARKED,  /* it waits without a thread: see
+			    fcgi/server/waiting/suspension.h */
 	REQUEST_DUE,     /* what it waited for has come: a thread takes it */
 	REQUEST_SENDING  /* its reply is complete, and goes out */
 };

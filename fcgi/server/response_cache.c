@@ -7,12 +7,12 @@
 #include "fcgi/server/request.h"
 #include "fcgi/server/response_cache.h"
 #include "fcgi/server/server.h"
-#include "store/base/alloc.h"
-#include "store/base/mutex.h"
-#include "store/node/run.h"
-#include "store/node/store.h"
-#include "store/node/tally.h"
-#include "store/streams/stream.h"
+#include "lib/alloc.h"
+#include "lib/mutex.h"
+#include "store/process/stats/tally.h"
+#include "store/process/store.h"
+#include "store/process/transaction.h"
+#include "store/read/stream.h"
 
 #define SLOTS       4096               /* a power of two */
 #define WAYS        8                  /* slots in which a key may stand */

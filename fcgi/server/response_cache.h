@@ -14,8 +14,8 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "store/base/slice.h"
-#include "store/node/lasting.h"
+#include "lib/slice.h"
+#include "store/process/lasting.h"
 
 struct request;
 struct response_cache;

@@ -8,7 +8,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "fcgi/server/file_shares.h"
+#include "fcgi/server/limits/open_files.h"
 
 struct response_cache;
 struct auth;

@@ -2,8 +2,8 @@
 
 #include "fcgi/server/header.h"
 #include "fcgi/server/uri.h"
-#include "store/base/buf.h"
-#include "store/base/hex.h"
+#include "lib/buf.h"
+#include "lib/hex.h"
 
 /* What is wrong with the escape that s begins with, or NULL. */
 static const char *

@@ -11,8 +11,8 @@
 #include <stdbool.h>
 #include <stddef.h>
 
-#include "store/base/err.h"
-#include "store/base/slice.h"
+#include "lib/err.h"
+#include "lib/slice.h"
 
 struct buf;
 

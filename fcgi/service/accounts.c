@@ -4,8 +4,8 @@
 #include "fcgi/server/request.h"
 #include "fcgi/server/server.h"
 #include "fcgi/service/accounts.h"
-#include "store/base/conf.h"
-#include "store/base/identity.h"
+#include "lib/config/conf.h"
+#include "lib/identity.h"
 
 static struct users
 users_of(struct request *r)

@@ -3,7 +3,7 @@
  * in one duplex call.
  *
  * Its acknowledgements and its next delivery share a commit.  The group
- * decides what it gets: see store/subscriptions/consumers.h.
+ * decides what it gets: see store/groups/delivery/consumers.h.
  */
 #ifndef FCGI_SERVICE_CONSUMER_H
 #define FCGI_SERVICE_CONSUMER_H
@@ -11,8 +11,8 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "store/base/slice.h"
-#include "store/subscriptions/task.h"
+#include "lib/slice.h"
+#include "store/groups/task.h"
 
 struct buf;
 struct consumer;

@@ -3,7 +3,7 @@
 #include <stdlib.h>
 
 #include "fcgi/service/deliveries.h"
-#include "store/base/alloc.h"
+#include "lib/alloc.h"
 
 void
 deliveries_init(struct deliveries *d, size_t size)

@@ -13,7 +13,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "store/base/guid.h"
+#include "lib/guid.h"
 
 struct delivery {
 	struct guid id;

@@ -2,10 +2,10 @@
 
 #include "fcgi/server/request.h"
 #include "fcgi/service/export.h"
-#include "store/base/identity.h"
-#include "store/bdb/tbl_subscriptions.h"
-#include "store/subscriptions/moving.h"
-#include "store/upkeep/numbering.h"
+#include "lib/identity.h"
+#include "store/bdb/tables/groups.h"
+#include "store/groups/export.h"
+#include "store/maintenance/export/numbering.h"
 
 bool
 export_check_admin(struct request *r)

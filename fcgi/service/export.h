@@ -7,8 +7,8 @@
 
 #include <stdbool.h>
 
-#include "store/base/err.h"
-#include "store/base/slice.h"
+#include "lib/err.h"
+#include "lib/slice.h"
 
 struct numbering_cursor;
 struct request;

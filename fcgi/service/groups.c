@@ -7,11 +7,11 @@
 #include "fcgi/service/groups.h"
 #include "fcgi/service/operations.h"
 #include "fcgi/service/read.h"
-#include "store/node/role.h"
-#include "store/node/store.h"
-#include "store/base/json.h"
-#include "store/node/submit.h"
-#include "store/subscriptions/status.h"
+#include "lib/json/json.h"
+#include "store/groups/status.h"
+#include "store/process/role.h"
+#include "store/process/store.h"
+#include "store/process/writer/submit.h"
 
 #define NAME_SHOWN 200 /* bytes, of a name that is invalid */
 

@@ -5,9 +5,9 @@
 #include "fcgi/server/request.h"
 #include "fcgi/server/server.h"
 #include "fcgi/service/master.h"
-#include "store/base/alloc.h"
-#include "store/node/role.h"
-#include "store/node/store.h"
+#include "lib/alloc.h"
+#include "store/process/role.h"
+#include "store/process/store.h"
 
 bool
 master_is_elsewhere(const struct request *r, struct role_view *v)

@@ -6,13 +6,13 @@
 #include "fcgi/server/request.h"
 #include "fcgi/server/server.h"
 #include "fcgi/service/members.h"
-#include "store/base/clock.h"
-#include "store/base/conf.h"
+#include "lib/clock.h"
+#include "lib/config/conf.h"
 #include "store/events/page.h"
-#include "store/node/control.h"
-#include "store/node/role.h"
-#include "store/node/run.h"
-#include "store/node/store.h"
+#include "store/process/ipc/control.h"
+#include "store/process/role.h"
+#include "store/process/store.h"
+#include "store/process/transaction.h"
 
 #define PATIENCE_MS  1000
 #define SILENT_MS    2000 /* who says nothing for so long is not alive */

@@ -10,10 +10,10 @@
 #include <jansson.h>
 #include <stddef.h>
 
-#include "store/base/conf_cluster.h"
-#include "store/base/conf_text.h"
-#include "store/base/err.h"
-#include "store/base/slice.h"
+#include "lib/config/cluster.h"
+#include "lib/config/text.h"
+#include "lib/err.h"
+#include "lib/slice.h"
 
 struct control_call;
 struct request;

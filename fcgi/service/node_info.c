@@ -2,8 +2,8 @@
 
 #include "fcgi/server/server.h"
 #include "fcgi/service/node_info.h"
-#include "store/node/role.h"
-#include "store/node/store.h"
+#include "store/process/role.h"
+#include "store/process/store.h"
 
 const char *
 node_info_version(enum conf_state_names names)

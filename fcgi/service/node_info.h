@@ -5,7 +5,7 @@
 #define FCGI_SERVICE_NODE_INFO_H
 
 #include "fcgi/service/members.h"
-#include "store/base/conf.h"
+#include "lib/config/conf.h"
 
 struct server;
 

@@ -7,13 +7,13 @@
 #include "fcgi/server/server.h"
 #include "fcgi/service/members.h"
 #include "fcgi/service/operations.h"
-#include "store/base/conf.h"
-#include "store/base/identity.h"
-#include "store/base/log.h"
-#include "store/node/control.h"
-#include "store/node/role.h"
-#include "store/node/store.h"
-#include "store/upkeep/scavenge.h"
+#include "lib/config/conf.h"
+#include "lib/identity.h"
+#include "lib/log.h"
+#include "store/maintenance/scavenge.h"
+#include "store/process/ipc/control.h"
+#include "store/process/role.h"
+#include "store/process/store.h"
 
 /* The agent needs up to 15 s for a command that involves other nodes. */
 #define CLUSTER_PATIENCE_MS 20000

@@ -10,9 +10,9 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "store/base/err.h"
-#include "store/base/guid.h"
-#include "store/base/slice.h"
+#include "lib/err.h"
+#include "lib/guid.h"
+#include "lib/slice.h"
 
 struct request;
 

@@ -8,10 +8,10 @@
 #include "fcgi/service/master.h"
 #include "fcgi/service/read.h"
 #include "store/events/filter.h"
-#include "store/node/role.h"
-#include "store/node/store.h"
-#include "store/node/submit.h"
-#include "store/streams/reading.h"
+#include "store/process/role.h"
+#include "store/process/store.h"
+#include "store/process/writer/submit.h"
+#include "store/read/request.h"
 
 /*
  * How long a read waits for its minimum position, unless it polls for longer.

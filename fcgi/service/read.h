@@ -7,8 +7,8 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "store/node/run.h"
-#include "store/streams/stream.h"
+#include "store/process/transaction.h"
+#include "store/read/stream.h"
 
 struct filter;
 struct request;

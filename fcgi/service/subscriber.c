@@ -3,11 +3,11 @@
 #include "fcgi/server/request.h"
 #include "fcgi/server/server.h"
 #include "fcgi/service/subscriber.h"
-#include "store/base/clock.h"
-#include "store/base/identity.h"
-#include "store/node/role.h"
-#include "store/node/store.h"
-#include "store/streams/reading.h"
+#include "lib/clock.h"
+#include "lib/identity.h"
+#include "store/process/role.h"
+#include "store/process/store.h"
+#include "store/read/request.h"
 
 /*
  * How long a node may lag behind a place that another node has shown; many

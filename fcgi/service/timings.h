@@ -8,7 +8,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "store/bdb/tbl_consumers.h"
+#include "store/bdb/tables/consumers.h"
 
 #define TIMINGS_KEPT 1000
 

@@ -7,13 +7,13 @@
 #include "config.h"
 
 #include "fcgi/server/request.h"
-#include "fcgi/service/batch_append.h"
+#include "fcgi/service/append/batch.h"
 #include "fcgi/service/master.h"
 #include "fcgi/tcp/commands.h"
 #include "fcgi/tcp/errors.h"
 #include "fcgi/tcp/messages.h"
 #include "fcgi/tcp/relay.h"
-#include "store/events/message.h"
+#include "store/events/protobuf.h"
 
 /* The id of the incomplete append; there is never more than one. */
 static const struct guid the_open_one;

@@ -3,7 +3,7 @@
 #include "fcgi/grpc/errors.h"
 #include "fcgi/server/request.h"
 #include "fcgi/server/server.h"
-#include "fcgi/service/append.h"
+#include "fcgi/service/append/append.h"
 #include "fcgi/service/groups.h"
 #include "fcgi/service/master.h"
 #include "fcgi/service/operations.h"
@@ -12,12 +12,12 @@
 #include "fcgi/tcp/messages.h"
 #include "fcgi/tcp/read.h"
 #include "fcgi/tcp/relay.h"
-#include "store/base/identity.h"
-#include "store/events/message.h"
-#include "store/node/run.h"
-#include "store/streams/access.h"
-#include "store/streams/stream.h"
-#include "store/subscriptions/task.h"
+#include "lib/identity.h"
+#include "store/access/access.h"
+#include "store/events/protobuf.h"
+#include "store/groups/task.h"
+#include "store/process/transaction.h"
+#include "store/read/stream.h"
 
 /* Wrong credentials have been refused before the handler runs. */
 static void

@@ -4,7 +4,7 @@
 #ifndef FCGI_TCP_COMMANDS_H
 #define FCGI_TCP_COMMANDS_H
 
-#include "fcgi/grpc/services.h"
+#include "fcgi/grpc/services/services.h"
 
 /* The relay's four calls. */
 extern const struct grpc_method tcp_methods[];

@@ -12,9 +12,9 @@
 #include "fcgi/tcp/errors.h"
 #include "fcgi/tcp/messages.h"
 #include "fcgi/tcp/relay.h"
-#include "store/base/identity.h"
-#include "store/events/message.h"
-#include "store/streams/source.h"
+#include "lib/identity.h"
+#include "store/events/protobuf.h"
+#include "store/read/source.h"
 
 /* The group knows its own position, so the bookmark only says "confirmed". */
 #define BOOKMARK 1

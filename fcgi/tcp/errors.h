@@ -10,8 +10,8 @@
 
 #include <stdbool.h>
 
+#include "lib/err.h"
 #include "protocol/tcp.pb-c.h"
-#include "store/base/err.h"
 
 struct request;
 

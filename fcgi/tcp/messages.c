@@ -2,9 +2,9 @@
 
 #include "fcgi/server/request.h"
 #include "fcgi/tcp/messages.h"
-#include "store/base/clock.h"
-#include "store/events/message.h"
+#include "lib/clock.h"
 #include "store/events/page.h"
+#include "store/events/protobuf.h"
 
 /* DateTime.ToBinary() of .NET at the beginning of 1970, in UTC. */
 #define DOTNET_1970 (INT64_C(621355968000000000) + (INT64_C(1) << 62))

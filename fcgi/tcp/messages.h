@@ -8,10 +8,10 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "lib/buf.h"
+#include "lib/guid.h"
 #include "protocol/relay.h"
 #include "protocol/tcp.pb-c.h"
-#include "store/base/buf.h"
-#include "store/base/guid.h"
 
 struct entry;
 

@@ -10,15 +10,15 @@
 #include "fcgi/tcp/messages.h"
 #include "fcgi/tcp/read.h"
 #include "fcgi/tcp/relay.h"
-#include "store/base/alloc.h"
-#include "store/events/expression.h"
+#include "lib/alloc.h"
 #include "store/events/filter.h"
-#include "store/events/message.h"
+#include "store/events/filter_expression.h"
 #include "store/events/page.h"
-#include "store/node/role.h"
-#include "store/node/store.h"
-#include "store/node/submit.h"
-#include "store/streams/reading.h"
+#include "store/events/protobuf.h"
+#include "store/process/role.h"
+#include "store/process/store.h"
+#include "store/process/writer/submit.h"
+#include "store/read/request.h"
 
 #define NEWEST (-1) /* as a number, and as a position */
 

@@ -13,11 +13,11 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "lib/regex/pattern.h"
 #include "protocol/relay.h"
 #include "protocol/tcp.pb-c.h"
-#include "store/base/pattern.h"
 #include "store/events/filter.h"
-#include "store/streams/reading.h"
+#include "store/read/request.h"
 
 struct request;
 

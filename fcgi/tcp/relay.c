@@ -6,8 +6,8 @@
 #include "fcgi/service/members.h"
 #include "fcgi/tcp/messages.h"
 #include "fcgi/tcp/relay.h"
-#include "store/events/message.h"
-#include "store/node/role.h"
+#include "store/events/protobuf.h"
+#include "store/process/role.h"
 
 #define MOST_BYTES 65536 /* of a call */
 

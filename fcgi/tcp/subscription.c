@@ -15,9 +15,9 @@
 #include "fcgi/tcp/messages.h"
 #include "fcgi/tcp/read.h"
 #include "fcgi/tcp/relay.h"
-#include "store/base/alloc.h"
+#include "lib/alloc.h"
 #include "store/events/filter.h"
-#include "store/events/message.h"
+#include "store/events/protobuf.h"
 
 /* Of a page: a client that does not read holds it in the worker's memory. */
 #define PAGE_BYTES ((size_t)64 << 10)

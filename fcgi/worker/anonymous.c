@@ -3,9 +3,9 @@
 #include "fcgi/server/request.h"
 #include "fcgi/server/server.h"
 #include "fcgi/worker/anonymous.h"
+#include "lib/config/conf.h"
+#include "lib/identity.h"
 #include "protocol/relay.h"
-#include "store/base/conf.h"
-#include "store/base/identity.h"
 
 #define GRPC "/event_store.client."
 

@@ -15,12 +15,12 @@
 #include <sysexits.h>
 #include <unistd.h>
 
-#include "fcgi/http/xml_parse.h"
+#include "fcgi/http/formats/xml/parse.h"
 #include "fcgi/worker/worker.h"
-#include "store/base/alloc.h"
-#include "store/base/conf.h"
-#include "store/base/log.h"
-#include "store/base/option.h"
+#include "lib/alloc.h"
+#include "lib/config/conf.h"
+#include "lib/log.h"
+#include "lib/option.h"
 
 #define BACKLOG 4096
 

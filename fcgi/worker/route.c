@@ -1,23 +1,23 @@
 #include "config.h"
 
 #include "fcgi/auth/auth.h"
-#include "fcgi/auth/program.h"
+#include "fcgi/auth/projector.h"
 #include "fcgi/grpc/call.h"
 #include "fcgi/http/caching.h"
 #include "fcgi/http/errors.h"
 #include "fcgi/http/response.h"
+#include "fcgi/server/fastcgi/mux_call.h"
 #include "fcgi/server/host.h"
-#include "fcgi/server/mux_call.h"
 #include "fcgi/server/refusals.h"
 #include "fcgi/server/request.h"
 #include "fcgi/server/server.h"
 #include "fcgi/tcp/commands.h"
 #include "fcgi/worker/anonymous.h"
 #include "fcgi/worker/route.h"
+#include "lib/clock.h"
+#include "lib/config/conf.h"
+#include "lib/log.h"
 #include "protocol/relay.h"
-#include "store/base/clock.h"
-#include "store/base/conf.h"
-#include "store/base/log.h"
 
 /*
  * A gRPC call is an HTTP request too, and must pass as one for such a resource.

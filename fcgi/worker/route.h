@@ -6,9 +6,9 @@
 #ifndef FCGI_WORKER_ROUTE_H
 #define FCGI_WORKER_ROUTE_H
 
-#include "fcgi/grpc/services.h"
-#include "fcgi/http/routes.h"
-#include "store/base/err.h"
+#include "fcgi/grpc/services/services.h"
+#include "fcgi/http/routes/routes.h"
+#include "lib/err.h"
 
 struct route {
 	enum err fault;                  /* of the URI */
@@ -26,7 +26,8 @@ struct route route_begin(struct request *);
 
 /*
  * Check the request and run its handler.  Afterwards the request waits (see
- * parking.h), has a write to carry out (see pending.h), or is ready to end.
+ * fcgi/server/waiting/suspension.h), has a write to carry out (see
+ * fcgi/service/pending_write.h), or is ready to end.
  */
 void route_request(struct request *, const struct route *);
 

@@ -8,17 +8,17 @@
 
 #include "fcgi/server/server.h"
 #include "fcgi/service/members.h"
-#include "fcgi/service/statistics.h"
+#include "fcgi/service/stats/statistics.h"
 #include "fcgi/worker/stats_stream.h"
+#include "lib/clock.h"
+#include "lib/config/conf.h"
+#include "lib/files/files.h"
+#include "lib/log.h"
 #include "store/accounts/own_event.h"
-#include "store/base/clock.h"
-#include "store/base/conf.h"
-#include "store/base/files.h"
-#include "store/base/log.h"
-#include "store/bdb/tbl_counters.h"
+#include "store/bdb/tables/counters.h"
 #include "store/events/name.h"
-#include "store/node/run.h"
-#include "store/streams/append.h"
+#include "store/process/transaction.h"
+#include "store/write/append.h"
 
 #define POLL_MS  200                    /* whether the server stops */
 #define MAX_HOST 200                    /* bytes of it in the stream's name */

@@ -4,7 +4,7 @@
 #ifndef FCGI_WORKER_WORKER_H
 #define FCGI_WORKER_WORKER_H
 
-#include "store/base/err.h"
+#include "lib/err.h"
 
 struct conf;
 

@@ -2,18 +2,18 @@
 
 #include <stdlib.h>
 
-#include "gateway/fastcgi.h"
 #include "gateway/http2/call.h"
 #include "gateway/http2/call_timer.h"
 #include "gateway/http2/errors.h"
 #include "gateway/http2/session.h"
 #include "gateway/http2/status_details.h"
 #include "gateway/http2/web_ui.h"
+#include "gateway/upstream/fastcgi.h"
+#include "lib/alloc.h"
+#include "lib/be.h"
+#include "lib/clock.h"
+#include "lib/log.h"
 #include "protocol/mux.h"
-#include "store/base/alloc.h"
-#include "store/base/be.h"
-#include "store/base/clock.h"
-#include "store/base/log.h"
 
 #define MOST_REPEATS 5 /* of a request that workers close their ears to */
 

@@ -17,12 +17,12 @@
 #include <stdbool.h>
 #include <sys/queue.h>
 
-#include "gateway/cgi_response.h"
 #include "gateway/http2/early_end.h"
 #include "gateway/http2/request_headers.h"
 #include "gateway/http2/response.h"
 #include "gateway/metrics.h"
-#include "gateway/worker_pool.h"
+#include "gateway/upstream/cgi_response.h"
+#include "gateway/upstream/worker_pool.h"
 
 /* As much of a request as may come before somebody reads it. */
 #define CALL_WINDOW 131072

@@ -5,7 +5,7 @@
 #include "gateway/http2/call.h"
 #include "gateway/http2/call_timer.h"
 #include "gateway/http2/session.h"
-#include "store/base/alloc.h"
+#include "lib/alloc.h"
 
 /* It is closed later than its call is freed. */
 struct call_timer {

@@ -1,7 +1,7 @@
 #include "config.h"
 
 #include "gateway/http2/errors.h"
-#include "store/base/clock.h"
+#include "lib/clock.h"
 
 bool
 http2_succeeded(

@@ -2,8 +2,8 @@
 
 #include <strings.h>
 
-#include "gateway/fastcgi.h"
 #include "gateway/http2/request_headers.h"
+#include "gateway/upstream/fastcgi.h"
 
 #define COUNT(a)       (sizeof(a) / sizeof((a)[0]))
 #define LONGEST_NAME   256

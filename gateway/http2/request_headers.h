@@ -10,7 +10,7 @@
 
 #include <stdbool.h>
 
-#include "store/base/buf.h"
+#include "lib/buf.h"
 
 #define REQUEST_HEAD_MAX   32768 /* bytes of names and values */
 #define REQUEST_FIELDS_MAX 128

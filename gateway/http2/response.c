@@ -5,7 +5,7 @@
 #include "gateway/http2/call.h"
 #include "gateway/http2/errors.h"
 #include "gateway/http2/response.h"
-#include "store/base/be.h"
+#include "lib/be.h"
 
 #define OUT_FULL 65536 /* bytes that the client has not taken: stop reading */
 #define OUT_LOW  32768 /* go on */

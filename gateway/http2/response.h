@@ -11,7 +11,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "store/base/buf.h"
+#include "lib/buf.h"
 
 struct call;
 

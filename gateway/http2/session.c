@@ -6,7 +6,7 @@
 #include "gateway/http2/errors.h"
 #include "gateway/http2/session.h"
 #include "gateway/transport.h"
-#include "store/base/alloc.h"
+#include "lib/alloc.h"
 
 #define CONNECTION_WINDOW 1048576
 /*

@@ -4,9 +4,9 @@
 #include <stdlib.h>
 
 #include "gateway/http2/status_details.h"
+#include "lib/alloc.h"
+#include "lib/buf.h"
 #include "protocol/records.pb-c.h"
-#include "store/base/alloc.h"
-#include "store/base/buf.h"
 
 void
 status_details_add_line(struct buf *lines, int code, const char *message)

@@ -1,9 +1,9 @@
 #include "config.h"
 
-#include "gateway/fastcgi.h"
 #include "gateway/http2/call.h"
 #include "gateway/http2/session.h"
 #include "gateway/http2/web_ui.h"
+#include "gateway/upstream/fastcgi.h"
 
 #define VERSION_WORD "HTTP/1.0"
 

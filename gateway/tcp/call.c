@@ -3,12 +3,12 @@
 #include <nettle/base64.h>
 #include <stdlib.h>
 
-#include "gateway/fastcgi.h"
 #include "gateway/tcp/call.h"
 #include "gateway/tcp/send.h"
+#include "gateway/upstream/fastcgi.h"
+#include "lib/alloc.h"
+#include "lib/clock.h"
 #include "protocol/relay.h"
-#include "store/base/alloc.h"
-#include "store/base/clock.h"
 
 /* After so many workers in vain, it is the client's turn to try again. */
 #define MOST_REPEATS 5

@@ -11,10 +11,10 @@
 #include <stdbool.h>
 #include <sys/queue.h>
 
-#include "gateway/cgi_response.h"
 #include "gateway/tcp/frame.h"
 #include "gateway/tcp/reservation.h"
-#include "gateway/worker_pool.h"
+#include "gateway/upstream/cgi_response.h"
+#include "gateway/upstream/worker_pool.h"
 
 struct gateway;
 struct tcp_session;

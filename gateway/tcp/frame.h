@@ -12,8 +12,8 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#include "lib/buf.h"
 #include "protocol/tcp.pb-c.h"
-#include "store/base/buf.h"
 
 #define PACKAGE_MOST     ((size_t)64 << 20) /* bytes behind the length */
 #define NUMBER_FIELD_MAX 11                 /* bytes of a key and a varint */

@@ -1,8 +1,8 @@
 #include "config.h"
 
 #include "gateway/tcp/send.h"
+#include "lib/clock.h"
 #include "protocol/relay.h"
-#include "store/base/clock.h"
 
 /* Bytes that a connection may hold though others have taken all room. */
 #define ALWAYS_ROOM 16384

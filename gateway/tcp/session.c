@@ -2,12 +2,12 @@
 
 #include <stdlib.h>
 
-#include "gateway/fastcgi.h"
 #include "gateway/tcp/send.h"
 #include "gateway/tcp/session.h"
 #include "gateway/transport.h"
+#include "gateway/upstream/fastcgi.h"
+#include "lib/alloc.h"
 #include "protocol/relay.h"
-#include "store/base/alloc.h"
 
 /* Beyond these nothing is read: bytes of requests, and packages not taken. */
 #define MOST_BACKLOG ((size_t)4 << 20)

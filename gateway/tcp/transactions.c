@@ -3,8 +3,8 @@
 #include <stdlib.h>
 
 #include "gateway/tcp/transactions.h"
+#include "lib/alloc.h"
 #include "protocol/relay.h"
-#include "store/base/alloc.h"
 
 struct tcp_transaction {
 	TAILQ_ENTRY(tcp_transaction) link;

@@ -11,7 +11,7 @@
 #include <stdint.h>
 #include <sys/queue.h>
 
-#include "store/base/slice.h"
+#include "lib/slice.h"
 
 /* Of one connection. */
 #define TCP_TRANSACTIONS_MOST       1000

@@ -1,4 +1,4 @@
-// What a projection wrote on the server that it was moved from.  store/projections/moved.h describes these streams.
+// What a projection wrote on the server that it was moved from.  store/projections/migrated.h describes these streams.
 
 import { membersOf } from "../links.mjs";
 import { LINES, address, linesOf } from "../node.mjs";

@@ -9,15 +9,15 @@
 #include <stdlib.h>
 
 #include "store/accounts/account.h"
+#include "lib/alloc.h"
+#include "lib/identity.h"
+#include "lib/json/json.h"
+#include "lib/json/string.h"
+#include "store/access/case_sensitivity.h"
 #include "store/accounts/own_event.h"
-#include "store/base/alloc.h"
-#include "store/base/identity.h"
-#include "store/base/json.h"
-#include "store/base/json_string.h"
 #include "store/bdb/txn.h"
-#include "store/node/run.h"
-#include "store/streams/exact_names.h"
-#include "store/streams/stream.h"
+#include "store/process/transaction.h"
+#include "store/read/stream.h"
 
 #define KIND "$y$" /* of hash: yescrypt */
 

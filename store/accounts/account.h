@@ -15,11 +15,11 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "store/base/buf.h"
-#include "store/base/err.h"
-#include "store/base/slice.h"
+#include "lib/buf.h"
+#include "lib/err.h"
+#include "lib/slice.h"
 #include "store/events/name.h"
-#include "store/node/lasting.h"
+#include "store/process/lasting.h"
 
 #define ACCOUNT_MAX_PASSWORD 500 /* bytes */
 #define ACCOUNT_HASH_SIZE    384 /* with the NUL */
@@ -50,7 +50,8 @@ struct account {
 	const struct slice *groups; /* NULL: none were given */
 	size_t ngroups;
 	bool is_disabled;
-	bool has_exact_names; /* its store has: see exact_names.h */
+	bool has_exact_names; /* its store has: see
+				 store/access/case_sensitivity.h */
 	struct account_mark mark;
 };
 

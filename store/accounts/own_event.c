@@ -1,10 +1,10 @@
 #include "config.h"
 
 #include "store/accounts/own_event.h"
-#include "store/base/identity.h"
-#include "store/node/run.h"
-#include "store/node/submit.h"
-#include "store/streams/stream.h"
+#include "lib/identity.h"
+#include "store/process/transaction.h"
+#include "store/process/writer/submit.h"
+#include "store/read/stream.h"
 
 enum err
 own_event_write(struct store *st, const struct own_event *own)

@@ -7,10 +7,10 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "store/base/buf.h"
-#include "store/base/err.h"
-#include "store/base/guid.h"
-#include "store/base/slice.h"
+#include "lib/buf.h"
+#include "lib/err.h"
+#include "lib/guid.h"
+#include "lib/slice.h"
 
 struct store;
 

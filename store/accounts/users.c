@@ -2,18 +2,18 @@
 
 #include <stdio.h>
 
+#include "lib/buf.h"
+#include "lib/clock.h"
+#include "lib/identity.h"
+#include "lib/json/json.h"
+#include "lib/log.h"
+#include "store/access/case_sensitivity.h"
 #include "store/accounts/account.h"
 #include "store/accounts/own_event.h"
 #include "store/accounts/users.h"
-#include "store/base/buf.h"
-#include "store/base/clock.h"
-#include "store/base/identity.h"
-#include "store/base/json.h"
-#include "store/base/log.h"
-#include "store/node/run.h"
-#include "store/node/submit.h"
-#include "store/streams/exact_names.h"
-#include "store/streams/stream.h"
+#include "store/process/transaction.h"
+#include "store/process/writer/submit.h"
+#include "store/read/stream.h"
 
 #define LOGINS_STREAM        "$users"
 #define NOTIFICATIONS_STREAM "$users-password-notifications"

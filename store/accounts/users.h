@@ -14,9 +14,9 @@
 #include <stdbool.h>
 #include <stddef.h>
 
-#include "store/base/err.h"
-#include "store/base/slice.h"
-#include "store/streams/namesake.h"
+#include "lib/err.h"
+#include "lib/slice.h"
+#include "store/access/login_conflict.h"
 
 #define USERS_MAX_FULL_NAME 1000 /* bytes */
 #define USERS_MAX_GROUPS    256

@@ -2,12 +2,12 @@
 
 #include <stdlib.h>
 
-#include "store/base/alloc.h"
-#include "store/base/clock.h"
+#include "lib/alloc.h"
+#include "lib/clock.h"
 #include "store/bdb/compact.h"
-#include "store/bdb/env_room.h"
+#include "store/bdb/disk_space.h"
 #include "store/bdb/handles.h"
-#include "store/bdb/tbl.h"
+#include "store/bdb/tables/tbl.h"
 
 /* Of a boundary between pieces, which need not be a key of the table. */
 #define KEY_SIZE 16

@@ -19,7 +19,7 @@
 
 #include <stdbool.h>
 
-#include "store/base/err.h"
+#include "lib/err.h"
 #include "store/bdb/env.h"
 
 /* Asked between two pieces; false: stop. */

@@ -5,13 +5,13 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "store/base/alloc.h"
-#include "store/base/clock.h"
-#include "store/base/log.h"
+#include "lib/alloc.h"
+#include "lib/clock.h"
+#include "lib/log.h"
+#include "store/bdb/disk_space.h"
 #include "store/bdb/env.h"
 #include "store/bdb/env_io.h"
 #include "store/bdb/env_log.h"
-#include "store/bdb/env_room.h"
 #include "store/bdb/handles.h"
 #include "store/bdb/regions.h"
 

@@ -12,7 +12,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "store/base/err.h"
+#include "lib/err.h"
 #include "store/bdb/env_tables.h"
 
 #define ENV_LOG_FILE_BYTES   (32u << 20)

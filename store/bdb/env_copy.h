@@ -7,7 +7,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "store/base/err.h"
+#include "lib/err.h"
 #include "store/bdb/env.h"
 
 /*

@@ -12,10 +12,10 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "store/base/alloc.h"
-#include "store/base/file_owner.h"
-#include "store/base/files.h"
-#include "store/base/log.h"
+#include "lib/alloc.h"
+#include "lib/files/files.h"
+#include "lib/files/owner.h"
+#include "lib/log.h"
 #include "store/bdb/env.h"
 #include "store/bdb/env_io.h"
 #include "store/bdb/env_log.h"

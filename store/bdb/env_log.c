@@ -6,15 +6,15 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "store/base/alloc.h"
-#include "store/base/clock.h"
-#include "store/base/files.h"
-#include "store/base/log.h"
+#include "lib/alloc.h"
+#include "lib/clock.h"
+#include "lib/files/files.h"
+#include "lib/log.h"
+#include "store/bdb/disk_space.h"
 #include "store/bdb/env.h"
 #include "store/bdb/env_copy.h"
 #include "store/bdb/env_io.h"
 #include "store/bdb/env_log.h"
-#include "store/bdb/env_room.h"
 #include "store/bdb/handles.h"
 
 /*

@@ -14,7 +14,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "store/base/err.h"
+#include "lib/err.h"
 
 struct env;
 

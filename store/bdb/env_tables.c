@@ -5,10 +5,10 @@
 #include <stdatomic.h>
 #include <stdlib.h>
 
-#include "store/base/alloc.h"
-#include "store/base/clock.h"
-#include "store/base/log.h"
-#include "store/base/mutex.h"
+#include "lib/alloc.h"
+#include "lib/clock.h"
+#include "lib/log.h"
+#include "lib/mutex.h"
 #include "store/bdb/env_tables.h"
 #include "store/bdb/handles.h"
 

@@ -13,8 +13,8 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "store/base/err.h"
-#include "store/bdb/tables.h"
+#include "lib/err.h"
+#include "store/bdb/tables/schema.h"
 
 #define ENV_PAGE_BYTES 4096
 

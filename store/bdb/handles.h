@@ -10,7 +10,7 @@
 #include <stdatomic.h>
 #include <stdint.h>
 
-#include "store/base/log.h"
+#include "lib/log.h"
 #include "store/bdb/env.h"
 #include "store/bdb/regions.h"
 #include "store/bdb/txn.h"

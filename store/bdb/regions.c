@@ -9,9 +9,9 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "store/base/alloc.h"
-#include "store/base/file_owner.h"
-#include "store/base/files.h"
+#include "lib/alloc.h"
+#include "lib/files/files.h"
+#include "lib/files/owner.h"
 #include "store/bdb/regions.h"
 
 #define REFUSAL "regions-in-files"

@@ -6,13 +6,13 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "store/base/alloc.h"
-#include "store/base/be.h"
-#include "store/base/files.h"
-#include "store/base/log.h"
+#include "lib/alloc.h"
+#include "lib/be.h"
+#include "lib/files/files.h"
+#include "lib/log.h"
 #include "store/bdb/handles.h"
 #include "store/bdb/repmgr_store.h"
-#include "store/bdb/tbl.h"
+#include "store/bdb/tables/tbl.h"
 
 #define GROUP_MARK  "group"
 #define SYSTEM_FILE "__db.rep.system"

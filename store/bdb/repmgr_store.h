@@ -11,7 +11,7 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "store/base/err.h"
+#include "lib/err.h"
 
 struct env;
 

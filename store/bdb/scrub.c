@@ -6,7 +6,7 @@
 #include "store/bdb/cache_gaps.h"
 #include "store/bdb/handles.h"
 #include "store/bdb/scrub.h"
-#include "store/bdb/tbl_counters.h"
+#include "store/bdb/tables/counters.h"
 #include "store/bdb/tree_page.h"
 
 #define STEP_PAGES 256  /* writers wait for so many at a time */

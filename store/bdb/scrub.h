@@ -15,7 +15,7 @@
 
 #include <stdbool.h>
 
-#include "store/base/err.h"
+#include "lib/err.h"
 
 struct env;
 

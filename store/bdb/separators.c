@@ -2,14 +2,14 @@
 
 #include <string.h>
 
-#include "store/base/clock.h"
+#include "lib/clock.h"
 #include "store/bdb/compact.h"
 #include "store/bdb/handles.h"
 #include "store/bdb/separators.h"
-#include "store/bdb/tbl.h"
-#include "store/bdb/tbl_counters.h"
-#include "store/bdb/tbl_indexes.h"
-#include "store/bdb/tbl_retired.h"
+#include "store/bdb/tables/counters.h"
+#include "store/bdb/tables/indexes.h"
+#include "store/bdb/tables/retired.h"
+#include "store/bdb/tables/tbl.h"
 #include "store/bdb/tree_page.h"
 #include "store/events/derived_name.h"
 #include "store/events/name.h"

@@ -4,11 +4,11 @@
 #include <stdlib.h>
 #include <sys/random.h>
 
-#include "store/base/buf.h"
-#include "store/base/clock.h"
-#include "store/base/log.h"
+#include "lib/buf.h"
+#include "lib/clock.h"
+#include "lib/log.h"
 #include "store/bdb/handles.h"
-#include "store/bdb/tbl_cluster.h"
+#include "store/bdb/tables/cluster.h"
 #include "store/bdb/txn.h"
 
 #define TRIES 24

@@ -13,8 +13,8 @@
 #ifndef STORE_BDB_TXN_H
 #define STORE_BDB_TXN_H
 
-#include "store/base/err.h"
-#include "store/base/slice.h"
+#include "lib/err.h"
+#include "lib/slice.h"
 #include "store/bdb/env.h"
 
 struct __db_txn; /* the library's DB_TXN */
@@ -46,7 +46,8 @@ struct txn {
 	struct policies *policies; /* see defaults_get_policies() */
 	bool knows_policies;
 	void (*forget)(struct txn *); /* called after each try; may be NULL */
-	/* A cache of result_access.c, freed after each try; may be NULL. */
+	/* A cache of store/access/result_streams.c, freed after each try; may
+	 * be NULL. */
 	struct result_verdicts *result_verdicts;
 	/* Called with the body's argument between a commit and its flush. */
 	void (*committed)(void *arg);

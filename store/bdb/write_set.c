@@ -1,7 +1,7 @@
 #include "config.h"
 
-#include "store/base/be.h"
-#include "store/bdb/tbl.h"
+#include "lib/be.h"
+#include "store/bdb/tables/tbl.h"
 #include "store/bdb/write_set.h"
 
 #define AT_TABLE     0

@@ -11,8 +11,8 @@
 
 #include <stdbool.h>
 
-#include "store/base/buf.h"
-#include "store/bdb/tables.h"
+#include "lib/buf.h"
+#include "store/bdb/tables/schema.h"
 #include "store/bdb/txn.h"
 
 struct written_row {

@@ -6,7 +6,7 @@
 
 #include <stdbool.h>
 
-#include "store/base/slice.h"
+#include "lib/slice.h"
 
 #define DERIVED_GROUP_PREFIX  "$persistentsubscription-"
 #define DERIVED_OUTPUT_PREFIX "$projections-"

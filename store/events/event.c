@@ -3,8 +3,8 @@
 #include <assert.h>
 #include <stdlib.h>
 
-#include "store/base/be.h"
-#include "store/base/json.h"
+#include "lib/be.h"
+#include "lib/json/json.h"
 #include "store/events/event.h"
 
 #define AT_POSITION 0

@@ -17,10 +17,10 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "store/base/err.h"
-#include "store/base/guid.h"
-#include "store/base/slice.h"
-#include "store/base/varint.h"
+#include "lib/err.h"
+#include "lib/guid.h"
+#include "lib/slice.h"
+#include "lib/varint.h"
 
 struct buf;
 
@@ -42,7 +42,7 @@ struct buf;
 /* flags */
 #define EVENT_DATA_IS_JSON     1u
 #define EVENT_METADATA_IS_JSON 2u
-#define EVENT_LINK_COUNTS      4u /* is indexed: see index_entry.h */
+#define EVENT_LINK_COUNTS      4u /* is indexed: see store/index/entry.h */
 
 /*
  * The content type that a gRPC or TCP client gave, if it is not what
@@ -55,7 +55,7 @@ struct buf;
 /* Metadata that sets nothing: the server that it came from ignored it. */
 #define EVENT_IGNORED 32u
 
-/* Its data and metadata are gone: see store/streams/erasure.h. */
+/* Its data and metadata are gone: see store/write/erasure.h. */
 #define EVENT_ERASED 64u
 
 struct event {
@@ -75,7 +75,7 @@ struct new_event {
 	unsigned char *record;
 	size_t record_len;
 	uint32_t rank; /* among the events of a multi-stream append, from 1;
-			  0: none.  See store/streams/interleave.h. */
+			  0: none.  See store/write/interleave.h. */
 };
 
 /*

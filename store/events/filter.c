@@ -2,9 +2,9 @@
 
 #include <stdlib.h>
 
-#include "store/base/alloc.h"
-#include "store/base/clock.h"
-#include "store/base/pattern.h"
+#include "lib/alloc.h"
+#include "lib/clock.h"
+#include "lib/regex/pattern.h"
 #include "store/events/event.h"
 #include "store/events/filter.h"
 #include "store/events/query.h"

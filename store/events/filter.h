@@ -12,8 +12,8 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "store/base/err.h"
-#include "store/base/slice.h"
+#include "lib/err.h"
+#include "lib/slice.h"
 
 #define FILTER_MOST    2000  /* bytes of a list */
 #define FILTER_LONGEST 65536 /* of one that filter_add() makes */
@@ -36,13 +36,13 @@ struct filter_list {
 struct filter {
 	struct filter_list types, streams;
 	struct pattern *type_pattern, *stream_pattern; /* NULL: there is none */
-	int64_t since;         /* ticks: nothing from before; 0: all */
-	bool with_system;      /* it is an expression: see expression.h */
-	bool keeps_links;      /* of an index: see struct source */
-	bool shows_hidden;     /* see store/streams/hidden.h */
+	int64_t since;     /* ticks: nothing from before; 0: all */
+	bool with_system;  /* it is an expression: see filter_expression.h */
+	bool keeps_links;  /* of an index: see struct source */
+	bool shows_hidden; /* see store/read/hidden_events.h */
 	uint64_t hidden_since; /* a position */
 
-	/* What store/streams/content.h checks. */
+	/* What store/read/content_filter.h checks. */
 	int64_t until;         /* ticks: only what is older; 0: all */
 	struct query *query;   /* NULL: there is none */
 	struct slice contains; /* a text in the data; borrowed */
@@ -52,7 +52,7 @@ struct filter {
 
 /*
  * Free the query, the patterns, and lists that are longer.  Only a filter that
- * expression.h filled in has the last two.
+ * filter_expression.h filled in has the last two.
  */
 void filter_fini(struct filter *);
 

@@ -2,11 +2,11 @@
 
 #include <stdio.h>
 
-#include "store/base/buf.h"
-#include "store/base/json.h"
-#include "store/base/json_string.h"
-#include "store/events/expression.h"
+#include "lib/buf.h"
+#include "lib/json/json.h"
+#include "lib/json/string.h"
 #include "store/events/filter.h"
+#include "store/events/filter_expression.h"
 #include "store/events/filter_json.h"
 
 /* The names of an array have FILTER_COMMA between them. */

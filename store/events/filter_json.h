@@ -5,15 +5,15 @@
  *
  * has the lists of filter.h, where an array's names have FILTER_COMMA between
  * them.  {"typeRegex": "^order-(paid|placed)$"}, or streamRegex, is one of
- * expression.h, and stands alone.
+ * filter_expression.h, and stands alone.
  */
 #ifndef STORE_EVENTS_FILTER_JSON_H
 #define STORE_EVENTS_FILTER_JSON_H
 
 #include <stdbool.h>
 
-#include "store/base/pattern.h"
-#include "store/base/slice.h"
+#include "lib/regex/pattern.h"
+#include "lib/slice.h"
 
 struct buf;
 struct filter;

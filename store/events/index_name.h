@@ -10,7 +10,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "store/base/slice.h"
+#include "lib/slice.h"
 
 /* The numbers stand in keys. */
 enum index_kind {

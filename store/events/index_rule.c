@@ -4,10 +4,10 @@
 #include <string.h>
 #include <strings.h>
 
-#include "store/base/buf.h"
-#include "store/base/guid.h"
-#include "store/base/json.h"
-#include "store/base/json_string.h"
+#include "lib/buf.h"
+#include "lib/guid.h"
+#include "lib/json/json.h"
+#include "lib/json/string.h"
 #include "store/events/index_rule.h"
 #include "store/events/name.h"
 

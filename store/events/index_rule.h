@@ -12,7 +12,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "store/base/slice.h"
+#include "lib/slice.h"
 #include "store/events/index_name.h"
 
 struct buf;

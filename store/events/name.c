@@ -3,7 +3,7 @@
 #include <assert.h>
 #include <string.h>
 
-#include "store/base/json.h"
+#include "lib/json/json.h"
 #include "store/events/name.h"
 
 bool

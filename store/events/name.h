@@ -9,7 +9,7 @@
 
 #include <stdbool.h>
 
-#include "store/base/slice.h"
+#include "lib/slice.h"
 
 #define STREAM_MAX_NAME      1000 /* bytes */
 #define STREAM_MAX_META_NAME (STREAM_MAX_NAME + 2)

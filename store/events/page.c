@@ -3,7 +3,7 @@
 #include <assert.h>
 #include <stdlib.h>
 
-#include "store/base/alloc.h"
+#include "lib/alloc.h"
 #include "store/events/page.h"
 
 /* Kept from one use of a page to the next. */

@@ -2,9 +2,9 @@
 
 #include <stdlib.h>
 
-#include "store/base/alloc.h"
-#include "store/base/buf.h"
-#include "store/base/json_string.h"
+#include "lib/alloc.h"
+#include "lib/buf.h"
+#include "lib/json/string.h"
 #include "store/events/event.h"
 #include "store/events/query.h"
 #include "store/events/tag.h"

@@ -13,8 +13,8 @@
 #include <stdbool.h>
 #include <stddef.h>
 
-#include "store/base/json.h"
-#include "store/base/slice.h"
+#include "lib/json/json.h"
+#include "lib/slice.h"
 
 #define QUERY_MAX_ITEMS 200
 #define QUERY_MAX_NAMES 1000   /* types and tags of all items */

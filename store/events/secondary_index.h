@@ -12,7 +12,7 @@
 
 #include <stdbool.h>
 
-#include "store/base/slice.h"
+#include "lib/slice.h"
 #include "store/events/index_name.h"
 
 #define SECONDARY_INDEX_PREFIX "$idx-"

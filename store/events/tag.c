@@ -2,7 +2,7 @@
 
 #include <stdlib.h>
 
-#include "store/base/json_string.h"
+#include "lib/json/string.h"
 #include "store/events/tag.h"
 
 #define MEMBER "$tags"

@@ -9,8 +9,8 @@
 
 #include <stdbool.h>
 
-#include "store/base/buf.h"
-#include "store/base/slice.h"
+#include "lib/buf.h"
+#include "lib/slice.h"
 
 #define TAG_MAX_BYTES 255
 #define TAG_MAX_GIVEN 100  /* in the metadata of an event that is appended */

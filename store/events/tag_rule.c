@@ -1,9 +1,9 @@
 #include "config.h"
 
-#include "store/base/be.h"
-#include "store/base/guid.h"
-#include "store/base/json_pointer.h"
-#include "store/base/json_string.h"
+#include "lib/be.h"
+#include "lib/guid.h"
+#include "lib/json/pointer.h"
+#include "lib/json/string.h"
 #include "store/events/event.h"
 #include "store/events/name.h"
 #include "store/events/tag.h"

@@ -6,7 +6,7 @@
  *
  * gives an event of order-1 the tag customer:17.  "customer" is that tag's key.
  * The rules of one key decide together which events its indexes have, so they
- * share an id: see index_settings.h.
+ * share an id: see store/index/settings.h.
  */
 #ifndef STORE_EVENTS_TAG_RULE_H
 #define STORE_EVENTS_TAG_RULE_H
@@ -15,9 +15,9 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "store/base/buf.h"
-#include "store/base/err.h"
-#include "store/base/slice.h"
+#include "lib/buf.h"
+#include "lib/err.h"
+#include "lib/slice.h"
 
 #define TAG_RULES_MEMBER   "$tagRules"
 #define TAG_RULES_MAX      50

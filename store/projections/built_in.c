@@ -1,13 +1,13 @@
 #include "config.h"
 
+#include "lib/buf.h"
+#include "lib/clock.h"
+#include "lib/json/string.h"
 #include "store/accounts/own_event.h"
-#include "store/base/buf.h"
-#include "store/base/clock.h"
-#include "store/base/json_string.h"
-#include "store/node/run.h"
+#include "store/index/settings.h"
+#include "store/process/transaction.h"
 #include "store/projections/built_in.h"
-#include "store/streams/append.h"
-#include "store/streams/index_settings.h"
+#include "store/write/append.h"
 
 #define LOOK_MS 20
 

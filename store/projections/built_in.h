@@ -1,7 +1,7 @@
 /*
  * built_in - the queries of the built-in projections, read and set.
  *
- * They are the settings of the indexes: see store/streams/index_settings.h.
+ * They are the settings of the indexes: see store/index/settings.h.
  */
 #ifndef STORE_PROJECTIONS_BUILT_IN_H
 #define STORE_PROJECTIONS_BUILT_IN_H
@@ -9,8 +9,8 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "store/base/err.h"
-#include "store/base/slice.h"
+#include "lib/err.h"
+#include "lib/slice.h"
 #include "store/events/index_rule.h"
 
 struct buf;

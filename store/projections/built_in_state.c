@@ -5,7 +5,7 @@
 #include "store/accounts/own_event.h"
 #include "store/projections/built_in_state.h"
 #include "store/projections/projection.h"
-#include "store/streams/append.h"
+#include "store/write/append.h"
 
 static const char *const words[] = {[BUILT_IN_ENABLED] = "enabled",
     [BUILT_IN_DISABLED] = "disabled",

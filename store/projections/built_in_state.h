@@ -10,8 +10,8 @@
 #ifndef STORE_PROJECTIONS_BUILT_IN_STATE_H
 #define STORE_PROJECTIONS_BUILT_IN_STATE_H
 
-#include "store/base/err.h"
-#include "store/base/slice.h"
+#include "lib/err.h"
+#include "lib/slice.h"
 
 struct store;
 

@@ -2,11 +2,11 @@
 
 #include <stdlib.h>
 
-#include "store/base/alloc.h"
-#include "store/base/json_string.h"
-#include "store/bdb/tbl_streams.h"
+#include "lib/alloc.h"
+#include "lib/json/string.h"
+#include "store/bdb/tables/streams.h"
 #include "store/events/page.h"
-#include "store/node/run.h"
+#include "store/process/transaction.h"
 #include "store/projections/partition_scan.h"
 #include "store/projections/readers.h"
 

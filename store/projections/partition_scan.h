@@ -10,7 +10,7 @@
 #include <stdbool.h>
 #include <stddef.h>
 
-#include "store/base/buf.h"
+#include "lib/buf.h"
 
 struct entry;
 struct projection_readers;

@@ -3,15 +3,15 @@
 #include <jansson.h>
 #include <stdlib.h>
 
+#include "lib/clock.h"
+#include "lib/identity.h"
 #include "store/accounts/own_event.h"
-#include "store/base/clock.h"
-#include "store/base/identity.h"
-#include "store/node/run.h"
-#include "store/node/submit.h"
-#include "store/projections/moved.h"
+#include "store/process/transaction.h"
+#include "store/process/writer/submit.h"
+#include "store/projections/migrated.h"
 #include "store/projections/projection.h"
-#include "store/streams/listing.h"
-#include "store/streams/stream.h"
+#include "store/read/stream.h"
+#include "store/read/stream_list.h"
 
 #define TRIES       100
 #define PAUSE_MS    10 /* a replica may not have the newest one yet */

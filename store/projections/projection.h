@@ -24,20 +24,18 @@
  *   earlierSources
  *              the same for sources that it had before in this run
  *   run        a GUID, another after each reset: what is computed stands in
- *              streams that are named for it (projected.h)
+ *              streams that are named for it (progress.h)
  *   former     runs before, whose streams are to be removed
  *   first      the run that it was made with; earlier ones in former belonged
  *              to a projection of the same name that was deleted
- *   maker      for whom it reads and writes, as fcgi/auth/maker.h has it
- *   login      theirs, for people
- *   runAs      the same for nodes of version 0.2: "login; group, group"
- *   deleted    true: it was deleted, and its streams are to be removed
- *   deleteEmitted
- *              who asked to remove the streams that it made, too; as maker
- *   brought    the number of the last version that rillctl migrate wrote; while
- *              that is the newest, rill-projector leaves the projection alone
+ *   maker      for whom it reads and writes, as fcgi/auth/projection_owner.h
+ * has it login      theirs, for people runAs      the same for nodes of version
+ * 0.2: "login; group, group" deleted    true: it was deleted, and its streams
+ * are to be removed deleteEmitted who asked to remove the streams that it made,
+ * too; as maker brought    the number of the last version that rillctl migrate
+ * wrote; while that is the newest, rill-projector leaves the projection alone
  *   wasStopped true: it was disabled on the server that it was moved from
- *   moved      where it resumes that server's work, see moved.h
+ *   moved      where it resumes that server's work, see migrated.h
  *
  * One that was moved here from another server has null for its definition until
  * it is enabled.  Nor has one a definition whose query has never been fit to
@@ -52,8 +50,8 @@
 
 #include <stdint.h>
 
-#include "store/base/err.h"
-#include "store/base/slice.h"
+#include "lib/err.h"
+#include "lib/slice.h"
 #include "store/events/name.h"
 
 struct json_t; /* jansson's */
@@ -61,7 +59,7 @@ struct store;
 
 #define PROJECTION_MAX_NAME 200 /* bytes */
 #define PROJECTION_STREAM   NAME_OF_PROJECTIONS
-#define PROJECTED_STREAM    NAME_OF_STATES /* and a run, see projected.h */
+#define PROJECTED_STREAM    NAME_OF_STATES /* and a run, see progress.h */
 #define PROJECTION_OUTPUT   NAME_OF_OUTPUT /* a name, and what it is for */
 
 struct projection {
@@ -88,7 +86,7 @@ struct slice projection_text(const struct json_t *object, const char *member);
 bool projection_flag(const struct json_t *object, const char *member);
 
 /*
- * How far it is, see projected.h; the caller drops it.  NULL: it has not begun
+ * How far it is, see progress.h; the caller drops it.  NULL: it has not begun
  * since it was made or reset.  Else what run_read() returns, or ERR_NO_MEMORY.
  */
 enum err projection_progress(

@@ -3,13 +3,13 @@
 #include <jansson.h>
 #include <stdlib.h>
 
-#include "store/base/alloc.h"
+#include "lib/alloc.h"
 #include "store/events/page.h"
-#include "store/node/run.h"
+#include "store/index/settings.h"
+#include "store/process/transaction.h"
 #include "store/projections/projection.h"
 #include "store/projections/readers.h"
-#include "store/streams/index_settings.h"
-#include "store/streams/link.h"
+#include "store/read/link.h"
 
 static enum err
 read_rule(struct txn *tx, void *rule)

@@ -9,7 +9,7 @@
 #include <stdbool.h>
 #include <stddef.h>
 
-#include "store/base/err.h"
+#include "lib/err.h"
 #include "store/events/index_rule.h"
 
 struct entry;

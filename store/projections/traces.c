@@ -4,18 +4,18 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "store/base/alloc.h"
-#include "store/base/buf.h"
-#include "store/base/json_string.h"
-#include "store/bdb/tbl_all.h"
-#include "store/bdb/tbl_events.h"
-#include "store/bdb/tbl_streams.h"
+#include "lib/alloc.h"
+#include "lib/buf.h"
+#include "lib/json/string.h"
+#include "store/bdb/tables/all.h"
+#include "store/bdb/tables/events.h"
+#include "store/bdb/tables/streams.h"
 #include "store/events/derived_name.h"
 #include "store/events/page.h"
-#include "store/node/run.h"
+#include "store/process/transaction.h"
 #include "store/projections/projection.h"
 #include "store/projections/traces.h"
-#include "store/streams/link.h"
+#include "store/read/link.h"
 
 #define ROWS 512 /* in one snapshot */
 

@@ -14,8 +14,8 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "store/base/err.h"
-#include "store/base/slice.h"
+#include "lib/err.h"
+#include "lib/slice.h"
 #include "store/projections/readers.h"
 
 struct entry;

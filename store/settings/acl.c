@@ -1,7 +1,7 @@
 #include "config.h"
 
-#include "store/base/json_string.h"
-#include "store/base/misspelt.h"
+#include "lib/json/string.h"
+#include "lib/spelling.h"
 #include "store/settings/acl.h"
 
 #define LIST " must be a login or group in quotes, or an array of them"

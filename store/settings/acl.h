@@ -10,8 +10,8 @@
 
 #include <stdbool.h>
 
-#include "store/base/json.h"
-#include "store/base/slice.h"
+#include "lib/json/json.h"
+#include "lib/slice.h"
 
 /* False: it is none; *fault says where in the value's text, and why. */
 bool acl_check(struct json_value, struct json_fault *);

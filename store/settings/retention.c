@@ -2,10 +2,10 @@
 
 #include <stdlib.h>
 
-#include "store/base/buf.h"
-#include "store/base/json_string.h"
+#include "lib/buf.h"
+#include "lib/json/string.h"
 #include "store/settings/retention.h"
-#include "store/settings/stream_settings.h"
+#include "store/settings/stream.h"
 
 struct category {
 	struct slice name;          /* in retention->names */

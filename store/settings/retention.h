@@ -10,9 +10,9 @@
 
 #include <stdbool.h>
 
-#include "store/base/err.h"
-#include "store/base/json.h"
-#include "store/base/slice.h"
+#include "lib/err.h"
+#include "lib/json/json.h"
+#include "lib/slice.h"
 
 #define RETENTION_MEMBER "$categoryRetention"
 

@@ -2,7 +2,7 @@
 
 #include <assert.h>
 
-#include "store/base/json.h"
+#include "lib/json/json.h"
 #include "tests/fuzz/events.h"
 
 /* Text that is an object or array counts as JSON; what does is whole. */

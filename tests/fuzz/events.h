@@ -6,7 +6,7 @@
 #ifndef TESTS_FUZZ_EVENTS_H
 #define TESTS_FUZZ_EVENTS_H
 
-#include "fcgi/http/body.h"
+#include "fcgi/http/formats/body.h"
 
 /* The limit that the targets give to the readers. */
 #define EVENTS_MAX_BYTES 4096

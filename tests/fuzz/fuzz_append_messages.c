@@ -3,11 +3,11 @@
 #include <assert.h>
 #include <stdint.h>
 
-#include "fcgi/grpc/append_messages.h"
-#include "fcgi/service/new_events.h"
-#include "store/base/json.h"
-#include "store/events/message.h"
+#include "fcgi/grpc/messages/append.h"
+#include "fcgi/service/append/new_events.h"
+#include "lib/json/json.h"
 #include "store/events/page.h"
+#include "store/events/protobuf.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t n);
 

@@ -4,7 +4,7 @@
 #include <stdint.h>
 
 /* It belongs to rillctl, which is no library. */
-#include "store/ctl/migrate/part.c"
+#include "migrate/kurrentdb/event_page.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t n);
 

@@ -3,11 +3,11 @@
 #include <assert.h>
 #include <stdint.h>
 
-#include "fcgi/http/append_list.h"
-#include "fcgi/http/body.h"
+#include "fcgi/http/formats/append_list.h"
+#include "fcgi/http/formats/body.h"
 #include "fcgi/server/request.h"
-#include "store/base/encoding.h"
-#include "store/base/json.h"
+#include "lib/encoding.h"
+#include "lib/json/json.h"
 #include "tests/fuzz/events.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t n);

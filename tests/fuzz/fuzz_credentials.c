@@ -11,8 +11,8 @@
 #include "fcgi/server/header.h"
 #include "fcgi/server/request.h"
 #include "fcgi/server/server.h"
-#include "store/base/conf.h"
-#include "store/base/identity.h"
+#include "lib/config/conf.h"
+#include "lib/identity.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t n);
 

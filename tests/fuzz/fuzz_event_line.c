@@ -4,8 +4,8 @@
 #include <stdint.h>
 
 #include "store/events/name.h"
-#include "store/upkeep/event_line.h"
-#include "store/upkeep/numbering.h"
+#include "store/maintenance/export/event_line.h"
+#include "store/maintenance/export/numbering.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t n);
 

@@ -3,8 +3,8 @@
 #include <assert.h>
 #include <stdint.h>
 
-#include "store/events/expression.h"
 #include "store/events/filter.h"
+#include "store/events/filter_expression.h"
 
 #define MOST_PREFIXES 200
 

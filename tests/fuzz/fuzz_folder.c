@@ -7,14 +7,8 @@
 #include <assert.h>
 #include <stdint.h>
 
-/* They belong to rillctl, which is no library. */
-#include "store/ctl/migrate/chunk.c"
-#include "store/ctl/migrate/chunk_cursor.c"
-#include "store/ctl/migrate/folder.c"
-#include "store/ctl/migrate/folder_reader.c"
-#include "store/ctl/migrate/log_record.c"
-#include "store/ctl/migrate/part.c"
-#include "store/ctl/migrate/properties.c"
+#include "lib/files/files.h"
+#include "migrate/kurrentdb/folder_reader.h"
 
 #define FILE_HEAD 3
 #define FILES     (sizeof(file_names) / sizeof(file_names[0]))

@@ -3,7 +3,7 @@
 #include <assert.h>
 #include <stdint.h>
 
-#include "gateway/cgi_response.h"
+#include "gateway/upstream/cgi_response.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t n);
 

@@ -3,7 +3,7 @@
 #include <assert.h>
 #include <stdint.h>
 
-#include "gateway/fastcgi.h"
+#include "gateway/upstream/fastcgi.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t n);
 

@@ -3,8 +3,8 @@
 #include <assert.h>
 #include <stdint.h>
 
-#include "gateway/fastcgi.h"
 #include "gateway/http2/request_headers.h"
+#include "gateway/upstream/fastcgi.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t n);
 

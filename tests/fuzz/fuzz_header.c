@@ -10,12 +10,12 @@
 #include "fcgi/server/base_url.h"
 #include "fcgi/server/header.h"
 #include "fcgi/server/host.h"
-#include "store/base/buf.h"
-#include "store/base/conf.h"
-#include "store/base/guid.h"
-#include "store/base/json.h"
+#include "lib/buf.h"
+#include "lib/config/conf.h"
+#include "lib/guid.h"
+#include "lib/json/json.h"
 #include "store/events/name.h"
-#include "store/streams/link.h"
+#include "store/read/link.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t n);
 

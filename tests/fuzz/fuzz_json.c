@@ -16,10 +16,10 @@
 #undef JSON_STRING
 #undef JSON_NULL
 
-#include "store/base/buf.h"
-#include "store/base/json.h"
-#include "store/base/json_cause.h"
-#include "store/base/json_string.h"
+#include "lib/buf.h"
+#include "lib/json/json.h"
+#include "lib/json/string.h"
+#include "lib/json/syntax_error.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t n);
 

@@ -4,7 +4,7 @@
 #include <stdint.h>
 
 #include "fcgi/http/media.h"
-#include "store/base/buf.h"
+#include "lib/buf.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t n);
 

@@ -3,12 +3,12 @@
 #include <assert.h>
 #include <stdint.h>
 
-#include "store/base/buf.h"
-#include "store/base/identity.h"
+#include "lib/buf.h"
+#include "lib/identity.h"
 #include "store/events/name.h"
 #include "store/events/page.h"
-#include "store/node/forward_msg.h"
-#include "store/node/status_msg.h"
+#include "store/process/ipc/forward_msg.h"
+#include "store/process/ipc/status_msg.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t n);
 

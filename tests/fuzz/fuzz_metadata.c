@@ -3,11 +3,11 @@
 #include <assert.h>
 #include <stdint.h>
 
-#include "store/base/json.h"
-#include "store/base/lenient_json.h"
-#include "store/settings/stream_settings.h"
-#include "store/upkeep/event_line.h"
-#include "store/upkeep/odd_metadata.h"
+#include "lib/json/json.h"
+#include "lib/json/lenient.h"
+#include "store/maintenance/export/event_line.h"
+#include "store/maintenance/export/lenient_metadata.h"
+#include "store/settings/stream.h"
 
 #define TRUNCATE_BEFORE 7
 

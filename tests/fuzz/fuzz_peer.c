@@ -9,7 +9,7 @@
 #include <stdint.h>
 #include <stdlib.h>
 
-#include "store/base/buf.h"
+#include "lib/buf.h"
 #include "store/bdb/write_set.h"
 
 #ifdef HAVE_RAFT
@@ -17,16 +17,16 @@
 #include <stdio.h>
 #include <unistd.h>
 
-#include "cluster-agent/founding.h"
-#include "cluster-agent/membership.h"
-#include "cluster-agent/node_state.h"
-#include "cluster-agent/peers.h"
-#include "cluster-agent/raft_members.h"
-#include "cluster-agent/raft_node.h"
-#include "cluster-agent/transport.h"
-#include "store/base/conf.h"
-#include "store/base/conf_cluster.h"
-#include "store/base/log.h"
+#include "cluster-agent/membership/bootstrap.h"
+#include "cluster-agent/membership/peers.h"
+#include "cluster-agent/membership/reconfiguration.h"
+#include "cluster-agent/raft/members.h"
+#include "cluster-agent/raft/node.h"
+#include "cluster-agent/raft/term_and_vote.h"
+#include "cluster-agent/transport/transport.h"
+#include "lib/config/cluster.h"
+#include "lib/config/conf.h"
+#include "lib/log.h"
 #endif
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t n);

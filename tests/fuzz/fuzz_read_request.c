@@ -3,9 +3,9 @@
 #include <assert.h>
 #include <stdint.h>
 
-#include "fcgi/grpc/read_request.h"
-#include "fcgi/grpc/read_response.h"
-#include "store/base/buf.h"
+#include "fcgi/grpc/messages/read_request.h"
+#include "fcgi/grpc/messages/read_response.h"
+#include "lib/buf.h"
 #include "store/events/page.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t n);

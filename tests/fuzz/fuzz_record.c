@@ -5,14 +5,14 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-#include "store/base/buf.h"
+#include "lib/buf.h"
 #include "store/bdb/env_log.h"
-#include "store/bdb/tbl.h"
-#include "store/bdb/tbl_all.h"
-#include "store/bdb/tbl_counters.h"
-#include "store/bdb/tbl_event_ids.h"
-#include "store/bdb/tbl_events.h"
-#include "store/bdb/tbl_streams.h"
+#include "store/bdb/tables/all.h"
+#include "store/bdb/tables/counters.h"
+#include "store/bdb/tables/event_ids.h"
+#include "store/bdb/tables/events.h"
+#include "store/bdb/tables/streams.h"
+#include "store/bdb/tables/tbl.h"
 #include "store/events/event.h"
 #include "tests/unit/fixture_store.h"
 

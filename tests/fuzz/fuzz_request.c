@@ -6,17 +6,17 @@
 
 #include "fcgi/auth/auth.h"
 #include "fcgi/http/errors.h"
+#include "fcgi/http/formats/xml/parse.h"
 #include "fcgi/http/response.h"
-#include "fcgi/http/xml_parse.h"
 #include "fcgi/server/request.h"
 #include "fcgi/server/response_cache.h"
 #include "fcgi/server/server.h"
-#include "fcgi/service/pending.h"
+#include "fcgi/service/pending_write.h"
 #include "fcgi/worker/route.h"
-#include "store/base/alloc.h"
-#include "store/base/conf.h"
-#include "store/base/log.h"
-#include "store/node/store.h"
+#include "lib/alloc.h"
+#include "lib/config/conf.h"
+#include "lib/log.h"
+#include "store/process/store.h"
 #include "tests/unit/fixture_store.h"
 
 #define MAX_PARAMETERS  32

@@ -3,10 +3,10 @@
 #include <assert.h>
 #include <stdint.h>
 
-#include "fcgi/http/user_body.h"
-#include "fcgi/http/xml_parse.h"
-#include "store/base/encoding.h"
-#include "store/base/json.h"
+#include "fcgi/http/formats/user_body.h"
+#include "fcgi/http/formats/xml/parse.h"
+#include "lib/encoding.h"
+#include "lib/json/json.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t n);
 

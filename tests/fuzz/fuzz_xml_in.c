@@ -3,7 +3,7 @@
 #include <assert.h>
 #include <stdint.h>
 
-#include "fcgi/http/xml_in.h"
+#include "fcgi/http/formats/xml/in.h"
 #include "tests/fuzz/events.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t n);

@@ -10,7 +10,7 @@ from node import SOURCE, Node
 
 def settings_of_the_manual():
     """The keys of rill.json(5), but for those inside of "cluster"."""
-    text = (SOURCE / "store/rill.json.5").read_text()
+    text = (SOURCE / "lib/config/rill.json.5").read_text()
     names = re.findall(r"^\.It Cm (\w+)$", text, re.M)
     return names[:names.index("cluster") + 1]
 

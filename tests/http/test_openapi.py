@@ -120,7 +120,7 @@ def test_an_operation_is_well_formed(path, method):
 def resources():
     """The paths in the tables of the worker: {path: methods for CORS}."""
     text = "".join(f.read_text() for f in sorted(
-        (SOURCE / "fcgi").glob("http/*.c")))
+        (SOURCE / "fcgi").glob("http/**/*.c")))
     return {path: methods.split(", ") for path, methods in
             re.findall(r'^    \{"(/[^"]*)", "([A-Z, ]+)",', text, re.M)}
 
@@ -138,7 +138,7 @@ def test_all_resources_are_described_and_no_others():
 
 def said():
     """Headers and statuses of the worker's answers, as its sources have them."""
-    text = "".join(f.read_text() for f in sorted((SOURCE / "fcgi").glob("*/*.c")))
+    text = "".join(f.read_text() for f in sorted((SOURCE / "fcgi").glob("**/*.c")))
     headers = set(re.findall(r'reply_header\(\s*[^,]+,\s*"([\w-]+)"', text))
     headers |= set(re.findall(r'buf_add_str\(\s*h,\s*"(?:\\r\\n)?'
                               r'([A-Z][\w-]+): ', text))
@@ -149,7 +149,7 @@ def said():
 def test_every_header_and_status_is_named():
     text = json.dumps(DOCUMENT)
     names = re.findall(r'NAME\("HTTP_(\w+)"\)',
-                       (SOURCE / "fcgi/server/headers.c").read_text())
+                       (SOURCE / "fcgi/server/fastcgi/params.c").read_text())
     assert len(names) > 20
     # The scheme "basic"; what browsers and the web UI say unasked; gRPC's.
     others = {"AUTHORIZATION", "SEC_FETCH_SITE", "X_REQUESTED_WITH",

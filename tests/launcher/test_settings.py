@@ -155,7 +155,7 @@ def test_a_bad_file_is_refused_with_its_line(what_if, tmp_path, text, cause):
 
 
 def test_the_manual_has_every_setting_that_acts_or_stops_the_start():
-    table = re.sub(r'"\s+"', "", (SOURCE / "launcher/setting_table.c").read_text())
+    table = re.sub(r'"\s+"', "", (SOURCE / "launcher/settings/table.c").read_text())
     rows = re.findall(r'\{SETTING_(?!IGNORED)\w+,\s+(?:\.names =\s+)?"([^"]+)"', table)
     names = " ".join(rows).replace("*", "").split()
     page = (SOURCE / "docs/kurrentdb-settings.md").read_text()

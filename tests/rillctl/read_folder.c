@@ -13,8 +13,8 @@
 #include <stdio.h>
 #include <unistd.h>
 
-#include "store/base/alloc.h"
-#include "store/ctl/migrate/folder_reader.h"
+#include "lib/alloc.h"
+#include "migrate/kurrentdb/folder_reader.h"
 
 static void
 print_hex(struct slice bytes)

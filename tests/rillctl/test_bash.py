@@ -8,7 +8,7 @@ from events import new_name
 from node import BUILD, SOURCE
 from test_user import Terminal
 
-SET_UP = (f"source {SOURCE}/store/rillctl.bash; "
+SET_UP = (f"source {SOURCE}/rillctl/rillctl.bash; "
           r"""bind -x '"\C-t": printf "<%s>%s\n" "$READLINE_LINE" end; READLINE_LINE='""")
 KIND = new_name("kind").replace("-", "")
 

@@ -9,10 +9,9 @@ import pytest
 import source
 
 MAKEFILE = source.text("Makefile.am")
-LISTED = set(re.findall(
-    r"\b(?:store|fcgi|cluster-agent|gateway|launcher|tls|tests/unit)/[\w./-]+", MAKEFILE + "".join(
-        source.text(name)
-        for name in re.findall(r"^include (\S+)", MAKEFILE, re.M))))
+FOLDERS = "|".join([*source.PROGRAM_FOLDERS, "tests/unit"])
+LISTED = set(re.findall(rf"\b(?:{FOLDERS})/[\w./-]+", MAKEFILE + "".join(
+    source.text(name) for name in re.findall(r"^include (\S+)", MAKEFILE, re.M))))
 
 
 def test_every_source_file_is_listed():

@@ -8,7 +8,7 @@ import pytest
 
 import source
 
-SCRIPT = source.TOP / "store/rillctl.bash"
+SCRIPT = source.TOP / "rillctl/rillctl.bash"
 PROGRAM = source.BUILD / "store/rillctl"
 
 

@@ -1,28 +1,28 @@
 """The gateway's layers: what is shared, HTTP/2 and TCP side by side on it, and the top."""
 
 import graphlib
-import pathlib
 import subprocess
 
 import pytest
 
 import source
-from test_rooms import parts
+from test_folders import parts
 
 HALVES = {"http2", "tcp"}
 # The files above the halves, and what each may use besides the shared files.
 TOP = {
     "main": {"listener"},
-    "listener": {"protocol_detection", "tcp", "tls_handshake"},
-    "tls_handshake": {"protocol_detection", "tcp"},
+    "listener": {"protocol_detection", "tcp", "tls/handshake"},
+    "tls/handshake": {"protocol_detection", "tcp"},
     "protocol_detection": {"http2"},
 }
 
 
 def layer(path):
     """A half, a file of the top, or "shared"."""
-    name = pathlib.PurePath(path).with_suffix("").parts[1]
-    return name if name in HALVES or name in TOP else "shared"
+    name = path.removeprefix("gateway/")
+    folder = name.partition("/")[0]
+    return folder if folder in HALVES else name if name in TOP else "shared"
 
 
 def forbidden(uses):
@@ -56,10 +56,6 @@ def links(objects):
             for user, part in objects.items()}
 
 
-def test_the_halves_are_the_only_folders(includes):
-    assert {unit.split("/")[1] for unit in includes if unit.count("/") > 1} == HALVES
-
-
 def test_only_the_top_includes_a_half(includes):
     assert "gateway/tcp/session" in includes["gateway/listener"]
     assert forbidden(includes) == [], "what both halves need belongs beside them"
@@ -71,7 +67,7 @@ def test_only_the_top_calls_a_half(links):
 
 
 @pytest.mark.parametrize("user, used", [
-    ("tcp/call", "http2/call"), ("http2/call", "tcp/frame"), ("worker_pool", "tcp/session"),
+    ("tcp/call", "http2/call"), ("http2/call", "tcp/frame"), ("upstream/worker_pool", "tcp/session"),
     ("gateway", "listener"), ("http2/session", "protocol_detection")])
 def test_a_forbidden_use_is_found(user, used):
     assert forbidden({f"gateway/{user}": {f"gateway/{used}"}}) != []

@@ -7,12 +7,15 @@ import pytest
 import source
 
 ALLOWED = {
-    "store": {"protocol", "store", "tls"},
-    "cluster-agent": {"cluster-agent", "protocol", "store", "tls"},
-    "fcgi": {"fcgi", "protocol", "store"},
-    "gateway": {"gateway", "protocol", "store", "tls"},
-    "launcher": {"launcher", "store", "tls"},
-    "tls": {"store", "tls"},
+    "lib": {"lib"},
+    "store": {"lib", "protocol", "store"},
+    "cluster-agent": {"cluster-agent", "lib", "protocol", "store"},
+    "fcgi": {"fcgi", "lib", "protocol", "store"},
+    "gateway": {"gateway", "lib", "protocol"},
+    "launcher": {"launcher", "lib", "migrate", "store"},
+    # test_folders.py has the order in which the folders of these two interleave.
+    "migrate": {"lib", "migrate", "protocol", "rillctl", "store"},
+    "rillctl": {"lib", "migrate", "protocol", "rillctl", "store"},
 }
 
 
@@ -23,18 +26,6 @@ def test_a_layer_includes_only_itself_and_what_is_below():
             folder, slash, _ = name.partition("/")
             if kind == '"' and slash and folder not in ALLOWED[path.parts[0]]:
                 wrong.append(f"{path} includes {name}")
-    assert wrong == []
-
-
-def test_the_gateway_knows_nothing_of_the_store():
-    """Of store/base it uses these, and they need nothing else."""
-    allowed = {f"store/base/{name}.h" for name in (
-        "address", "alloc", "be", "buf", "clock", "conf", "fastcgi_pair", "log",
-        "option", "slice")}
-    wrong = [f"{path} includes {name}"
-             for path in source.files(".c", ".h", folders=["gateway"])
-             for _, name in source.includes(path)
-             if name.startswith("store/") and name not in allowed]
     assert wrong == []
 
 
@@ -54,8 +45,8 @@ def sees(header):
                                            ("http_parser.h", "gateway/"),
                                            ("nghttp2/nghttp2.h", "gateway/"),
                                            ("openssl/ssl.h", ("cluster-agent/", "gateway/",
-                                                              "store/ctl/", "tls/")),
-                                           ("pcre2.h", "store/base/pattern.c"),
+                                                              "lib/tls/", "rillctl/")),
+                                           ("pcre2.h", "lib/regex/pattern.c"),
                                            ("raft.h", "cluster-agent/"),
                                            ("uv.h", "gateway/")])
 def test_only_one_folder_sees_the_library(header, folder):

@@ -12,9 +12,9 @@ PAGES = {
     "cluster-agent/rill-agent": "cluster-agent/rill-agent.8",
     "fcgi/rill.fcgi": "fcgi/rill.fcgi.8",
     "gateway/rill-gateway": "gateway/rill-gateway.8",
-    "store/rillctl": "store/rillctl.1",
+    "store/rillctl": "rillctl/rillctl.1",
 }
-CONF_PAGE = "store/rill.json.5"
+CONF_PAGE = "lib/config/rill.json.5"
 
 
 def printed_by(program, option):
@@ -69,15 +69,15 @@ def read_keys(file):
 
 
 def test_every_key_of_rill_json_is_in_its_page():
-    keys = read_keys("store/base/conf.c")
-    assert {"data", "threads", "cluster"} <= keys, "the table in store/base/conf.c is not found"
-    inner = read_keys("store/base/conf_cluster.c")
-    assert {"acks", "nodes"} <= inner, "those in store/base/conf_cluster.c are not found"
+    keys = read_keys("lib/config/conf.c")
+    assert {"data", "threads", "cluster"} <= keys, "the table in lib/config/conf.c is not found"
+    inner = read_keys("lib/config/cluster.c")
+    assert {"acks", "nodes"} <= inner, "those in lib/config/cluster.c are not found"
     assert keys | inner == listed_keys(source.text(CONF_PAGE))
 
 
 def test_the_example_uses_known_keys():
-    example = json.loads(source.text("store/rill.json"))
+    example = json.loads(source.text("lib/config/rill.json"))
     assert set(example) <= listed_keys(source.text(CONF_PAGE))
 
 

@@ -1,5 +1,5 @@
 """The worker's protocols stay in their folders, above a server and a service layer
-that know none of them.  test_rooms.py checks the order of the folders."""
+that know none of them.  test_folders.py checks the order of the folders."""
 
 import re
 
@@ -10,7 +10,7 @@ import source
 NEUTRAL = ("fcgi/server", "fcgi/auth", "fcgi/service")
 
 # The gateway relays TCP requests in gRPC calls.
-TCP_USES_OF_GRPC = {"fcgi/grpc/call.h", "fcgi/grpc/errors.h", "fcgi/grpc/services.h"}
+TCP_USES_OF_GRPC = {"fcgi/grpc/call.h", "fcgi/grpc/errors.h", "fcgi/grpc/services/services.h"}
 
 STATUSES = "20[0-4]|30[1-7]|4(?:0[0-9]|1[0-5])|50[0-3]"
 HTTP_STATUS = (rf"[=!<>]= (?:{STATUSES})\b|[(,]\s*(?:{STATUSES}),\s*\"\""
@@ -36,7 +36,7 @@ def test_no_protocol_uses_another_but_for_the_relay_of_tcp():
 
 @pytest.mark.parametrize("folder", NEUTRAL)
 def test_the_layers_below_know_no_messages(folder):
-    found = included(folder, ("protocol/", "protobuf-c/", "store/events/message.h"))
+    found = included(folder, ("protocol/", "protobuf-c/", "store/events/protobuf.h"))
     assert found <= {"protocol/mux.h"}  # which extends FastCGI, and has no messages
     assert matches(r"(?i)\w*(?:grpc|pb__|media_)\w*", [folder]) == []
 
@@ -61,8 +61,8 @@ def test_no_failure_is_taken_back():
     undone = r"failure_reset\(|(?:failure\.|f->)err = ERR_OK"
     assert matches(undone, ["fcgi"], but=[
         "fcgi/server/failure.c", "fcgi/server/failure.h", "fcgi/server/request.c",
-        "fcgi/service/batch_receive.c"]) == []
+        "fcgi/service/append/batch_receive.c"]) == []
 
 
-def test_the_base_of_the_store_knows_nothing_of_events():
-    assert matches(r"struct (?:event|entry|page|stream|filter|settings)\b", ["store/base"]) == []
+def test_lib_knows_nothing_of_events():
+    assert matches(r"struct (?:event|entry|page|stream|filter|settings)\b", ["lib"]) == []

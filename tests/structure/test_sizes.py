@@ -20,14 +20,14 @@ MAX_COLUMNS = 80
 
 # Whose parameters are the library's to choose.
 CALLED_BY_A_LIBRARY = {
-    ("cluster-agent/tls.c", "offer_key"),
+    ("cluster-agent/transport/tls.c", "offer_key"),
     ("gateway/http2/response.c", "read_out"),
     ("gateway/http2/session.c", "on_data"),
     ("gateway/http2/session.c", "on_header"),
-    ("gateway/tls_context.c", "on_alpn"),
+    ("gateway/tls/context.c", "on_alpn"),
     ("store/bdb/env_copy.c", "on_write"),
     ("store/bdb/env_io.c", "tell_size"),
-    ("store/ctl/http.c", "on_progress"),
+    ("rillctl/client/http.c", "on_progress"),
 }
 
 

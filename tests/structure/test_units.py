@@ -12,65 +12,63 @@ from test_sizes import MAX_FILE_LINES
 # list is to become shorter.
 APART = {
     "cluster-agent": {
-        "chronicler": "a thread of its own",
         "commands": "the table of what the agent can be asked",
         "custodian": "a process of its own",
-        "group_timer": "a thread of its own",
-        "lease": "only arithmetic, for the three files that share raft_node.h",
+    },
+    "cluster-agent/membership": {
         "member_report": "a document of its own",
-        "node_certificate": "rules that need no connection, and are tested by themselves",
         "own_status": "what a node says of itself, not what it does",
-        "requests": "the threads that serve connections",
-        "scavenge_timer": "a thread of its own",
         "seed_query": "the only code of the agent that sees HTTP",
-        "seeds": "threads of their own",
+    },
+    "cluster-agent/raft": {
+        "lease": "only arithmetic, for the three files that share raft_node.h",
+    },
+    "cluster-agent/transport": {
+        "node_certificate": "rules that need no connection, and are tested by themselves",
     },
     "fcgi/auth": {
         "checks": "a lock that knows nothing of passwords",
         "throttle": "counts failures, and is tested by a clock of its own",
     },
     "fcgi/grpc": {
-        "batch_error": "a table of errors of its own",
         "compression": "inflates requests, and knows nothing of their framing",
-        "group_info": "a message of its own",
-        "group_settings": "a message of its own",
-        "memory_streams": "streams that are not in the store",
-        "read_event": "a message of its own",
-        "record": "a message of its own",
         "response_gzip": "changes a finished body, and knows nothing of its call",
         "status_details": "a format of its own",
     },
-    "fcgi/http": {
-        "append_list": "a format of its own",
-        "dashboard_metrics": "KurrentDB's names, which change apart from Rill's",
-        "description": "a document of its own",
-        "namesakes": "a way to append that only CloudEvents need",
-        "projection_doc": "reads JSON with our parser, whose names clash with jansson's",
+    "fcgi/grpc/messages": {
+        "read_event": "a message of its own",
+    },
+    "fcgi/grpc/services": {
+        "memory_streams": "streams that are not in the store",
+    },
+    "fcgi/http/metrics": {
+        "kurrentdb_names": "KurrentDB's names, which change apart from Rill's",
+    },
+    "fcgi/http/routes": {
         "stream_list": "a list, not a stream",
-        "xml_in": "a format of its own, which is fuzzed by itself",
     },
     "fcgi/server": {
         "base_url": "needs no request, and is tested by itself",
-        "duplex": "all layers use it, by request.h",
         "failure": "all layers use it, by request.h",
-        "headers": "sorts what web servers say, and is tested by itself",
-        "lookout": "the threads that watch, not what is parked",
-        "streaming": "all layers use it, by request.h",
+    },
+    "fcgi/server/waiting": {
+        "watcher": "the threads that watch, not what is parked",
     },
     "fcgi/service": {
-        "procfs": "the only code that knows the formats of /proc",
         "deliveries": "a data structure that knows nothing of requests",
+    },
+    "fcgi/service/stats": {
+        "procfs": "the only code that knows the formats of /proc",
     },
     "fcgi/worker": {
         "anonymous": "the list of what is open to everybody",
-        "crew": "the threads, not the process",
+        "thread_pool": "the threads, not the process",
         "stats_stream": "a thread's own loop, which serves no request",
     },
     "gateway": {
         "http1_proxy": "connections whose protocol is known",
         "listen_socket": "binds and inherits sockets, and serves no connection",
         "proxy_header": "needs no connection, and is fuzzed by itself",
-        "tls_handshake": "connections that are not encrypted yet",
     },
     "gateway/http2": {
         "web_ui": "speaks to the web server, not to a worker",
@@ -81,57 +79,76 @@ APART = {
         "transactions": "what no worker has heard of yet, with limits of its own",
     },
     "launcher": {
-        "greeting": "only prints",
-        "json_file": "a format of its own",
-        "kurrentdb_log": "the only code of rill that reads KurrentDB's records",
-        "kurrentdb_network": "the settings for addresses and clusters",
+        "banner": "only prints",
         "own_certificate": "keeps OpenSSL out of the greeting",
         "programs": "the only code that knows where Rill is installed",
-        "setting_table": "a table",
+    },
+    "launcher/move": {
+        "kurrentdb_log": "the only code of rill that reads KurrentDB's records",
+    },
+    "launcher/settings": {
+        "json_file": "a format of its own",
+        "kurrentdb_network": "the settings for addresses and clusters",
+        "table": "a table",
         "yaml_file": "the only code that sees libyaml",
     },
-    "store/base": {
-        "conf_choices": "all layers use it, by conf.h",
-        "dialect": "writes an expression again, and knows nothing of matching",
+    "lib/config": {
+        "choices": "all layers use it, by conf.h",
+    },
+    "lib/regex": {
+        "dotnet_syntax": "writes an expression again, and knows nothing of matching",
         "unicode_blocks": "a table",
+    },
+    "migrate": {
+        "verify_events": "counts and prints, and asks nobody",
+        "checkpoint": "all steps use it, by migration.h",
+        "preflight": "all steps use it, by migration.h",
+    },
+    "migrate/groups": {
+        "parked": "copies and compares events, not groups",
+    },
+    "migrate/kurrentdb": {
+        "properties": "a format of its own",
+    },
+    "rillctl/client": {
+        "data_folder": "looks at one folder, and knows nothing of what is running",
+        "http_perform": "how libcurl waits, not what is asked",
+    },
+    "rillctl/commands": {
+        "append_batch": "sends events, and knows nothing of files",
+        "line_event": "a format of its own",
+    },
+    "store/access": {
+        "result_streams": "reads events and definitions, where access.c reads only lists",
     },
     "store/bdb": {
         "cache_gaps": "knows the library's allocator, and nothing of pages",
     },
-    "store/ctl": {
-        "batch": "sends events, and knows nothing of files",
-        "data_folder": "looks at one folder, and knows nothing of what is running",
-        "line_event": "a format of its own",
-        "lines": "reads files and pipes, and knows nothing of JSON",
-        "http_perform": "how libcurl waits, not what is asked",
-    },
-    "store/ctl/migrate": {
-        "folder_reader": "prints nothing, and is fuzzed by itself",
-        "properties": "a format of its own",
-        "rill_indexes": "fetches and compares indexes, not events",
-        "group_parked": "copies and compares events, not groups",
-        "compare": "counts and prints, and asks nobody",
-        "mark": "all steps use it, by migration.h",
-        "preflight": "all steps use it, by migration.h",
-    },
-    "store/node": {
-        "batch": "what runs in the transaction, and may run again",
-        "lot": "what becomes of jobs, which needs no thread or queue",
-    },
-    "store/streams": {
-        "index_rewrite": "knows blocks, and nothing of links",
-        "index_visibility": "decides about rights, and reads no event",
-        "interleave": "only sorts, and is tested by itself",
-        "repeat": "the rules for event ids, of which there are two sets",
-        "result_access": "reads events and definitions, where access.c reads only lists",
-    },
-    "store/subscriptions": {
+    "store/groups": {
         "backlog": "an estimate that needs no group, only its feed",
-        "parked_place": "a search that only reads",
+        "in_flight": "reads with other rights than the rest of a status",
+        "lifecycle": "the tasks that change a group's settings",
+    },
+    "store/groups/delivery": {
         "dispatch": "decides about one message, and walks nothing",
-        "holders": "reads with other rights than the rest of a status",
-        "managing": "the tasks that change a group's settings",
-        "taking": "one kind of task",
+        "fetch": "one kind of task",
+    },
+    "store/groups/parked": {
+        "link": "a search that only reads",
+    },
+    "store/index": {
+        "rewrite": "knows blocks, and nothing of links",
+    },
+    "store/process/writer": {
+        "batch": "what runs in the transaction, and may run again",
+        "commit_group": "what becomes of jobs, which needs no thread or queue",
+    },
+    "store/read": {
+        "index_visibility": "decides about rights, and reads no event",
+    },
+    "store/write": {
+        "interleave": "only sorts, and is tested by itself",
+        "idempotency": "the rules for event ids, of which there are two sets",
     },
 }
 

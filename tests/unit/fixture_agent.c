@@ -12,9 +12,9 @@
 #include <cmocka.h>
 
 #include "cluster-agent/supervisor.h"
-#include "store/base/alloc.h"
-#include "store/base/log.h"
-#include "store/node/store.h"
+#include "lib/alloc.h"
+#include "lib/log.h"
+#include "store/process/store.h"
 #include "tests/unit/fixture_agent.h"
 
 #define CACHE_MB   16

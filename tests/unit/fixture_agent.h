@@ -7,7 +7,7 @@
 #ifndef TESTS_UNIT_FIXTURE_AGENT_H
 #define TESTS_UNIT_FIXTURE_AGENT_H
 
-#include "store/base/conf.h"
+#include "lib/config/conf.h"
 #include "tests/unit/fixture_child.h"
 #include "tests/unit/fixture_store.h"
 

@@ -8,7 +8,7 @@
 
 #include <stdbool.h>
 
-#include "store/base/buf.h"
+#include "lib/buf.h"
 
 /* All zero but for fd; front_fini() closes that. */
 struct front {

@@ -6,13 +6,13 @@
 #include <sys/syscall.h>
 #include <unistd.h>
 
-#include "cluster-agent/peers.h"
-#include "cluster-agent/raft_members.h"
-#include "cluster-agent/raft_node.h"
-#include "cluster-agent/transport.h"
-#include "store/base/alloc.h"
-#include "store/base/clock.h"
-#include "store/base/log.h"
+#include "cluster-agent/membership/peers.h"
+#include "cluster-agent/raft/members.h"
+#include "cluster-agent/raft/node.h"
+#include "cluster-agent/transport/transport.h"
+#include "lib/alloc.h"
+#include "lib/clock.h"
+#include "lib/log.h"
 #include "tests/unit/fixture_raft.h"
 
 #define CLUSTER     77

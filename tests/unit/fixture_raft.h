@@ -14,10 +14,10 @@
 
 #include <raft.h>
 
-#include "cluster-agent/consensus.h"
-#include "cluster-agent/node_state.h"
-#include "store/base/conf.h"
-#include "store/base/conf_cluster.h"
+#include "cluster-agent/raft/consensus.h"
+#include "cluster-agent/raft/term_and_vote.h"
+#include "lib/config/cluster.h"
+#include "lib/config/conf.h"
 #include "tests/unit/fixture_store.h"
 
 #define RIG_SELF          1

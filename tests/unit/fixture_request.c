@@ -2,12 +2,12 @@
 
 #include <sys/socket.h>
 
-#include "fcgi/server/connections.h"
+#include "fcgi/server/fastcgi/connections.h"
 #include "fcgi/server/refusals.h"
 #include "fcgi/server/server.h"
 #include "fcgi/worker/route.h"
-#include "store/base/conf.h"
-#include "store/node/store.h"
+#include "lib/config/conf.h"
+#include "store/process/store.h"
 #include "tests/unit/fixture_agent.h"
 #include "tests/unit/fixture_front.h"
 #include "tests/unit/fixture_request.h"

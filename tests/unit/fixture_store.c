@@ -7,20 +7,20 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "store/base/alloc.h"
-#include "store/base/clock.h"
-#include "store/base/identity.h"
-#include "store/base/log.h"
+#include "lib/alloc.h"
+#include "lib/clock.h"
+#include "lib/identity.h"
+#include "lib/log.h"
 #include "store/bdb/env.h"
-#include "store/bdb/tbl_events.h"
-#include "store/bdb/tbl_streams.h"
+#include "store/bdb/tables/events.h"
+#include "store/bdb/tables/streams.h"
 #include "store/events/name.h"
-#include "store/node/run.h"
-#include "store/node/submit.h"
-#include "store/streams/indexing.h"
-#include "store/streams/rows.h"
-#include "store/subscriptions/task.h"
-#include "store/upkeep/upgrade.h"
+#include "store/groups/task.h"
+#include "store/index/indexing.h"
+#include "store/maintenance/upgrade.h"
+#include "store/process/transaction.h"
+#include "store/process/writer/submit.h"
+#include "store/write/rows.h"
 #include "tests/unit/fixture_store.h"
 
 #define CACHE_BYTES (16u << 20)

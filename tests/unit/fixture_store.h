@@ -16,14 +16,14 @@
 
 #include <cmocka.h>
 
-#include "store/base/err.h"
+#include "lib/err.h"
 #include "store/bdb/txn.h"
 #include "store/events/event.h"
 #include "store/events/page.h"
-#include "store/streams/source.h"
-#include "store/streams/stream.h"
-#include "store/subscriptions/change.h"
-#include "store/upkeep/verify.h"
+#include "store/groups/change.h"
+#include "store/maintenance/verify.h"
+#include "store/read/source.h"
+#include "store/read/stream.h"
 
 #define COUNT(a) (sizeof(a) / sizeof((a)[0]))
 

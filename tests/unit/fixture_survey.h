@@ -7,8 +7,8 @@
 #ifndef TESTS_UNIT_FIXTURE_SURVEY_H
 #define TESTS_UNIT_FIXTURE_SURVEY_H
 
-#include "cluster-agent/survey.h"
-#include "store/base/conf_cluster.h"
+#include "cluster-agent/membership/cluster_view.h"
+#include "lib/config/cluster.h"
 #include "tests/unit/fixture_store.h"
 
 #define SCENE_NODES 20

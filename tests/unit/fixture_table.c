@@ -6,7 +6,7 @@ const struct table_kind *own_kind(enum table);
 
 #define tables_count own_count
 #define tables_kind  own_kind
-#include "store/bdb/tables.c"
+#include "store/bdb/tables/schema.c"
 #undef tables_count
 #undef tables_kind
 

@@ -3,12 +3,12 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "store/base/clock.h"
-#include "store/base/identity.h"
-#include "store/streams/rows.h"
-#include "store/bdb/tbl_events.h"
-#include "store/bdb/tbl_streams.h"
-#include "store/streams/access.h"
+#include "lib/clock.h"
+#include "lib/identity.h"
+#include "store/access/access.h"
+#include "store/bdb/tables/events.h"
+#include "store/bdb/tables/streams.h"
+#include "store/write/rows.h"
 #include "tests/unit/fixture_store.h"
 
 /* Who asks, in this order in what a case expects. */

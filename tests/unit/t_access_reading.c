@@ -3,9 +3,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "store/base/identity.h"
-#include "store/streams/access.h"
-#include "store/streams/stream.h"
+#include "lib/identity.h"
+#include "store/access/access.h"
+#include "store/read/stream.h"
 #include "tests/unit/fixture_store.h"
 
 enum { ANN, STAFF, ADMIN, WHO };

@@ -3,9 +3,9 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "lib/alloc.h"
+#include "lib/identity.h"
 #include "store/accounts/account.h"
-#include "store/base/alloc.h"
-#include "store/base/identity.h"
 #include "tests/unit/fixture_store.h"
 
 #define COST ACCOUNT_MIN_COST /* the least work */

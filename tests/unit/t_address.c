@@ -8,7 +8,7 @@
 
 #include <cmocka.h>
 
-#include "store/base/address.h"
+#include "lib/net/address.h"
 
 #define COUNT(a) (sizeof(a) / sizeof((a)[0]))
 

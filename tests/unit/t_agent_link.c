@@ -6,10 +6,10 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#include "store/base/alloc.h"
-#include "store/node/agent_link.h"
-#include "store/node/channel.h"
-#include "store/node/control.h"
+#include "lib/alloc.h"
+#include "store/process/ipc/agent_link.h"
+#include "store/process/ipc/channel.h"
+#include "store/process/ipc/control.h"
 #include "tests/unit/fixture_store.h"
 
 #define TIME_LIMIT 60 /* seconds for a test, which else hangs */

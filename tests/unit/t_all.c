@@ -4,7 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "store/bdb/tbl_events.h"
+#include "store/bdb/tables/events.h"
 #include "tests/unit/fixture_store.h"
 
 /*

@@ -13,7 +13,7 @@
 
 #include <cmocka.h>
 
-#include "store/base/alloc.h"
+#include "lib/alloc.h"
 
 #define ROOM_BYTES  (64ul << 20)
 #define SMALL_BYTES 4000

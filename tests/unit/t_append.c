@@ -4,8 +4,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "store/base/alloc.h"
-#include "store/settings/stream_settings.h"
+#include "lib/alloc.h"
+#include "store/settings/stream.h"
 #include "tests/unit/fixture_store.h"
 
 /*

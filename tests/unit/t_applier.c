@@ -3,12 +3,12 @@
 
 #include <stdlib.h>
 
-#include "cluster-agent/applier.h"
-#include "cluster-agent/cluster_row.h"
-#include "cluster-agent/consensus.h"
-#include "cluster-agent/raft_members.h"
-#include "store/base/alloc.h"
-#include "store/bdb/tbl.h"
+#include "cluster-agent/membership/cluster_row.h"
+#include "cluster-agent/raft/applier.h"
+#include "cluster-agent/raft/consensus.h"
+#include "cluster-agent/raft/members.h"
+#include "lib/alloc.h"
+#include "store/bdb/tables/tbl.h"
 #include "store/bdb/write_set.h"
 #include "tests/unit/fixture_store.h"
 

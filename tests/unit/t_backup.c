@@ -12,14 +12,14 @@
 
 #include <cmocka.h>
 
-#include "store/base/alloc.h"
-#include "store/base/clock.h"
+#include "lib/alloc.h"
+#include "lib/clock.h"
 #include "store/bdb/env.h"
 #include "store/bdb/env_log.h"
 #include "store/bdb/regions.h"
-#include "store/bdb/tbl.h"
-#include "store/upkeep/backup.h"
-#include "store/upkeep/restore.h"
+#include "store/bdb/tables/tbl.h"
+#include "store/maintenance/backup/backup.h"
+#include "store/maintenance/backup/restore.h"
 #include "tests/unit/fixture_child.h"
 #include "tests/unit/fixture_store.h"
 #include "tests/unit/fixture_table.h"

@@ -9,7 +9,7 @@
 #include <cmocka.h>
 
 #include "fcgi/server/base_url.h"
-#include "store/base/buf.h"
+#include "lib/buf.h"
 
 #define CONFIGURED "http://127.0.0.1:2113"
 

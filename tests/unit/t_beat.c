@@ -14,8 +14,8 @@
 
 #include <cmocka.h>
 
-#include "store/base/clock.h"
-#include "store/node/beat.h"
+#include "lib/clock.h"
+#include "store/process/heartbeat.h"
 #include "tests/unit/fixture_child.h"
 
 #define FROM       4096

@@ -2,10 +2,10 @@
 
 #include <stdio.h>
 
-#include "store/base/clock.h"
-#include "store/base/identity.h"
+#include "lib/clock.h"
+#include "lib/identity.h"
 #include "store/events/page.h"
-#include "store/streams/reading.h"
+#include "store/read/request.h"
 #include "tests/unit/fixture_store.h"
 
 #define HOUR (INT64_C(3600) * CLOCK_TICKS_PER_S)

@@ -12,9 +12,9 @@
 
 #include <cmocka.h>
 
-#include "fcgi/http/body.h"
-#include "store/base/alloc.h"
-#include "store/base/buf.h"
+#include "fcgi/http/formats/body.h"
+#include "lib/alloc.h"
+#include "lib/buf.h"
 
 #define ID_BYTES   ((size_t)64 << 20)
 #define LEFT_BYTES ((size_t)16 << 20) /* of memory; much less than an id */

@@ -8,7 +8,7 @@
 
 #include <cmocka.h>
 
-#include "store/base/buf.h"
+#include "lib/buf.h"
 
 /* Sanitizers end a program that asks for too much, unless they are told. */
 const char *__asan_default_options(void);

@@ -4,7 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "store/base/alloc.h"
+#include "lib/alloc.h"
 #include "tests/unit/fixture_store.h"
 
 /*

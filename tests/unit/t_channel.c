@@ -5,9 +5,9 @@
 #include <stdlib.h>
 #include <sys/socket.h>
 
-#include "store/base/alloc.h"
-#include "store/base/clock.h"
-#include "store/node/channel.h"
+#include "lib/alloc.h"
+#include "lib/clock.h"
+#include "store/process/ipc/channel.h"
 #include "tests/unit/fixture_store.h"
 
 #define PATIENCE_MS 20000

@@ -12,7 +12,7 @@
 #include <cmocka.h>
 
 #include "fcgi/auth/checks.h"
-#include "store/base/clock.h"
+#include "lib/clock.h"
 
 #define THREADS 8
 

@@ -7,9 +7,9 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "store/base/alloc.h"
-#include "store/node/clients.h"
-#include "store/node/clients_list.h"
+#include "lib/alloc.h"
+#include "store/process/stats/clients.h"
+#include "store/process/stats/clients_list.h"
 #include "tests/unit/fixture_store.h"
 
 static int

@@ -8,7 +8,7 @@
 
 #include <cmocka.h>
 
-#include "store/base/clock.h"
+#include "lib/clock.h"
 
 #define COUNT(a) (sizeof(a) / sizeof((a)[0]))
 

@@ -14,12 +14,12 @@
 #include <sys/mman.h>
 #include <unistd.h>
 
-#include "store/base/alloc.h"
-#include "store/base/clock.h"
-#include "store/base/log.h"
+#include "lib/alloc.h"
+#include "lib/clock.h"
+#include "lib/log.h"
 #include "store/bdb/env.h"
-#include "store/upkeep/scavenge.h"
-#include "store/upkeep/tidy.h"
+#include "store/maintenance/scavenge.h"
+#include "store/maintenance/tidy.h"
 #include "tests/unit/fixture_child.h"
 #include "tests/unit/fixture_store.h"
 

@@ -11,9 +11,9 @@
 
 #include <cmocka.h>
 
-#include "store/base/conf.h"
-#include "store/base/conf_cluster.h"
-#include "store/base/slice.h"
+#include "lib/config/cluster.h"
+#include "lib/config/conf.h"
+#include "lib/slice.h"
 
 #define COUNT(a) (sizeof(a) / sizeof((a)[0]))
 

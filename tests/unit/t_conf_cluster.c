@@ -10,9 +10,9 @@
 
 #include <cmocka.h>
 
-#include "store/base/conf_cluster.h"
-#include "store/base/conf_text.h"
-#include "store/base/json.h"
+#include "lib/config/cluster.h"
+#include "lib/config/text.h"
+#include "lib/json/json.h"
 
 #define COUNT(a) (sizeof(a) / sizeof((a)[0]))
 

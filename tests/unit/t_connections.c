@@ -11,8 +11,8 @@
 
 #include <cmocka.h>
 
-#include "fcgi/server/connections.h"
-#include "store/base/clock.h"
+#include "fcgi/server/fastcgi/connections.h"
+#include "lib/clock.h"
 
 #define PLACES 2
 #define SOON   10000 /* ms; what is waited for comes much earlier */

@@ -10,10 +10,10 @@
 #include <unistd.h>
 
 #include "cluster-agent/control.h"
-#include "store/base/alloc.h"
-#include "store/base/clock.h"
-#include "store/base/log.h"
-#include "store/node/control.h"
+#include "lib/alloc.h"
+#include "lib/clock.h"
+#include "lib/log.h"
+#include "store/process/ipc/control.h"
 #include "tests/unit/fixture_agent.h"
 
 #define PATIENCE_MS 20000

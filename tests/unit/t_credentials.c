@@ -10,7 +10,7 @@
 #include <cmocka.h>
 
 #include "fcgi/auth/credentials.h"
-#include "store/base/identity.h"
+#include "lib/identity.h"
 
 static struct credentials *remembered;
 static struct identity *ann;

@@ -6,10 +6,10 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "store/base/alloc.h"
-#include "store/base/clock.h"
-#include "store/base/log.h"
-#include "store/node/custody.h"
+#include "lib/alloc.h"
+#include "lib/clock.h"
+#include "lib/log.h"
+#include "store/process/custody.h"
 #include "tests/unit/fixture_child.h"
 #include "tests/unit/fixture_store.h"
 

@@ -5,11 +5,11 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "store/base/identity.h"
+#include "lib/identity.h"
 #include "store/bdb/env.h"
 #include "store/bdb/handles.h"
 #include "store/events/name.h"
-#include "store/node/run.h"
+#include "store/process/transaction.h"
 #include "tests/unit/fixture_store.h"
 
 /*

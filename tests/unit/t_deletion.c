@@ -4,9 +4,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "store/base/alloc.h"
-#include "store/base/identity.h"
-#include "store/settings/stream_settings.h"
+#include "lib/alloc.h"
+#include "lib/identity.h"
+#include "store/settings/stream.h"
 #include "tests/unit/fixture_store.h"
 
 /* What the newest event that a stream shows has as data. */

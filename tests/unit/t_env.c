@@ -9,7 +9,7 @@
 #include "store/bdb/env_log.h"
 #include "store/bdb/handles.h"
 #include "store/bdb/regions.h"
-#include "store/bdb/tbl.h"
+#include "store/bdb/tables/tbl.h"
 #include "tests/unit/fixture_store.h"
 
 #define CACHE_BYTES (16u << 20)

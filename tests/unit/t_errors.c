@@ -7,7 +7,7 @@
 #include "fcgi/grpc/errors.h"
 #include "fcgi/http/errors.h"
 #include "fcgi/http/response.h"
-#include "store/base/alloc.h"
+#include "lib/alloc.h"
 #include "tests/unit/fixture_request.h"
 
 #define MASTER "http://127.0.0.1:2114"

@@ -9,7 +9,7 @@
 #include <cmocka.h>
 
 #include "fcgi/http/etag.h"
-#include "store/base/buf.h"
+#include "lib/buf.h"
 
 static const struct media_choice atom_json = {MEDIA_ATOM_JSON, false};
 

@@ -8,8 +8,8 @@
 
 #include <cmocka.h>
 
-#include "store/base/json.h"
-#include "store/upkeep/event_line.h"
+#include "lib/json/json.h"
+#include "store/maintenance/export/event_line.h"
 
 #define COUNT(a) (sizeof(a) / sizeof((a)[0]))
 

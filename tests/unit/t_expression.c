@@ -8,8 +8,8 @@
 
 #include <cmocka.h>
 
-#include "store/events/expression.h"
 #include "store/events/filter.h"
+#include "store/events/filter_expression.h"
 
 #define COUNT(a) (sizeof(a) / sizeof((a)[0]))
 

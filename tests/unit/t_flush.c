@@ -16,7 +16,7 @@
 #include "store/bdb/env.h"
 #include "store/bdb/env_io.h"
 #include "store/bdb/handles.h"
-#include "store/bdb/tbl_streams.h"
+#include "store/bdb/tables/streams.h"
 #include "tests/unit/fixture_store.h"
 
 /* In place of the C library's, also for Berkeley DB. */

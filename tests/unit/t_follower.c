@@ -1,10 +1,10 @@
 /*
  * The consensus as a follower and as a voter.  Much of this is what
- * raft_messages.c has to do because libraft 0.22.1 does not.
+ * cluster-agent/raft/messages.c has to do because libraft 0.22.1 does not.
  */
 #include "config.h"
 
-#include "store/node/role.h"
+#include "store/process/role.h"
 #include "tests/unit/fixture_raft.h"
 
 /* From the leader of a term: node 2 leads in odd terms, node 3 in even ones. */

@@ -2,8 +2,8 @@
 
 #include <string.h>
 
-#include "store/bdb/tbl.h"
-#include "store/bdb/tbl_counters.h"
+#include "store/bdb/tables/counters.h"
+#include "store/bdb/tables/tbl.h"
 #include "tests/unit/fixture_store.h"
 
 static void

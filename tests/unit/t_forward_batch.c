@@ -3,11 +3,11 @@
 
 #include <stdlib.h>
 
-#include "store/base/alloc.h"
-#include "store/base/identity.h"
-#include "store/node/forward_msg.h"
-#include "store/node/msg.h"
-#include "store/node/submit.h"
+#include "lib/alloc.h"
+#include "lib/identity.h"
+#include "store/process/ipc/forward_msg.h"
+#include "store/process/ipc/msg.h"
+#include "store/process/writer/submit.h"
 #include "tests/unit/fixture_agent.h"
 
 #define MANY (FORWARD_BATCH_APPENDS + 1)

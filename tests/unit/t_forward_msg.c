@@ -10,10 +10,10 @@
 
 #include <cmocka.h>
 
-#include "store/base/identity.h"
-#include "store/node/forward_msg.h"
-#include "store/streams/erasure.h"
-#include "store/node/msg.h"
+#include "lib/identity.h"
+#include "store/process/ipc/forward_msg.h"
+#include "store/process/ipc/msg.h"
+#include "store/write/erasure.h"
 
 #define COUNT(a) (sizeof(a) / sizeof((a)[0]))
 

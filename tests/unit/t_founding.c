@@ -1,7 +1,7 @@
 /* Who founds a cluster, and whose store may be replaced. */
 #include "config.h"
 
-#include "cluster-agent/founding.h"
+#include "cluster-agent/membership/bootstrap.h"
 #include "tests/unit/fixture_survey.h"
 
 #define OURS   7

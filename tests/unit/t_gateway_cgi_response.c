@@ -8,7 +8,7 @@
 
 #include <cmocka.h>
 
-#include "gateway/cgi_response.h"
+#include "gateway/upstream/cgi_response.h"
 
 #define COUNT(a) (sizeof(a) / sizeof((a)[0]))
 

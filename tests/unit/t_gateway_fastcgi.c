@@ -8,7 +8,7 @@
 
 #include <cmocka.h>
 
-#include "gateway/fastcgi.h"
+#include "gateway/upstream/fastcgi.h"
 
 static void
 parameters_are_read_as_they_were_written(void **state)

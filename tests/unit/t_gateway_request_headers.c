@@ -8,8 +8,8 @@
 
 #include <cmocka.h>
 
-#include "gateway/fastcgi.h"
 #include "gateway/http2/request_headers.h"
+#include "gateway/upstream/fastcgi.h"
 
 #define COUNT(a) (sizeof(a) / sizeof((a)[0]))
 

@@ -8,8 +8,8 @@
 
 #include <cmocka.h>
 
-#include "fcgi/http/gossip.h"
-#include "store/base/buf.h"
+#include "fcgi/http/routes/gossip.h"
+#include "lib/buf.h"
 
 /* 2026-11-22T03:08:36.019822Z */
 #define SEEN INT64_C(17953169160198220)

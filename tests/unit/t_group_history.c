@@ -3,10 +3,10 @@
 
 #include <stdio.h>
 
-#include "cluster-agent/group_history.h"
-#include "store/base/clock.h"
-#include "store/base/identity.h"
-#include "store/subscriptions/task.h"
+#include "cluster-agent/jobs/group_history.h"
+#include "lib/clock.h"
+#include "lib/identity.h"
+#include "store/groups/task.h"
 #include "tests/unit/fixture_agent.h"
 
 #define WAIT_MS 120000

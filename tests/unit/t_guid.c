@@ -7,7 +7,7 @@
 
 #include <cmocka.h>
 
-#include "store/base/guid.h"
+#include "lib/guid.h"
 
 #define COUNT(a) (sizeof(a) / sizeof((a)[0]))
 

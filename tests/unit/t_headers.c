@@ -8,7 +8,7 @@
 
 #include <cmocka.h>
 
-#include "fcgi/server/headers.h"
+#include "fcgi/server/fastcgi/params.h"
 
 static struct slice values[HEADERS];
 static struct headers_notes notes;

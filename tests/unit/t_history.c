@@ -3,8 +3,8 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-#include "store/base/alloc.h"
-#include "store/node/history.h"
+#include "lib/alloc.h"
+#include "store/process/stats/history.h"
 #include "tests/unit/fixture_store.h"
 
 #define NOON 1766404800 /* a multiple of all steps here */

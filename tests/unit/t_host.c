@@ -8,7 +8,7 @@
 #include <cmocka.h>
 
 #include "fcgi/server/host.h"
-#include "store/base/conf.h"
+#include "lib/config/conf.h"
 
 static char *names[] = {"events.example", "[fe80::1]"};
 

@@ -9,7 +9,7 @@
 
 #include <cmocka.h>
 
-#include "store/base/identity.h"
+#include "lib/identity.h"
 
 #define COUNT(a) (sizeof(a) / sizeof((a)[0]))
 

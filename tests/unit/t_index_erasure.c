@@ -11,18 +11,18 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "store/base/buf.h"
-#include "store/base/identity.h"
+#include "lib/buf.h"
+#include "lib/identity.h"
 #include "store/bdb/env_tables.h"
 #include "store/bdb/separators.h"
-#include "store/bdb/tbl_events.h"
-#include "store/bdb/tbl_move.h"
-#include "store/bdb/tbl_streams.h"
-#include "store/streams/indexing.h"
-#include "store/streams/rows.h"
-#include "store/upkeep/index_sweep.h"
-#include "store/upkeep/numbering.h"
-#include "store/upkeep/scavenge.h"
+#include "store/bdb/tables/events.h"
+#include "store/bdb/tables/move.h"
+#include "store/bdb/tables/streams.h"
+#include "store/index/indexing.h"
+#include "store/maintenance/erasure/index_sweep.h"
+#include "store/maintenance/export/numbering.h"
+#include "store/maintenance/scavenge.h"
+#include "store/write/rows.h"
 #include "tests/unit/fixture_store.h"
 
 #define RULE       "{\"$tagRules\":[{\"tag\":\"id\",\"from\":\"/id\"}]}"

@@ -4,11 +4,11 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "store/base/identity.h"
+#include "lib/identity.h"
 #include "store/events/filter.h"
-#include "store/streams/source.h"
-#include "store/upkeep/scavenge.h"
-#include "store/upkeep/upgrade.h"
+#include "store/maintenance/scavenge.h"
+#include "store/maintenance/upgrade.h"
+#include "store/read/source.h"
 #include "tests/unit/fixture_store.h"
 
 #define TEXT 1000

@@ -4,11 +4,11 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "store/base/buf.h"
-#include "store/bdb/tbl_indexes.h"
-#include "store/streams/index_settings.h"
-#include "store/upkeep/scavenge.h"
-#include "store/upkeep/upgrade.h"
+#include "lib/buf.h"
+#include "store/bdb/tables/indexes.h"
+#include "store/index/settings.h"
+#include "store/maintenance/scavenge.h"
+#include "store/maintenance/upgrade.h"
 #include "tests/unit/fixture_store.h"
 
 #define LAST_DASH  "last\\n-"

@@ -6,15 +6,15 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "store/base/alloc.h"
-#include "store/base/identity.h"
-#include "store/base/log.h"
+#include "lib/alloc.h"
+#include "lib/identity.h"
+#include "lib/log.h"
 #include "store/bdb/env.h"
-#include "store/bdb/tbl_indexes.h"
-#include "store/streams/indexing.h"
-#include "store/streams/source.h"
-#include "store/upkeep/scavenge.h"
-#include "store/upkeep/upgrade.h"
+#include "store/bdb/tables/indexes.h"
+#include "store/index/indexing.h"
+#include "store/maintenance/scavenge.h"
+#include "store/maintenance/upgrade.h"
+#include "store/read/source.h"
 #include "tests/unit/fixture_store.h"
 
 #define TEXT 4000

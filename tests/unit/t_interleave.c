@@ -8,8 +8,8 @@
 
 #include <cmocka.h>
 
-#include "store/streams/append.h"
-#include "store/streams/interleave.h"
+#include "store/write/append.h"
+#include "store/write/interleave.h"
 
 #define EVENTS 3 /* of each of the two appends */
 

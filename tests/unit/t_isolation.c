@@ -8,8 +8,8 @@
 #include <pthread.h>
 #include <unistd.h>
 
-#include "store/base/clock.h"
-#include "store/streams/rows.h"
+#include "lib/clock.h"
+#include "store/write/rows.h"
 #include "tests/unit/fixture_store.h"
 
 #define SECONDS_TO_HANG 20

@@ -20,9 +20,9 @@
 #undef JSON_STRING
 #undef JSON_NULL
 
-#include "store/base/buf.h"
-#include "store/base/json.h"
-#include "store/base/json_string.h"
+#include "lib/buf.h"
+#include "lib/json/json.h"
+#include "lib/json/string.h"
 
 #define COUNT(a) (sizeof(a) / sizeof((a)[0]))
 

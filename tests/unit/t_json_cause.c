@@ -8,7 +8,7 @@
 
 #include <cmocka.h>
 
-#include "store/base/json_cause.h"
+#include "lib/json/syntax_error.h"
 
 /* Bytes with their length, so that NUL can be among them. */
 #define BYTES(s)                   \

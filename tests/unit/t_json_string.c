@@ -7,8 +7,8 @@
 
 #include <cmocka.h>
 
-#include "store/base/json.h"
-#include "store/base/json_string.h"
+#include "lib/json/json.h"
+#include "lib/json/string.h"
 
 #define COUNT(a) (sizeof(a) / sizeof((a)[0]))
 

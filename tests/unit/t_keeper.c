@@ -2,7 +2,7 @@
 #include "config.h"
 
 #include "store/bdb/env_io.h"
-#include "store/upkeep/keeper.h"
+#include "store/maintenance/keeper.h"
 #include "tests/unit/fixture_store.h"
 
 /* Where it settles, if so many pages change for each KiB of log, up to most. */

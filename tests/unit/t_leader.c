@@ -7,9 +7,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "cluster-agent/raft_node.h"
-#include "store/base/alloc.h"
-#include "store/base/clock.h"
+#include "cluster-agent/raft/node.h"
+#include "lib/alloc.h"
+#include "lib/clock.h"
 #include "tests/unit/fixture_raft.h"
 
 #define TERM    2  /* in which the node leads */

@@ -1,7 +1,7 @@
 /* The arithmetic of leases and election timeouts. */
 #include "config.h"
 
-#include "cluster-agent/lease.h"
+#include "cluster-agent/raft/lease.h"
 #include "tests/unit/fixture_store.h"
 
 #define HEARTBEAT_MS 100

@@ -9,7 +9,7 @@
 #include <cmocka.h>
 
 #include "store/events/name.h"
-#include "store/streams/link.h"
+#include "store/read/link.h"
 
 #define COUNT(a) (sizeof(a) / sizeof((a)[0]))
 

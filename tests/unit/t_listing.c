@@ -3,8 +3,8 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "store/streams/listing.h"
-#include "store/streams/sealed.h"
+#include "store/read/page_token.h"
+#include "store/read/stream_list.h"
 #include "tests/unit/fixture_store.h"
 
 #define TEXT 2000

@@ -12,7 +12,7 @@
 
 #include <cmocka.h>
 
-#include "store/base/log.h"
+#include "lib/log.h"
 
 /* What was written to standard error since capture(). */
 struct capture {

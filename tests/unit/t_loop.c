@@ -8,8 +8,8 @@
 
 #include <cmocka.h>
 
-#include "store/base/clock.h"
-#include "store/base/loop.h"
+#include "lib/clock.h"
+#include "lib/loop.h"
 
 #define SHORT_MS 5
 #define LONG_MS  60000 /* nobody waits for it */

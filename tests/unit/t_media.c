@@ -10,7 +10,7 @@
 #include <cmocka.h>
 
 #include "fcgi/http/media.h"
-#include "store/base/buf.h"
+#include "lib/buf.h"
 
 #define COUNT(a) (sizeof(a) / sizeof(*(a)))
 

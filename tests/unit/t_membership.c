@@ -3,7 +3,7 @@
 
 #include <stdio.h>
 
-#include "cluster-agent/membership.h"
+#include "cluster-agent/membership/reconfiguration.h"
 #include "tests/unit/fixture_survey.h"
 
 static struct scene s;

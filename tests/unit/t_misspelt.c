@@ -10,7 +10,7 @@
 
 #include <cmocka.h>
 
-#include "store/base/misspelt.h"
+#include "lib/spelling.h"
 
 #define COUNT(a) (sizeof(a) / sizeof((a)[0]))
 

@@ -7,8 +7,8 @@
 
 #include <cmocka.h>
 
-#include "store/base/clock.h"
-#include "store/base/mutex.h"
+#include "lib/clock.h"
+#include "lib/mutex.h"
 #include "tests/unit/fixture_child.h"
 
 struct fixture {

@@ -5,9 +5,9 @@
 #include <string.h>
 #include <strings.h>
 
-#include "store/base/identity.h"
-#include "store/streams/namesake.h"
-#include "store/streams/refusal.h"
+#include "lib/identity.h"
+#include "store/access/login_conflict.h"
+#include "store/write/refusal.h"
 #include "tests/unit/fixture_store.h"
 
 #define STREAMS 60

@@ -4,8 +4,8 @@
 #include <openssl/x509v3.h>
 #include <string.h>
 
-#include "cluster-agent/node_certificate.h"
-#include "store/base/conf_cluster.h"
+#include "cluster-agent/transport/node_certificate.h"
+#include "lib/config/cluster.h"
 #include "tests/unit/fixture_store.h"
 
 #define BOTH "serverAuth,clientAuth"

@@ -4,8 +4,8 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-#include "cluster-agent/node_state.h"
-#include "store/base/alloc.h"
+#include "cluster-agent/raft/term_and_vote.h"
+#include "lib/alloc.h"
 #include "tests/unit/fixture_store.h"
 
 #define SLOT_SIZE 4096

@@ -6,15 +6,15 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#include "fcgi/server/parking.h"
-#include "fcgi/server/poll.h"
 #include "fcgi/server/request.h"
 #include "fcgi/server/server.h"
-#include "store/base/clock.h"
-#include "store/base/conf.h"
-#include "store/node/store.h"
-#include "store/node/submit.h"
-#include "store/node/wakeup.h"
+#include "fcgi/server/waiting/poll.h"
+#include "fcgi/server/waiting/suspension.h"
+#include "lib/clock.h"
+#include "lib/config/conf.h"
+#include "store/process/store.h"
+#include "store/process/wakeup.h"
+#include "store/process/writer/submit.h"
 #include "tests/unit/fixture_agent.h"
 
 #define PLACES  8

@@ -8,8 +8,8 @@
 
 #include <cmocka.h>
 
-#include "store/base/buf.h"
-#include "store/base/pattern.h"
+#include "lib/buf.h"
+#include "lib/regex/pattern.h"
 
 #define COUNT(a) (sizeof(a) / sizeof((a)[0]))
 

@@ -7,7 +7,7 @@
 
 #include <cmocka.h>
 
-#include "store/base/place.h"
+#include "lib/json/line_column.h"
 
 static void
 expect(const char *text, size_t at, size_t line, size_t column)

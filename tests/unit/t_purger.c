@@ -3,12 +3,12 @@
 #include <jansson.h>
 #include <string.h>
 
-#include "cluster-agent/purger.h"
-#include "cluster-agent/scavenger.h"
-#include "store/base/clock.h"
-#include "store/base/conf.h"
-#include "store/bdb/tbl_purge.h"
-#include "store/upkeep/keeper.h"
+#include "cluster-agent/jobs/purger.h"
+#include "cluster-agent/jobs/scavenger.h"
+#include "lib/clock.h"
+#include "lib/config/conf.h"
+#include "store/bdb/tables/purge.h"
+#include "store/maintenance/keeper.h"
 #include "tests/unit/fixture_store.h"
 
 #define WAIT_MS        60000

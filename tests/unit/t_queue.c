@@ -8,7 +8,7 @@
 
 #include <cmocka.h>
 
-#include "fcgi/server/queue.h"
+#include "fcgi/server/limits/queue.h"
 #include "fcgi/server/request.h"
 
 #define PLACES 2

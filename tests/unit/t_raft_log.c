@@ -6,10 +6,10 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-#include "cluster-agent/raft_log.h"
-#include "store/base/alloc.h"
-#include "store/base/files.h"
-#include "store/base/log.h"
+#include "cluster-agent/raft/log.h"
+#include "lib/alloc.h"
+#include "lib/files/files.h"
+#include "lib/log.h"
 #include "tests/unit/fixture_store.h"
 
 #define FIRST         11

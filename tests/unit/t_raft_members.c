@@ -3,8 +3,8 @@
 
 #include <stdlib.h>
 
-#include "cluster-agent/raft_members.h"
-#include "store/base/alloc.h"
+#include "cluster-agent/raft/members.h"
+#include "lib/alloc.h"
 #include "tests/unit/fixture_store.h"
 
 #define AT_COUNT 1

@@ -6,12 +6,12 @@
 
 #include <stdio.h>
 
-#include "store/base/identity.h"
+#include "lib/identity.h"
 #include "store/bdb/env.h"
-#include "store/bdb/tbl_events.h"
-#include "store/streams/erasure.h"
-#include "store/streams/read_ahead.h"
-#include "store/upkeep/scavenge.h"
+#include "store/bdb/tables/events.h"
+#include "store/maintenance/scavenge.h"
+#include "store/read/read_ahead.h"
+#include "store/write/erasure.h"
 #include "tests/unit/fixture_store.h"
 
 /* Event n of the stream s-k has the position STREAMS * n + k, and the id k + 1.

@@ -9,11 +9,11 @@
 
 #include <cmocka.h>
 
-#include "fcgi/grpc/read_event.h"
+#include "fcgi/grpc/messages/read_event.h"
+#include "lib/buf.h"
 #include "protocol/groups.pb-c.h"
-#include "store/base/buf.h"
-#include "store/events/message.h"
 #include "store/events/page.h"
+#include "store/events/protobuf.h"
 
 #define ROUNDS 20000
 

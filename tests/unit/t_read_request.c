@@ -8,10 +8,10 @@
 
 #include <cmocka.h>
 
-#include "fcgi/grpc/read_request.h"
-#include "store/base/buf.h"
-#include "store/events/message.h"
+#include "fcgi/grpc/messages/read_request.h"
+#include "lib/buf.h"
 #include "store/events/page.h"
+#include "store/events/protobuf.h"
 
 static Pb__Nothing nothing = PB__NOTHING__INIT;
 

@@ -2,7 +2,7 @@
 
 #include <stdio.h>
 
-#include "store/streams/recent.h"
+#include "store/read/recent_streams.h"
 #include "tests/unit/fixture_store.h"
 
 #define TEXT 2000

@@ -7,9 +7,9 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "store/base/identity.h"
-#include "store/node/forward_msg.h"
-#include "store/node/status_msg.h"
+#include "lib/identity.h"
+#include "store/process/ipc/forward_msg.h"
+#include "store/process/ipc/status_msg.h"
 #include "tests/unit/fixture_store.h"
 
 /* Compare what was encoded with what was recorded, and forget it. */

@@ -13,7 +13,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#include "fcgi/server/records.h"
+#include "fcgi/server/fastcgi/records.h"
 
 #define REQUEST     0x1234
 #define LARGE_BYTES 300000

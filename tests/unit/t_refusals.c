@@ -10,7 +10,7 @@
 #include <cmocka.h>
 
 #include "fcgi/server/refusals.h"
-#include "store/base/log.h"
+#include "lib/log.h"
 
 #define MANY_KINDS 100
 

@@ -13,7 +13,7 @@
 
 #include <cmocka.h>
 
-#include "store/base/alloc.h"
+#include "lib/alloc.h"
 #include "store/bdb/regions.h"
 #include "tests/unit/fixture_store.h"
 

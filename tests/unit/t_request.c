@@ -13,7 +13,7 @@
 #include "fcgi/http/response.h"
 #include "fcgi/server/request.h"
 #include "fcgi/server/server.h"
-#include "store/base/conf.h"
+#include "lib/config/conf.h"
 
 static unsigned char sent[] = "[1, 2";
 static char url[] = "http://a";

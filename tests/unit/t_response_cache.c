@@ -8,9 +8,9 @@
 #include "fcgi/server/response_cache.h"
 #include "fcgi/server/server.h"
 #include "fcgi/worker/route.h"
-#include "store/base/conf.h"
-#include "store/node/store.h"
-#include "store/node/tally.h"
+#include "lib/config/conf.h"
+#include "store/process/stats/tally.h"
+#include "store/process/store.h"
 #include "tests/unit/fixture_agent.h"
 
 /* It is kept when it was asked for twice, and given from then on. */

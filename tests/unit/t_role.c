@@ -13,8 +13,8 @@
 
 #include <cmocka.h>
 
-#include "store/base/clock.h"
-#include "store/node/role.h"
+#include "lib/clock.h"
+#include "store/process/role.h"
 
 struct place {
 	char folder[32];

@@ -1,7 +1,7 @@
 /*
  * Readers of a snapshot, while a writer copies the root page of their table.
  * If they spun, they could keep the writer from ever finishing: see pin_root()
- * in store/bdb/tbl.c.  A limit on CPU time ends a test that spins.
+ * in store/bdb/tables/tbl.c.  A limit on CPU time ends a test that spins.
  */
 #include "config.h"
 
@@ -10,7 +10,7 @@
 #include <stdatomic.h>
 #include <sys/resource.h>
 
-#include "store/bdb/tbl_streams.h"
+#include "store/bdb/tables/streams.h"
 #include "tests/unit/fixture_store.h"
 
 #define CPU_SECONDS 200

@@ -11,7 +11,7 @@
 #include "fcgi/server/request.h"
 #include "fcgi/server/server.h"
 #include "fcgi/worker/route.h"
-#include "store/base/conf.h"
+#include "lib/config/conf.h"
 
 /* Not 400: there was nothing wrong with the request. */
 static void

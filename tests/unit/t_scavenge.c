@@ -6,15 +6,15 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "store/base/clock.h"
-#include "store/base/log.h"
+#include "lib/clock.h"
+#include "lib/log.h"
 #include "store/bdb/env.h"
-#include "store/bdb/tbl.h"
-#include "store/bdb/tbl_event_ids.h"
-#include "store/bdb/tbl_events.h"
-#include "store/bdb/tbl_streams.h"
+#include "store/bdb/tables/event_ids.h"
+#include "store/bdb/tables/events.h"
+#include "store/bdb/tables/streams.h"
+#include "store/bdb/tables/tbl.h"
 #include "store/events/event.h"
-#include "store/upkeep/scavenge.h"
+#include "store/maintenance/scavenge.h"
 #include "tests/unit/fixture_store.h"
 
 #define HOUR ((int64_t)3600 * CLOCK_TICKS_PER_S)

@@ -2,7 +2,7 @@
 
 #include <time.h>
 
-#include "store/upkeep/scavenge.h"
+#include "store/maintenance/scavenge.h"
 #include "tests/unit/fixture_store.h"
 
 #define HIDDEN 1000 /* events, for several transactions */

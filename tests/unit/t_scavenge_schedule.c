@@ -2,9 +2,9 @@
 
 #include <stdlib.h>
 
-#include "store/base/buf.h"
-#include "store/base/clock.h"
-#include "store/upkeep/auto_scavenge.h"
+#include "lib/buf.h"
+#include "lib/clock.h"
+#include "store/maintenance/scavenge_schedule.h"
 #include "tests/unit/fixture_store.h"
 
 #define MINUTE (INT64_C(60) * CLOCK_TICKS_PER_S)

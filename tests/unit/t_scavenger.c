@@ -7,11 +7,11 @@
 #include <sys/stat.h>
 #include <time.h>
 
-#include "cluster-agent/scavenger.h"
-#include "store/base/alloc.h"
-#include "store/base/clock.h"
-#include "store/base/files.h"
-#include "store/bdb/tbl_counters.h"
+#include "cluster-agent/jobs/scavenger.h"
+#include "lib/alloc.h"
+#include "lib/clock.h"
+#include "lib/files/files.h"
+#include "store/bdb/tables/counters.h"
 #include "tests/unit/fixture_store.h"
 
 #define WAIT_MS 20000

@@ -9,8 +9,8 @@
 
 #include <cmocka.h>
 
-#include "store/base/json.h"
-#include "store/settings/stream_settings.h"
+#include "lib/json/json.h"
+#include "store/settings/stream.h"
 
 #define COUNT(a) (sizeof(a) / sizeof((a)[0]))
 

@@ -4,8 +4,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "store/base/identity.h"
-#include "store/streams/refusal.h"
+#include "lib/identity.h"
+#include "store/write/refusal.h"
 #include "tests/unit/fixture_store.h"
 
 #define MOST_ITEMS  4

@@ -3,11 +3,11 @@
 
 #include <string.h>
 
-#include "store/base/identity.h"
-#include "store/events/expression.h"
+#include "lib/identity.h"
 #include "store/events/filter.h"
+#include "store/events/filter_expression.h"
 #include "store/events/page.h"
-#include "store/streams/reading.h"
+#include "store/read/request.h"
 #include "tests/unit/fixture_store.h"
 
 #define SECOND INT64_C(10000000) /* ticks */

@@ -3,12 +3,12 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "store/base/identity.h"
-#include "store/events/expression.h"
+#include "lib/identity.h"
 #include "store/events/filter.h"
+#include "store/events/filter_expression.h"
 #include "store/events/page.h"
-#include "store/streams/source.h"
-#include "store/upkeep/scavenge.h"
+#include "store/maintenance/scavenge.h"
+#include "store/read/source.h"
 #include "tests/unit/fixture_store.h"
 
 #define TEXT   8000

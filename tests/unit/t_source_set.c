@@ -8,7 +8,7 @@
 
 #include <cmocka.h>
 
-#include "store/subscriptions/source_set.h"
+#include "store/groups/delivery/stream_set.h"
 
 #define NUMBER(n) (((uint64_t)(n)*2 + 1) * SOURCE_OLD + 7)
 

@@ -15,8 +15,8 @@
 
 #include <cmocka.h>
 
-#include "store/base/alloc.h"
-#include "store/base/files.h"
+#include "lib/alloc.h"
+#include "lib/files/files.h"
 #include "store/bdb/env.h"
 #include "store/bdb/env_log.h"
 #include "tests/unit/fixture_store.h"

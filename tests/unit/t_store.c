@@ -9,12 +9,12 @@
 #include <string.h>
 #include <sys/mman.h>
 
-#include "store/base/alloc.h"
-#include "store/base/clock.h"
-#include "store/node/custody.h"
-#include "store/node/role.h"
-#include "store/node/store.h"
-#include "store/node/submit.h"
+#include "lib/alloc.h"
+#include "lib/clock.h"
+#include "store/process/custody.h"
+#include "store/process/role.h"
+#include "store/process/store.h"
+#include "store/process/writer/submit.h"
 #include "tests/unit/fixture_agent.h"
 
 #define WRITERS      4

@@ -9,11 +9,11 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#include "cluster-agent/store_copy.h"
-#include "store/base/alloc.h"
-#include "store/base/files.h"
-#include "store/base/log.h"
-#include "store/node/channel.h"
+#include "cluster-agent/membership/store_copy.h"
+#include "lib/alloc.h"
+#include "lib/files/files.h"
+#include "lib/log.h"
+#include "store/process/ipc/channel.h"
 #include "tests/unit/fixture_child.h"
 #include "tests/unit/fixture_store.h"
 

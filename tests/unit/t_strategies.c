@@ -5,9 +5,9 @@
 
 #include <string.h>
 
-#include "store/base/clock.h"
-#include "store/base/identity.h"
-#include "store/subscriptions/task.h"
+#include "lib/clock.h"
+#include "lib/identity.h"
+#include "store/groups/task.h"
 #include "tests/unit/fixture_store.h"
 
 #define BEGUN_MS INT64_C(1700000000000)

@@ -4,8 +4,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "store/base/alloc.h"
-#include "store/base/clock.h"
+#include "lib/alloc.h"
+#include "lib/clock.h"
 #include "tests/unit/fixture_store.h"
 
 static void

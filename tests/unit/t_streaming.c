@@ -8,17 +8,17 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#include "fcgi/server/connections.h"
-#include "fcgi/server/parking.h"
-#include "fcgi/server/poll.h"
+#include "fcgi/server/fastcgi/connections.h"
 #include "fcgi/server/request.h"
 #include "fcgi/server/server.h"
-#include "fcgi/server/streaming.h"
+#include "fcgi/server/waiting/poll.h"
+#include "fcgi/server/waiting/streaming.h"
+#include "fcgi/server/waiting/suspension.h"
 #include "fcgi/worker/route.h"
-#include "store/base/alloc.h"
-#include "store/base/clock.h"
-#include "store/base/conf.h"
-#include "store/node/store.h"
+#include "lib/alloc.h"
+#include "lib/clock.h"
+#include "lib/config/conf.h"
+#include "store/process/store.h"
 #include "tests/unit/fixture_agent.h"
 #include "tests/unit/fixture_front.h"
 

@@ -2,8 +2,8 @@
 
 #include <string.h>
 
-#include "store/base/varint.h"
-#include "store/settings/subscription_settings.h"
+#include "lib/varint.h"
+#include "store/settings/group.h"
 #include "tests/unit/fixture_store.h"
 
 static void

@@ -4,14 +4,14 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "store/base/alloc.h"
-#include "store/base/buf.h"
-#include "store/base/clock.h"
-#include "store/base/identity.h"
-#include "store/streams/rows.h"
-#include "store/subscriptions/moving.h"
-#include "store/subscriptions/origin.h"
-#include "store/subscriptions/task.h"
+#include "lib/alloc.h"
+#include "lib/buf.h"
+#include "lib/clock.h"
+#include "lib/identity.h"
+#include "store/groups/export.h"
+#include "store/groups/feed.h"
+#include "store/groups/task.h"
+#include "store/write/rows.h"
 #include "tests/unit/fixture_store.h"
 
 #define TEXT     400

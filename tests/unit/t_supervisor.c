@@ -10,7 +10,7 @@
 
 #include "cluster-agent/custodian.h"
 #include "cluster-agent/supervisor.h"
-#include "store/base/conf.h"
+#include "lib/config/conf.h"
 #include "tests/unit/fixture_store.h"
 
 #define MOST_STARTS 100

@@ -1,7 +1,7 @@
 /* The statuses that other nodes send, and questions to a survey of them. */
 #include "config.h"
 
-#include "store/base/conf_text.h"
+#include "lib/config/text.h"
 #include "tests/unit/fixture_survey.h"
 
 static bool

@@ -6,16 +6,16 @@
 
 #include <semaphore.h>
 
-#include "store/base/buf.h"
-#include "store/base/identity.h"
-#include "store/bdb/tbl_indexes.h"
+#include "lib/buf.h"
+#include "lib/identity.h"
+#include "store/bdb/tables/indexes.h"
 #include "store/events/query.h"
-#include "store/node/forward_msg.h"
-#include "store/node/store.h"
-#include "store/node/submit.h"
-#include "store/streams/condition.h"
-#include "store/streams/indexing.h"
-#include "store/streams/rows.h"
+#include "store/index/indexing.h"
+#include "store/process/ipc/forward_msg.h"
+#include "store/process/store.h"
+#include "store/process/writer/submit.h"
+#include "store/write/condition.h"
+#include "store/write/rows.h"
 #include "tests/unit/fixture_agent.h"
 
 #define RULE       "{\"$tagRules\":[{\"tag\":\"id\",\"from\":\"/id\"}]}"

@@ -5,9 +5,9 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "store/base/alloc.h"
-#include "store/base/clock.h"
-#include "store/node/tally.h"
+#include "lib/alloc.h"
+#include "lib/clock.h"
+#include "store/process/stats/tally.h"
 #include "tests/unit/fixture_store.h"
 
 static int

@@ -1,10 +1,10 @@
 /* What is asked of consumer groups, in messages between nodes. */
 #include "config.h"
 
-#include "store/base/identity.h"
+#include "lib/identity.h"
 #include "store/events/page.h"
-#include "store/node/forward_msg.h"
-#include "store/node/status_msg.h"
+#include "store/process/ipc/forward_msg.h"
+#include "store/process/ipc/status_msg.h"
 #include "tests/unit/fixture_store.h"
 
 static struct task

@@ -7,8 +7,8 @@
 
 #include <cmocka.h>
 
-#include "fcgi/http/entry.h"
-#include "store/base/json.h"
+#include "fcgi/http/formats/entry.h"
+#include "lib/json/json.h"
 
 /* Those that the text has. */
 static struct entry_parts

@@ -10,7 +10,7 @@
 #include <cmocka.h>
 
 #include "fcgi/auth/throttle.h"
-#include "store/base/log.h"
+#include "lib/log.h"
 
 #define MINUTE 60000
 

@@ -3,12 +3,12 @@
 #include <errno.h>
 #include <stdio.h>
 
-#include "store/base/clock.h"
+#include "lib/clock.h"
 #include "store/bdb/compact.h"
 #include "store/bdb/env.h"
 #include "store/bdb/handles.h"
-#include "store/node/tally.h"
-#include "store/upkeep/tidy.h"
+#include "store/maintenance/tidy.h"
+#include "store/process/stats/tally.h"
 #include "tests/unit/fixture_store.h"
 
 #define STREAMS 20

@@ -3,9 +3,9 @@
 
 #include <stdlib.h>
 
-#include "store/base/identity.h"
+#include "lib/identity.h"
 #include "store/events/filter.h"
-#include "store/streams/reading.h"
+#include "store/read/request.h"
 #include "tests/unit/fixture_store.h"
 
 #define EVENTS  300

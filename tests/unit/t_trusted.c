@@ -15,8 +15,8 @@
 #include "fcgi/server/client.h"
 #include "fcgi/server/request.h"
 #include "fcgi/server/server.h"
-#include "store/base/conf.h"
-#include "store/base/identity.h"
+#include "lib/config/conf.h"
+#include "lib/identity.h"
 
 #define COUNT(a) (sizeof(a) / sizeof((a)[0]))
 

@@ -11,7 +11,7 @@
 
 #include <cmocka.h>
 
-#include "fcgi/server/turns.h"
+#include "fcgi/server/limits/turns.h"
 
 #define THREADS  8
 #define REQUESTS 200

@@ -11,7 +11,7 @@
 #include <cmocka.h>
 
 #include "fcgi/server/uri.h"
-#include "store/base/buf.h"
+#include "lib/buf.h"
 
 /* The segments between bars, a slash behind the last for a trailing one. */
 static void

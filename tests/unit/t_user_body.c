@@ -8,8 +8,8 @@
 
 #include <cmocka.h>
 
-#include "fcgi/http/user_body.h"
-#include "fcgi/http/xml_parse.h"
+#include "fcgi/http/formats/user_body.h"
+#include "fcgi/http/formats/xml/parse.h"
 
 static void
 read_body(struct user_body *b, const char *text)

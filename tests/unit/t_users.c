@@ -8,7 +8,7 @@
 #include "store/accounts/account.h"
 #include "store/accounts/own_event.h"
 #include "store/accounts/users.h"
-#include "store/node/run.h"
+#include "store/process/transaction.h"
 #include "tests/unit/fixture_agent.h"
 
 #define COST    ACCOUNT_MIN_COST /* the least work */

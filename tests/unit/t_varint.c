@@ -8,7 +8,7 @@
 
 #include <cmocka.h>
 
-#include "store/base/varint.h"
+#include "lib/varint.h"
 #include "store/events/event.h"
 
 #define PAIRS 100000

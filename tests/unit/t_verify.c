@@ -5,12 +5,12 @@
 #include <string.h>
 
 #include "store/bdb/env.h"
-#include "store/bdb/tbl.h"
-#include "store/bdb/tbl_all.h"
-#include "store/bdb/tbl_counters.h"
-#include "store/bdb/tbl_event_ids.h"
-#include "store/bdb/tbl_events.h"
-#include "store/bdb/tbl_streams.h"
+#include "store/bdb/tables/all.h"
+#include "store/bdb/tables/counters.h"
+#include "store/bdb/tables/event_ids.h"
+#include "store/bdb/tables/events.h"
+#include "store/bdb/tables/streams.h"
+#include "store/bdb/tables/tbl.h"
 #include "store/events/event.h"
 #include "tests/unit/fixture_store.h"
 

@@ -5,8 +5,8 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "store/base/alloc.h"
-#include "store/node/wakeup.h"
+#include "lib/alloc.h"
+#include "store/process/wakeup.h"
 #include "tests/unit/fixture_child.h"
 #include "tests/unit/fixture_store.h"
 

@@ -12,9 +12,9 @@
 #include <unistd.h>
 
 #include "fcgi/worker/worker.h"
-#include "store/base/alloc.h"
-#include "store/base/conf.h"
-#include "store/node/store.h"
+#include "lib/alloc.h"
+#include "lib/config/conf.h"
+#include "store/process/store.h"
 #include "tests/unit/fixture_agent.h"
 
 #define THREADS      3

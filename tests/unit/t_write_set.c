@@ -4,11 +4,11 @@
 #include <errno.h>
 #include <stdlib.h>
 
-#include "store/base/alloc.h"
-#include "store/bdb/tbl.h"
-#include "store/bdb/tbl_cluster.h"
+#include "lib/alloc.h"
+#include "store/bdb/tables/cluster.h"
+#include "store/bdb/tables/tbl.h"
 #include "store/bdb/write_set.h"
-#include "store/upkeep/scavenge.h"
+#include "store/maintenance/scavenge.h"
 #include "tests/unit/fixture_store.h"
 
 #define TERM        3

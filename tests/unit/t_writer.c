@@ -8,14 +8,14 @@
 #include <string.h>
 #include <time.h>
 
-#include "store/base/alloc.h"
-#include "store/base/clock.h"
-#include "store/bdb/tbl_counters.h"
-#include "store/node/run.h"
-#include "store/node/store.h"
-#include "store/node/submit.h"
-#include "store/node/tally.h"
-#include "store/node/wakeup.h"
+#include "lib/alloc.h"
+#include "lib/clock.h"
+#include "store/bdb/tables/counters.h"
+#include "store/process/stats/tally.h"
+#include "store/process/store.h"
+#include "store/process/transaction.h"
+#include "store/process/wakeup.h"
+#include "store/process/writer/submit.h"
 #include "tests/unit/fixture_agent.h"
 
 #define THREADS 8

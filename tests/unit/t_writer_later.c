@@ -5,9 +5,9 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "store/base/alloc.h"
-#include "store/node/store.h"
-#include "store/node/submit.h"
+#include "lib/alloc.h"
+#include "store/process/store.h"
+#include "store/process/writer/submit.h"
 #include "tests/unit/fixture_agent.h"
 
 #define THREADS 8

@@ -9,10 +9,10 @@
 #include <sys/syscall.h>
 #include <unistd.h>
 
-#include "store/base/alloc.h"
-#include "store/base/clock.h"
-#include "store/node/store.h"
-#include "store/node/submit.h"
+#include "lib/alloc.h"
+#include "lib/clock.h"
+#include "store/process/store.h"
+#include "store/process/writer/submit.h"
 #include "tests/unit/fixture_agent.h"
 
 #define EVENTS 100 /* of an append: enough for a transaction of its own */

@@ -3,11 +3,11 @@
 #include <semaphore.h>
 #include <string.h>
 
-#include "store/base/identity.h"
-#include "store/bdb/tbl_streams.h"
-#include "store/node/run.h"
-#include "store/node/store.h"
-#include "store/node/submit.h"
+#include "lib/identity.h"
+#include "store/bdb/tables/streams.h"
+#include "store/process/store.h"
+#include "store/process/transaction.h"
+#include "store/process/writer/submit.h"
 #include "tests/unit/fixture_agent.h"
 
 /* An append of one event that no thread waits for. */

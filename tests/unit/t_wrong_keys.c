@@ -1,7 +1,7 @@
 #include "config.h"
 
-#include "store/bdb/tbl.h"
-#include "store/upkeep/verify.h"
+#include "store/bdb/tables/tbl.h"
+#include "store/maintenance/verify.h"
 #include "tests/unit/fixture_store.h"
 
 #define COUNT(a) (sizeof(a) / sizeof((a)[0]))

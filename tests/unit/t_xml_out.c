@@ -7,7 +7,7 @@
 
 #include <cmocka.h>
 
-#include "fcgi/http/xml_out.h"
+#include "fcgi/http/formats/xml/out.h"
 
 static void
 assert_text(struct buf *b, const char *expected)

@@ -7,10 +7,10 @@
 
 #include <cmocka.h>
 
-#include "fcgi/http/xml_in.h"
-#include "fcgi/http/xml_parse.h"
-#include "store/base/buf.h"
-#include "store/base/json.h"
+#include "fcgi/http/formats/xml/in.h"
+#include "fcgi/http/formats/xml/parse.h"
+#include "lib/buf.h"
+#include "lib/json/json.h"
 
 #define ID "fbf4a1a1-b4a3-4dfe-a01f-ec52c34e16e7"
 

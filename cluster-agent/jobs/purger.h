@@ -1,0 +1,78 @@
+/*
+ * purger - removing from a node's files what its tables no longer hold.
+ *
+ * A purge is requested on the master, in a row that reaches every node
+ * (store/bdb/tables/purge.h).  The master scavenges, sweeps the indexes, and
+ * marks the request as ready.  Then each node does its own part, whenever it
+ * sees that: it scrubs its tables (scrub.h), and drops its transaction log and
+ * its Raft log up to that point.  The file `purged` names the last request for
+ * which it has done so.  A node that is interrupted starts its part again.
+ *
+ * It has no thread.  The scavenger's thread does the work, so that nothing is
+ * compacted meanwhile.  Unless a function says so, only that thread calls it.
+ *
+ * Errors are those of txn_run_once(), ERR_DISK_FULL, and ERR_UNAVAILABLE if
+ * go_on has said to stop.
+ */
+#ifndef CLUSTER_AGENT_JOBS_PURGER_H
+#define CLUSTER_AGENT_JOBS_PURGER_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "lib/err.h"
+
+#define PURGER_FILE "purged"
+
+struct cluster;
+struct conf;
+struct env;
+struct json_t; /* jansson's */
+struct keeper;
+struct purger;
+
+/* All must stay.  The cluster is NULL for a node that is alone. */
+struct purger *purger_new(
+    const struct conf *, struct env *, struct keeper *, struct cluster *);
+void purger_free(struct purger **);
+
+/* Asked between two steps; false: stop. */
+typedef bool purger_go_on_f(void *arg);
+
+/* For the master. */
+
+/* Request a purge of all that is hidden or erased by now.  Any thread. */
+enum err purger_request(struct purger *);
+
+/* Take back the request that is not ready yet, if it is this one. */
+enum err purger_withdraw(struct purger *, int64_t request);
+
+/* The request that waits for a scavenge; 0: none, or it cannot be read. */
+int64_t purger_waiting(struct purger *);
+
+/* Whether "purge_hours" have passed since the last request. */
+bool purger_is_due(struct purger *);
+
+/*
+ * A scavenge that began after the request is over: sweep the indexes, and let
+ * the nodes begin.
+ */
+enum err purger_prepare(
+    struct purger *, int64_t request, purger_go_on_f *, void *arg);
+
+/* For every node. */
+
+/*
+ * Do this node's part, unless it is done.  That waits for a running backup,
+ * and in a cluster for the master.  To be called every second or so: the
+ * master also helps the others to drop their logs.
+ */
+enum err purger_run(struct purger *, purger_go_on_f *, void *arg);
+
+/*
+ * How far the last request has come: see "purge" in commands.h.  The caller
+ * drops *out.  Any thread.
+ */
+enum err purger_report(struct purger *, struct json_t **out);
+
+#endif

@@ -1,0 +1,686 @@
+#include "config.h"
+
+#include <assert.h>
+#include <jansson.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <time.h>
+
+#include "cluster-agent/jobs/purger.h"
+#include "cluster-agent/jobs/scavenge_history.h"
+#include "cluster-agent/jobs/scavenger.h"
+#include "cluster-agent/jobs/tidier.h"
+#include "cluster-agent/mark.h"
+#include "lib/alloc.h"
+#include "lib/clock.h"
+#include "lib/log.h"
+#include "lib/loop.h"
+#include "store/bdb/compact.h"
+#include "store/bdb/tables/counters.h"
+#include "store/maintenance/scavenge_schedule.h"
+#include "store/maintenance/upgrade.h"
+#include "store/process/role.h"
+
+#define FILE_NAME     "scavenged"
+#define LOOK_EVERY_MS 1000 /* whether it is time for a pass, or to tidy */
+
+#define QUIET_STEPS    2     /* until a replica compacts */
+#define MIN_WORK_US    10000 /* between two rests of a throttled pass */
+#define PURGE_AGAIN_MS 60000 /* after a purge has failed */
+
+/*
+ * A purge needs no compaction, which takes many times as long as all its other
+ * phases together.
+ */
+enum pass_kind {
+	PASS_SCHEDULED, /* compacts the tables that it changes; no purge */
+	PASS_REQUESTED, /* compacts all tables, and purges */
+	PASS_SYNC,      /* only compacts */
+	PASS_PURGE      /* compacts nothing */
+};
+
+struct scavenger {
+	struct env *env;
+	const char *dir; /* the data folder */
+	unsigned int every_hours;
+	bool yields_to_schedule;
+	int64_t resumed_us;    /* when a throttled pass last went on */
+	int64_t first_ms;      /* no pass is due before, in clock_mono_ms() */
+	struct role *role;     /* or NULL */
+	struct store *history; /* or NULL */
+	unsigned history_days;
+	enum err recorded;     /* what the last write to it ended with */
+	struct purger *purger; /* or NULL */
+	int64_t purge_ms; /* no purge is resumed before, in clock_mono_ms() */
+	struct tidier tidier;
+	/* How many events were removed: at the last look, and the last
+	 * compaction. */
+	uint64_t removed, compacted;
+	unsigned int quiet_steps;
+	enum err upgraded; /* what the last upgrade ended with */
+	struct loop loop;  /* its mutex is of what follows */
+	bool is_running;
+	unsigned int holds;  /* how many callers want nothing to be removed */
+	unsigned int askers; /* how many are about to begin a pass */
+	enum pass_kind kind; /* of the pass */
+	struct scavenger_pass pass; /* if it is not over, it is to be made */
+	struct scavenger_pass last;
+};
+
+json_t *
+scavenger_report(const struct scavenge *s)
+{
+	static const char *const phases[] = {[SCAVENGE_REMOVING] = "removing",
+	    [SCAVENGE_COMPACTING] = "compacting",
+	    [SCAVENGE_SWEEPING] = "sweeping",
+	    [SCAVENGE_PURGING] = "purging"};
+
+	return json_pack("{s:s, s:I, s:I, s:I, s:I, s:I, s:I, s:I, s:I}",
+	    "phase", phases[s->phase], "streams", (json_int_t)s->streams,
+	    "events", (json_int_t)s->events, "bytes", (json_int_t)s->bytes,
+	    "ids", (json_int_t)s->ids, "damaged", (json_int_t)s->damaged,
+	    "bytesBefore", (json_int_t)s->bytes_before, "bytesAfter",
+	    (json_int_t)s->bytes_after, "milliseconds", (json_int_t)s->ms);
+}
+
+/* Only a master scavenges: its replicas get the changes from it. */
+static bool
+may_scavenge(const struct scavenger *sc)
+{
+	return sc->role == NULL || role_is_master(sc->role, NULL);
+}
+
+/* The store of a node without a role may be about to be replaced. */
+static bool
+has_role(const struct scavenger *sc)
+{
+	struct role_view view = {.kind = ROLE_MASTER};
+
+	if (sc->role != NULL)
+		role_look(sc->role, &view);
+	return view.kind != ROLE_NONE;
+}
+
+/*
+ * Midway through a move, old metadata hides events that later metadata shows
+ * again.  Moved projections also need hidden events until they have resumed.
+ */
+static bool
+is_moving_in(const struct scavenger *sc)
+{
+	struct counters now;
+
+	return txn_run_once(sc->env, TXN_READ, tbl_counters_read, &now) ==
+		   ERR_OK &&
+	       now.floor != 0;
+}
+
+bool
+scavenger_may_schedule(const struct scavenger *sc)
+{
+	return may_scavenge(sc) && !is_moving_in(sc);
+}
+
+static bool
+goes_by_hours(const struct scavenger *sc)
+{
+	struct auto_scavenge a;
+
+	return !sc->yields_to_schedule ||
+	       (txn_run_once(sc->env, TXN_READ, auto_scavenge_read, &a) ==
+		       ERR_OK &&
+		   !a.has_schedule && a.step != AUTO_SCAVENGE_PAUSED);
+}
+
+static bool
+is_due(const struct scavenger *sc)
+{
+	char *path = xasprintf("%s/" FILE_NAME, sc->dir);
+	int64_t age = 0, hours = (int64_t)sc->every_hours;
+	struct stat st;
+
+	/*
+	 * A new store has none: the hours to the first pass count from when it
+	 * is made.  A power failure may leave an empty one of an older version.
+	 */
+	if (stat(path, &st) == 0 && st.st_size > 0)
+		age = (int64_t)time(NULL) - (int64_t)st.st_mtime;
+	else
+		mark_note(sc->dir, FILE_NAME, json_object(), "scavenge");
+	free(path);
+	return hours > 0 && age >= hours * 3600 &&
+	       clock_mono_ms() >= sc->first_ms && scavenger_may_schedule(sc) &&
+	       goes_by_hours(sc);
+}
+
+static bool
+has_waiting_purge(const struct scavenger *sc)
+{
+	return sc->purger != NULL && clock_mono_ms() >= sc->purge_ms &&
+	       may_scavenge(sc) && purger_waiting(sc->purger) != 0;
+}
+
+/* A tidy_go_on_f.  Tidying makes way for a pass. */
+static bool
+may_tidy(void *arg)
+{
+	struct scavenger *sc = arg;
+	bool may;
+
+	mutex_lock(&sc->loop.mutex);
+	may = !sc->loop.stopping && sc->pass.is_over && sc->holds == 0;
+	mutex_unlock(&sc->loop.mutex);
+	return may;
+}
+
+/* An upgrade_go_on_f. */
+static bool
+may_upgrade(void *arg, const struct upgrade *so_far)
+{
+	(void)so_far;
+	return may_tidy(arg) && may_scavenge(arg);
+}
+
+/* What keeps it from going on is told once. */
+static void
+upgrade(struct scavenger *sc)
+{
+	struct upgrade u = {.go_on = may_upgrade, .arg = sc};
+	enum err e = upgrade_run(sc->env, &u);
+
+	if (e != sc->upgraded && e != ERR_OK && e != ERR_UNAVAILABLE &&
+	    e != ERR_RECOVERY && e != ERR_NOT_MASTER && e != ERR_NOT_ACKED)
+		log_warn("upgrade", "table=%s stopped at position %llu: %s",
+		    tables_kind(u.table)->file, (unsigned long long)u.position,
+		    err_text(e));
+	sc->upgraded = e;
+}
+
+/* A scavenge_go_on_f. */
+static bool
+may_compact(void *arg, const struct scavenge *so_far)
+{
+	(void)so_far;
+	return may_tidy(arg);
+}
+
+/*
+ * A replica gets the deletions of a pass from the master, but has to give the
+ * pages back itself.  It does when they have stopped coming.
+ */
+static void
+compact_replica(struct scavenger *sc)
+{
+	struct scavenge s = {.go_on = may_compact, .arg = sc};
+	struct counters now;
+
+	if (txn_run_once(sc->env, TXN_READ, tbl_counters_read, &now) != ERR_OK)
+		return;
+	sc->quiet_steps = now.removed == sc->removed ? sc->quiet_steps + 1 : 0;
+	sc->removed = now.removed;
+	if (sc->quiet_steps >= QUIET_STEPS && sc->compacted != now.removed &&
+	    scavenge_compact(sc->env, &s) == ERR_OK)
+		sc->compacted = now.removed;
+}
+
+/*
+ * Open or close the record of a pass.  What a node that stops or is deposed
+ * leaves open, the next master closes between its passes.
+ */
+static void
+record_pass(struct scavenger *sc,
+    enum err (*record)(struct store *, const struct scavenger_pass *),
+    const struct scavenger_pass *pass)
+{
+	enum err e;
+
+	if (sc->history == NULL || !may_scavenge(sc))
+		return;
+	if ((e = record(sc->history, pass)) != ERR_OK && e != sc->recorded &&
+	    e != ERR_UNAVAILABLE)
+		log_warn(
+		    "scavenge", "cannot update $scavenges: %s", err_text(e));
+	sc->recorded = e;
+}
+
+/*
+ * Between passes: request the purge that is scheduled, and do this node's part
+ * of one that another master has begun, or an earlier agent.
+ */
+static void
+attend_purge(struct scavenger *sc)
+{
+	const int64_t now = clock_mono_ms();
+	enum err e;
+
+	if (sc->purger == NULL || now < sc->purge_ms)
+		return;
+	if (now >= sc->first_ms && may_scavenge(sc) &&
+	    purger_is_due(sc->purger) && !is_moving_in(sc))
+		e = purger_request(sc->purger);
+	else
+		e = purger_run(sc->purger, may_tidy, sc);
+	if (e == ERR_OK || e == ERR_UNAVAILABLE || e == ERR_RECOVERY)
+		return;
+	log_warn(
+	    "purge", "aborted, and tried again in a minute: %s", err_text(e));
+	sc->purge_ms = clock_mono_ms() + PURGE_AGAIN_MS;
+}
+
+/* Between passes.  The mutex is unlocked meanwhile. */
+static void
+upgrade_and_tidy(struct scavenger *sc)
+{
+	assert(mutex_is_held(&sc->loop.mutex));
+	sc->is_running = true;
+	mutex_unlock(&sc->loop.mutex);
+	record_pass(sc, scavenge_history_close, NULL);
+	if (may_scavenge(sc))
+		upgrade(sc);
+	else
+		compact_replica(sc);
+	attend_purge(sc);
+	tidier_step(&sc->tidier);
+	mutex_lock(&sc->loop.mutex);
+	sc->is_running = false;
+	pthread_cond_broadcast(&sc->loop.changed);
+}
+
+static void
+begin_pass(struct scavenger *sc, enum pass_kind kind)
+{
+	struct guid id;
+
+	assert(mutex_is_held(&sc->loop.mutex));
+	sc->kind = kind;
+	sc->pass = (struct scavenger_pass){
+	    .number = sc->pass.number + 1, .history_days = sc->history_days};
+	guid_random(&id);
+	guid_print(sc->pass.id, &id);
+}
+
+/* False when it is time to stop. */
+static bool
+await_pass(struct scavenger *sc)
+{
+	bool go_on;
+
+	mutex_lock(&sc->loop.mutex);
+	while (!sc->loop.stopping && (sc->pass.is_over || sc->holds > 0)) {
+		const bool may_begin = sc->holds == 0 && sc->askers == 0;
+		const bool purges = may_begin && has_waiting_purge(sc);
+
+		if (purges || (may_begin && is_due(sc))) {
+			begin_pass(sc, purges ? PASS_PURGE : PASS_SCHEDULED);
+			continue;
+		}
+		mutex_wait_until(&sc->loop.mutex, &sc->loop.changed,
+		    clock_mono_ms() + LOOK_EVERY_MS);
+		if (!sc->loop.stopping && sc->pass.is_over && sc->holds == 0 &&
+		    has_role(sc))
+			upgrade_and_tidy(sc);
+	}
+	go_on = sc->is_running = !sc->loop.stopping;
+	mutex_unlock(&sc->loop.mutex);
+	return go_on;
+}
+
+/* Rest in proportion to the work since the last rest. */
+static void
+throttle(struct scavenger *sc)
+{
+	const int percent = sc->pass.throttle_percent;
+	const int64_t worked_us = clock_mono_us() - sc->resumed_us;
+	int64_t end;
+
+	assert(mutex_is_held(&sc->loop.mutex));
+	if (percent == 0 || worked_us < MIN_WORK_US)
+		return;
+	end = clock_mono_ms() + worked_us * (100 - percent) / percent / 1000;
+	while (!sc->loop.stopping && !sc->pass.is_cancelled &&
+	       mutex_wait_until(&sc->loop.mutex, &sc->loop.changed, end))
+		continue;
+	sc->resumed_us = clock_mono_us();
+}
+
+static bool
+show_progress(void *arg, const struct scavenge *so_far)
+{
+	struct scavenger *sc = arg;
+	bool go_on;
+
+	mutex_lock(&sc->loop.mutex);
+	sc->pass.did = *so_far;
+	throttle(sc);
+	go_on = !sc->loop.stopping && !sc->pass.is_cancelled &&
+		(sc->kind == PASS_SYNC ? has_role(sc) : may_scavenge(sc));
+	mutex_unlock(&sc->loop.mutex);
+	return go_on;
+}
+
+static void
+log_pass(const struct scavenge *s, enum err e)
+{
+	if (e == ERR_UNAVAILABLE || e == ERR_RECOVERY)
+		return; /* the agent stops, or says so itself */
+	if (e != ERR_OK)
+		log_warn("scavenge", "aborted: %s", err_text(e));
+	log_info("scavenge",
+	    "events=%llu bytes=%llu streams=%llu files=%llu->%llu ms=%lld",
+	    (unsigned long long)s->events, (unsigned long long)s->bytes,
+	    (unsigned long long)s->streams, (unsigned long long)s->bytes_before,
+	    (unsigned long long)s->bytes_after, (long long)s->ms);
+}
+
+/* Whether it ended because the agent stops, or the node is no longer master. */
+static bool
+was_interrupted(enum err e, bool is_cancelled)
+{
+	return !is_cancelled && (e == ERR_UNAVAILABLE || e == ERR_NOT_MASTER ||
+				    e == ERR_NOT_ACKED);
+}
+
+/* A purger_go_on_f, whose arg is the pass's struct scavenge. */
+static bool
+show_purging(void *arg)
+{
+	const struct scavenge *s = arg;
+
+	return show_progress(s->arg, s);
+}
+
+/* The phases of a pass that follow scavenge_run(). */
+static enum err
+purge_after(struct scavenger *sc, struct scavenge *s, int64_t request)
+{
+	const int64_t start = clock_mono_ms();
+	enum err e;
+
+	s->phase = SCAVENGE_SWEEPING;
+	e = purger_prepare(sc->purger, request, show_purging, s);
+	if (e == ERR_OK) {
+		s->phase = SCAVENGE_PURGING;
+		e = purger_run(sc->purger, show_purging, s);
+	}
+	s->ms += clock_mono_ms() - start;
+	return e;
+}
+
+static bool
+is_purging(enum pass_kind kind)
+{
+	return kind == PASS_REQUESTED || kind == PASS_PURGE;
+}
+
+static void
+make_pass(struct scavenger *sc)
+{
+	static const enum scavenge_compaction compactions[] = {
+	    [PASS_SCHEDULED] = SCAVENGE_COMPACT_CHANGED,
+	    [PASS_REQUESTED] = SCAVENGE_COMPACT_ALL,
+	    [PASS_SYNC] = SCAVENGE_COMPACT_ALL,
+	    [PASS_PURGE] = SCAVENGE_COMPACT_NONE};
+	const bool purges = is_purging(sc->kind) && sc->purger != NULL;
+	const int64_t request = purges ? purger_waiting(sc->purger) : 0;
+	struct scavenge s = {.go_on = show_progress,
+	    .arg = sc,
+	    .compaction = compactions[sc->kind]};
+	enum err e = (sc->kind == PASS_SYNC ? scavenge_compact : scavenge_run)(
+	    sc->env, &s);
+	bool is_cancelled;
+
+	if (e == ERR_OK && purges)
+		e = purge_after(sc, &s, request);
+	mutex_lock(&sc->loop.mutex);
+	is_cancelled = sc->pass.is_cancelled;
+	mutex_unlock(&sc->loop.mutex);
+	if (purges && is_cancelled)
+		purger_withdraw(sc->purger, request);
+	else if (purges && e != ERR_OK && !was_interrupted(e, false))
+		sc->purge_ms = clock_mono_ms() + PURGE_AGAIN_MS;
+	log_pass(&s, is_cancelled ? ERR_OK : e);
+	/* After a failure, too, or it would be tried again and again. */
+	if (!was_interrupted(e, is_cancelled) && sc->kind != PASS_SYNC)
+		mark_note(sc->dir, FILE_NAME, scavenger_report(&s), "scavenge");
+	mutex_lock(&sc->loop.mutex);
+	sc->is_running = false;
+	sc->pass.did = s;
+	sc->pass.outcome = e;
+	sc->pass.was_interrupted = was_interrupted(e, is_cancelled);
+	sc->pass.is_over = true;
+	sc->last = sc->pass;
+	pthread_cond_broadcast(&sc->loop.changed);
+	mutex_unlock(&sc->loop.mutex);
+}
+
+/*
+ * A client may ask for the record while the pass runs.  It is closed once the
+ * pass is over, so that whoever sees the end can start the next.
+ */
+static void
+make_recorded_pass(struct scavenger *sc)
+{
+	const struct scavenger_pass *done = &sc->last;
+	struct scavenger_pass begun;
+
+	mutex_lock(&sc->loop.mutex);
+	begun = sc->pass;
+	mutex_unlock(&sc->loop.mutex);
+	if (begun.is_recorded)
+		record_pass(sc, scavenge_history_open, &begun);
+	sc->resumed_us = clock_mono_us();
+	make_pass(sc);
+	if (done->is_recorded && !begun.is_recorded)
+		record_pass(sc, scavenge_history_open, done);
+	if (done->is_recorded && !done->was_interrupted)
+		record_pass(sc, scavenge_history_close, done);
+}
+
+static void
+note_compacted(struct scavenger *sc)
+{
+	struct counters now;
+
+	if (sc->role != NULL && role_has_peers(sc->role) &&
+	    txn_run_once(sc->env, TXN_READ, tbl_counters_read, &now) == ERR_OK)
+		sc->compacted = now.removed;
+}
+
+static void *
+scavenge_on(void *arg)
+{
+	struct scavenger *sc = arg;
+
+	note_compacted(sc);
+	while (await_pass(sc)) {
+		make_recorded_pass(sc);
+		note_compacted(sc);
+	}
+	return NULL;
+}
+
+struct scavenger *
+scavenger_start(struct env *env, const char *dir, struct scavenger_plan plan,
+    struct role *role)
+{
+	struct scavenger *sc = xcalloc(1, sizeof(*sc));
+
+	sc->env = env;
+	sc->dir = dir;
+	sc->every_hours = plan.every_hours;
+	sc->yields_to_schedule = plan.yields_to_schedule;
+	sc->first_ms = clock_mono_ms() + plan.grace_ms;
+	sc->role = role;
+	sc->history = plan.history;
+	sc->history_days = plan.history_days;
+	sc->purger = plan.purger;
+	sc->tidier = (struct tidier){.env = env,
+	    .dir = dir,
+	    .tidy = {.go_on = may_tidy, .arg = sc, .tally = plan.tally}};
+	tidier_begin(&sc->tidier);
+	sc->pass.is_over = true;
+	loop_start(&sc->loop, scavenge_on, sc, "scavenge");
+	return sc;
+}
+
+void
+scavenger_stop(struct scavenger **scp)
+{
+	struct scavenger *sc = *scp;
+
+	if (sc == NULL)
+		return;
+	loop_stop(&sc->loop);
+	tidier_end(&sc->tidier);
+	free(sc);
+	*scp = NULL;
+}
+
+/*
+ * Store the request before anybody is told that the pass has begun, so that it
+ * outlives this agent.  The mutex is unlocked meanwhile.
+ */
+static enum err
+request_purge(struct scavenger *sc)
+{
+	enum err e;
+
+	if (sc->purger == NULL)
+		return ERR_OK;
+	sc->askers++;
+	mutex_unlock(&sc->loop.mutex);
+	e = purger_request(sc->purger);
+	mutex_lock(&sc->loop.mutex);
+	sc->askers--;
+	return e;
+}
+
+enum err
+scavenger_ask(struct scavenger *sc, struct scavenger_pass *pass)
+{
+	const enum pass_kind kind =
+	    pass->must_purge ? PASS_PURGE : PASS_REQUESTED;
+	enum err e = ERR_OK;
+
+	if (!(pass->is_sync_only ? has_role(sc) : may_scavenge(sc)))
+		return ERR_NOT_MASTER;
+	if (!compact_has_room(sc->env))
+		return ERR_DISK_FULL;
+	mutex_lock(&sc->loop.mutex);
+	if (sc->pass.is_over && sc->holds > 0)
+		e = ERR_BUSY;
+	else if (!pass->is_sync_only &&
+		 (sc->pass.is_over || !is_purging(sc->kind) ||
+		     pass->must_purge))
+		e = request_purge(sc);
+	if (e == ERR_OK && !sc->pass.is_over)
+		e = ERR_TAKEN;
+	if (e == ERR_OK) {
+		begin_pass(sc, pass->is_sync_only ? PASS_SYNC : kind);
+		sc->pass.is_sync_only = pass->is_sync_only;
+		sc->pass.throttle_percent = pass->throttle_percent;
+		pthread_cond_broadcast(&sc->loop.changed);
+	}
+	if (!sc->pass.is_over)
+		sc->pass.is_recorded |= pass->is_recorded;
+	*pass = sc->pass;
+	mutex_unlock(&sc->loop.mutex);
+	return e;
+}
+
+bool
+scavenger_cancel(
+    struct scavenger *sc, const char *id, struct scavenger_pass *pass)
+{
+	bool is_running;
+
+	mutex_lock(&sc->loop.mutex);
+	is_running =
+	    !sc->pass.is_over && (id == NULL || strcmp(id, sc->pass.id) == 0);
+	if (is_running) {
+		sc->pass.is_cancelled = true;
+		pthread_cond_broadcast(&sc->loop.changed);
+		*pass = sc->pass;
+	}
+	mutex_unlock(&sc->loop.mutex);
+	return is_running;
+}
+
+void
+scavenger_look(struct scavenger *sc, struct scavenger_pass *pass, int64_t ms)
+{
+	uint64_t number = pass->number;
+	int64_t end = clock_mono_ms() + ms;
+
+	mutex_lock(&sc->loop.mutex);
+	while (sc->pass.number == number && !sc->pass.is_over &&
+	       mutex_wait_until(&sc->loop.mutex, &sc->loop.changed, end))
+		continue;
+	*pass = sc->last.number == number ? sc->last : sc->pass;
+	mutex_unlock(&sc->loop.mutex);
+}
+
+static json_t *
+describe_pass(const struct scavenger_pass *pass)
+{
+	json_t *report = scavenger_report(&pass->did);
+
+	json_object_set_new(
+	    report, "pass", json_integer((json_int_t)pass->number));
+	json_object_set_new(report, "id", json_string(pass->id));
+	if (pass->is_over)
+		json_object_set_new(report, "error",
+		    pass->outcome == ERR_OK
+			? json_null()
+			: json_string(pass->is_cancelled
+					  ? SCAVENGE_STOPPED_TEXT
+					  : err_text(pass->outcome)));
+	return report;
+}
+
+json_t *
+scavenger_status(struct scavenger *sc)
+{
+	json_t *status;
+
+	mutex_lock(&sc->loop.mutex);
+	status = json_pack("{s:o?, s:o?}", "running",
+	    sc->pass.is_over ? NULL : describe_pass(&sc->pass), "last",
+	    sc->last.is_over ? describe_pass(&sc->last) : NULL);
+	mutex_unlock(&sc->loop.mutex);
+	return status;
+}
+
+void
+scavenger_hold(struct scavenger *sc)
+{
+	mutex_lock(&sc->loop.mutex);
+	sc->holds++;
+	mutex_unlock(&sc->loop.mutex);
+}
+
+void
+scavenger_release(struct scavenger *sc)
+{
+	mutex_lock(&sc->loop.mutex);
+	assert(sc->holds > 0);
+	sc->holds--;
+	pthread_cond_broadcast(&sc->loop.changed);
+	mutex_unlock(&sc->loop.mutex);
+}
+
+bool
+scavenger_rests(struct scavenger *sc, int64_t ms)
+{
+	int64_t end = clock_mono_ms() + ms;
+	bool rests;
+
+	mutex_lock(&sc->loop.mutex);
+	while (sc->is_running &&
+	       mutex_wait_until(&sc->loop.mutex, &sc->loop.changed, end))
+		continue;
+	rests = !sc->is_running;
+	mutex_unlock(&sc->loop.mutex);
+	return rests;
+}

@@ -1,0 +1,294 @@
+#include "config.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "cluster-agent/membership/bootstrap.h"
+#include "lib/config/cluster.h"
+
+#define LONE      PB__STORE_VERSION__KIND__LONE
+#define REPMGR    PB__STORE_VERSION__KIND__REPMGR
+#define RAFT      PB__STORE_VERSION__KIND__RAFT
+#define KURRENTDB PB__STORE_VERSION__KIND__KURRENTDB
+
+#define COMPARE(a, b) (((a) > (b)) - ((a) < (b)))
+
+void
+founding_print_id(char out[FOUNDING_ID_SIZE], uint64_t cluster)
+{
+	snprintf(out, FOUNDING_ID_SIZE, "%016" PRIx64, cluster);
+}
+
+/* An untouched store has no id: see struct cluster_row. */
+static bool
+is_blank(const Pb__StoreVersion *v)
+{
+	return v->id[0] == '\0';
+}
+
+static bool
+is_of_cluster(const Pb__StoreVersion *v, const Pb__Cluster *c)
+{
+	char id[FOUNDING_ID_SIZE];
+
+	founding_print_id(id, c->id);
+	return v->kind == RAFT && strcmp(v->id, id) == 0;
+}
+
+int
+founding_compare(const Pb__StoreVersion *a, const Pb__StoreVersion *b)
+{
+	/* A lone store may be a log that was moved in, and written to since. */
+	static const int rank[] = {
+	    [KURRENTDB] = 1, [LONE] = 2, [REPMGR] = 3, [RAFT] = 4};
+
+	if (is_blank(a) || is_blank(b))
+		return is_blank(b) - is_blank(a);
+	if (a->kind != b->kind || a->kind == LONE)
+		return COMPARE(rank[a->kind], rank[b->kind]);
+	if (a->term != b->term)
+		return COMPARE(a->term, b->term);
+	if (a->position != b->position)
+		return COMPARE(a->position, b->position);
+	return COMPARE(a->commit, b->commit);
+}
+
+static bool
+is_better_node(const Pb__NodeStatus *a, const Pb__NodeStatus *b)
+{
+	const int by_store = founding_compare(a->store, b->store);
+
+	if (by_store != 0)
+		return by_store > 0;
+	if (!a->votes != !b->votes)
+		return a->votes;
+	if (a->move != b->move)
+		return a->move > b->move;
+	if (a->order != b->order)
+		return a->order < b->order;
+	return strcmp(a->listen, b->listen) < 0;
+}
+
+const Pb__NodeStatus *
+founding_best(const struct survey *s)
+{
+	const Pb__NodeStatus *best = survey_self(s);
+	size_t i;
+
+	for (i = 1; i < s->nheard; i++)
+		if (is_better_node(s->nodes[i].status, best))
+			best = s->nodes[i].status;
+	return best;
+}
+
+static bool
+has_same_lineage(const Pb__StoreVersion *a, const Pb__StoreVersion *b)
+{
+	return a->kind == b->kind && strcmp(a->id, b->id) == 0;
+}
+
+bool
+founding_is_equal(const Pb__StoreVersion *a, const Pb__StoreVersion *b)
+{
+	if (is_blank(a) || is_blank(b))
+		return is_blank(a) && is_blank(b) && a->position == 0 &&
+		       b->position == 0;
+	return has_same_lineage(a, b) && a->term == b->term &&
+	       a->position == b->position && a->commit == b->commit &&
+	       a->commit != 0;
+}
+
+bool
+founding_may_replace(const Pb__StoreVersion *v, const Pb__Cluster *c)
+{
+	if (is_blank(v) || is_of_cluster(v, c) ||
+	    founding_is_equal(v, c->origin))
+		return true;
+	if (v->kind == LONE || !has_same_lineage(v, c->origin))
+		return false;
+	/* The best store of a majority has all that was acknowledged. */
+	return (v->kind == REPMGR && !c->is_rebuilt) || c->origin->has_quorum ||
+	       founding_compare(v, c->origin) <= 0;
+}
+
+/* With seeds, every node that is heard counts. */
+static bool
+is_expected(const Pb__NodeStatus *node, const struct conf_cluster *conf)
+{
+	return conf->nseeds > 0 ||
+	       conf_cluster_find(conf, node->listen) != NULL;
+}
+
+struct census {
+	size_t nodes, voters;
+	size_t upgraded; /* nodes that have an old cluster's whole store */
+	size_t logs; /* voters with a log of the same KurrentDB as this node */
+	bool has_repmgr, has_cluster, has_move;
+};
+
+static struct census
+take_census(const struct survey *s, const struct conf_cluster *conf)
+{
+	struct census c = {0};
+	const Pb__NodeStatus *node;
+	size_t i;
+
+	for (i = 0; i < s->nheard; i++) {
+		node = s->nodes[i].status;
+		c.has_cluster |= node->cluster != NULL || node->was_member;
+		if (!is_expected(node, conf))
+			continue;
+		/* With seeds, "size" counts only the nodes that vote. */
+		c.nodes += conf->nseeds == 0 || node->votes;
+		c.voters += node->votes != 0;
+		c.has_repmgr |= node->store->kind == REPMGR;
+		c.upgraded +=
+		    node->store->kind == REPMGR && node->store->term > 0;
+		c.has_move |= node->store->kind == KURRENTDB ||
+			      node->move != PB__NODE_STATUS__MOVE__NONE;
+		c.logs += node->store->kind == KURRENTDB && node->votes &&
+			  has_same_lineage(node->store, survey_self(s)->store);
+	}
+	return c;
+}
+
+/* The nodes that count towards a majority. */
+static size_t
+count_witnesses(const struct census *c)
+{
+	if (c->has_repmgr)
+		return c->upgraded;
+	return c->has_move ? c->logs : c->voters;
+}
+
+bool
+founding_has_log_quorum(const struct survey *s, const struct conf_cluster *conf)
+{
+	return take_census(s, conf).logs > conf->size / 2;
+}
+
+bool
+founding_hears_of_move(const struct survey *s, const struct conf_cluster *conf)
+{
+	const Pb__NodeStatus *node;
+	const Pb__StoreVersion *v;
+	size_t i;
+
+	for (i = 0; i < s->nheard; i++) {
+		node = s->nodes[i].status;
+		v = node->cluster != NULL ? node->cluster->origin : node->store;
+		if (v->kind == KURRENTDB && is_expected(node, conf))
+			return true;
+	}
+	return false;
+}
+
+/* The leader that has admitted this node, or else any. */
+static const Pb__NodeStatus *
+choose_leader(const struct survey *s)
+{
+	const Pb__NodeStatus *node;
+	size_t i;
+
+	for (i = 1; i < s->nheard; i++) {
+		node = s->nodes[i].status;
+		if (node->is_leader &&
+		    survey_member(node->cluster, survey_self(s)->id) != NULL)
+			return node;
+	}
+	return survey_leader(s, 0);
+}
+
+enum founding_step
+founding_decide(const struct survey *s, const struct conf_cluster *conf,
+    const Pb__NodeStatus **leader)
+{
+	const Pb__NodeStatus *self = survey_self(s);
+	const struct census c = take_census(s, conf);
+	const bool has_all = c.nodes >= conf->size;
+
+	if ((*leader = choose_leader(s)) != NULL) {
+		if (!founding_may_replace(self->store, (*leader)->cluster))
+			return FOUNDING_OWN_EVENTS;
+		return survey_member((*leader)->cluster, self->id) != NULL
+			   ? FOUNDING_JOIN
+			   : FOUNDING_NOT_ADMITTED;
+	}
+	if (c.has_cluster)
+		return FOUNDING_NO_LEADER;
+	if (!has_all && count_witnesses(&c) <= conf->size / 2)
+		return FOUNDING_TOO_FEW;
+	if (founding_best(s) != self)
+		return FOUNDING_NOT_BEST;
+	return has_all ? FOUNDING_FOUND : FOUNDING_FOUND_SOON;
+}
+
+unsigned int
+founding_voters_needed(const struct survey *s, const struct conf_cluster *conf)
+{
+	const struct census c = take_census(s, conf);
+	const size_t voters = c.nodes >= conf->size && c.voters < conf->size
+				  ? c.voters
+				  : conf->size;
+
+	return (unsigned int)(voters / 2 + 1);
+}
+
+/* Of two clusters that both could go, the same one wins for both. */
+static bool
+prevails(const Pb__NodeStatus *leader, const Pb__Cluster *ours)
+{
+	const Pb__Cluster *theirs = leader->cluster;
+	const int by_store = founding_compare(theirs->origin, ours->origin);
+
+	if (!founding_may_replace(ours->origin, theirs))
+		return false;
+	if (is_blank(ours->origin) && !leader->is_untouched)
+		return true;
+	if ((theirs->voters_needed == 0) != (ours->voters_needed == 0))
+		return theirs->voters_needed == 0;
+	return by_store != 0 ? by_store > 0 : theirs->id < ours->id;
+}
+
+const Pb__NodeStatus *
+founding_find_rival(const struct survey *s, const struct conf_cluster *conf)
+{
+	const Pb__NodeStatus *self = survey_self(s), *node;
+	const bool is_unused =
+	    is_blank(self->cluster->origin) && self->is_untouched;
+	size_t i;
+
+	if (self->cluster->voters_needed == 0 && !is_unused)
+		return NULL;
+	for (i = 1; i < s->nheard; i++) {
+		node = s->nodes[i].status;
+		if (!is_expected(node, conf))
+			continue;
+		if (node->is_leader && node->cluster->id != self->cluster->id &&
+		    prevails(node, self->cluster))
+			return node;
+		/* A node with events has come after the untouched ones. */
+		if (node->cluster == NULL && !node->was_member && is_unused &&
+		    !founding_may_replace(node->store, self->cluster))
+			return node;
+	}
+	return NULL;
+}
+
+const Pb__NodeStatus *
+founding_find_successor(const struct survey *s)
+{
+	const Pb__NodeStatus *node;
+	size_t i;
+
+	for (i = 1; i < s->nheard; i++) {
+		node = s->nodes[i].status;
+		if (node->cluster != NULL &&
+		    node->cluster->voters_needed == 0 &&
+		    is_of_cluster(
+			node->cluster->origin, survey_self(s)->cluster))
+			return node;
+	}
+	return NULL;
+}

@@ -1,0 +1,83 @@
+/*
+ * bootstrap - which node founds a cluster, and whose store may be replaced.
+ *
+ * Nodes that belong to no cluster wait until they hear enough of each other.
+ * The one with the best store founds a cluster in which it is the only voter,
+ * and admits the others.  That cluster takes no write before a majority of the
+ * nodes votes in it.  A node is in one cluster at a time, so if two were
+ * founded, only one gets that far; the members of the other give it up.
+ *
+ * A node on KurrentDB's folder ranks by that log, before it has moved it in: by
+ * the last epoch and then by length, as in KurrentDB's elections.  Only the
+ * best of a majority of the logs is sure to have all that was acknowledged, so
+ * with fewer logs than that, all nodes must be heard.
+ *
+ * These are only decisions, made from a survey; join.h carries them out.
+ */
+#ifndef CLUSTER_AGENT_MEMBERSHIP_BOOTSTRAP_H
+#define CLUSTER_AGENT_MEMBERSHIP_BOOTSTRAP_H
+
+#include <stdbool.h>
+
+#include "cluster-agent/membership/cluster_view.h"
+
+#define FOUNDING_ID_SIZE 17 /* a cluster's id as text, with the NUL */
+
+struct conf_cluster;
+
+void founding_print_id(char out[FOUNDING_ID_SIZE], uint64_t cluster);
+
+/* Above 0: the first store is the better one.  0: neither is. */
+int founding_compare(const Pb__StoreVersion *, const Pb__StoreVersion *);
+
+/* The node with the best store; if that is a tie, the first in "nodes". */
+const Pb__NodeStatus *founding_best(const struct survey *);
+
+/*
+ * Whether two stores have the same rows.  Two lone stores may have the same id
+ * and as many events, and differ.  So one counts as equal only to copies made
+ * since it became a cluster's origin, when commit is set to that cluster's id.
+ */
+bool founding_is_equal(const Pb__StoreVersion *, const Pb__StoreVersion *);
+
+/* Whether nothing that was acknowledged is lost if the cluster's store wins. */
+bool founding_may_replace(const Pb__StoreVersion *, const Pb__Cluster *);
+
+enum founding_step {
+	FOUNDING_JOIN,       /* the leader has admitted this node */
+	FOUNDING_FOUND,      /* all nodes are there, and this one is the best */
+	FOUNDING_FOUND_SOON, /* likewise a majority: the rest may come yet */
+	/* Reasons to wait. */
+	FOUNDING_TOO_FEW,
+	FOUNDING_NOT_BEST,
+	FOUNDING_NO_LEADER,
+	FOUNDING_NOT_ADMITTED,
+	FOUNDING_OWN_EVENTS
+};
+
+/* For a node without a cluster.  *leader is set if it has to do with one. */
+enum founding_step founding_decide(const struct survey *,
+    const struct conf_cluster *, const Pb__NodeStatus **leader);
+
+/* Whether this node's KurrentDB log is heard from a majority of the voters. */
+bool founding_has_log_quorum(
+    const struct survey *, const struct conf_cluster *);
+
+/* Whether a node has KurrentDB's log, or a cluster that began with one. */
+bool founding_hears_of_move(const struct survey *, const struct conf_cluster *);
+
+/* How many voters a cluster that is founded now needs for its first write. */
+unsigned int founding_voters_needed(
+    const struct survey *, const struct conf_cluster *);
+
+/*
+ * For a member: a node for which to give up this cluster, or NULL.  That may
+ * only be done while the log has no write set that the tables lack.
+ */
+const Pb__NodeStatus *founding_find_rival(
+    const struct survey *, const struct conf_cluster *);
+
+/* For a member: a node of a cluster that was rebuilt from this one, or NULL. */
+const Pb__NodeStatus *founding_find_successor(const struct survey *);
+
+#endif

@@ -1,0 +1,93 @@
+#include "config.h"
+
+#include "cluster-agent/membership/cluster_row.h"
+#include "cluster-agent/membership/cluster_view.h"
+#include "store/access/case_sensitivity.h"
+#include "store/bdb/tables/cluster.h"
+#include "store/bdb/tables/counters.h"
+#include "store/bdb/tables/groups.h"
+#include "store/bdb/tables/streams.h"
+
+/* users_begin() writes four events, or this many with KurrentDB's accounts. */
+#define FIRST_KURRENTDB_EVENTS 8
+
+void
+cluster_row_fini(struct cluster_row *row)
+{
+	pb__cluster__free_unpacked(row->cluster, NULL);
+	*row = (struct cluster_row){0};
+}
+
+/* A tbl_streams_each_f.  ERR_TAKEN: somebody has written to the stream. */
+static enum err
+check_untouched(void *arg, struct slice name, const struct stream_record *r)
+{
+	const struct slice base = name_is_meta(name) ? name_base(name) : name;
+	const struct cluster_row *row = arg;
+	bool has_ops = row->position == FIRST_KURRENTDB_EVENTS;
+	bool is_first = slice_is(base, "$users") ||
+			slice_is(base, "$user-admin") ||
+			(has_ops && (slice_is(base, "$user-ops") ||
+					slice_is(name, EXACT_NAMES_STREAM)));
+	int64_t last = has_ops && slice_is(name, "$users") ? 1 : 0;
+
+	return is_first && r->last <= last ? ERR_OK : ERR_TAKEN;
+}
+
+static enum err
+read_contents(struct txn *tx, struct cluster_row *row)
+{
+	const struct tbl_streams_walk walk = {
+	    .after = slice_str(""), .each = check_untouched, .arg = row};
+	struct subscription_key key = {.n = 0};
+	struct subscription group;
+	struct counters counters;
+	enum err e;
+
+	if ((e = tbl_counters_get(tx, &counters)) != ERR_OK ||
+	    (e = tbl_counters_get_skipped(tx, &row->skipped)) != ERR_OK ||
+	    (row->position = counters.position) > FIRST_KURRENTDB_EVENTS)
+		return e;
+	if ((e = tbl_streams_each(tx, &walk)) == ERR_OK)
+		e = tbl_subscriptions_next(tx, slice_str(""), &key, &group);
+	row->is_untouched = e == ERR_NO_EVENT;
+	return e == ERR_NO_EVENT || e == ERR_TAKEN ? ERR_OK : e;
+}
+
+enum err
+cluster_row_read(struct txn *tx, void *arg)
+{
+	struct cluster_row *row = arg;
+	struct buf packed = {0};
+	uint64_t position = 0;
+	enum err e;
+
+	cluster_row_fini(row);
+	if ((e = tbl_cluster_get_applied(tx, &row->applied)) == ERR_OK &&
+	    (e = read_contents(tx, row)) == ERR_OK &&
+	    (e = tbl_cluster_get(tx, &packed)) == ERR_OK && packed.n > 0) {
+		e = tbl_cluster_get_position(tx, &position);
+		row->was_changed_alone = position != row->position;
+		row->cluster =
+		    pb__cluster__unpack(NULL, packed.n, (uint8_t *)packed.p);
+		if (row->cluster == NULL || !survey_is_cluster(row->cluster))
+			e = ERR_CORRUPT;
+	}
+	buf_fini(&packed);
+	return e;
+}
+
+enum err
+cluster_row_write(struct txn *tx, void *arg)
+{
+	const struct cluster_row *row = arg;
+	struct buf packed = {0};
+	enum err e;
+
+	survey_pack(&packed, &row->cluster->base);
+	if ((e = buf_error(&packed)) == ERR_OK &&
+	    (e = tbl_cluster_put_applied(tx, &row->applied)) == ERR_OK)
+		e = tbl_cluster_put(tx, buf_slice(&packed));
+	buf_fini(&packed);
+	return e;
+}

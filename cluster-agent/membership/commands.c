@@ -1,0 +1,412 @@
+#include "config.h"
+
+#include <inttypes.h>
+#include <jansson.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "cluster-agent/membership/commands.h"
+#include "cluster-agent/cluster_node.h"
+#include "cluster-agent/membership/bootstrap.h"
+#include "cluster-agent/membership/member_report.h"
+#include "cluster-agent/membership/peers.h"
+#include "cluster-agent/membership/reconfiguration.h"
+#include "cluster-agent/raft/consensus.h"
+#include "lib/clock.h"
+#include "lib/config/cluster.h"
+#include "lib/config/conf.h"
+#include "lib/log.h"
+#include "store/process/ipc/control.h"
+#include "store/process/role.h"
+
+#define LOOK_MS      20
+#define HEAR_MS      4000  /* for a node that is to be added */
+#define CHANGE_MS    8000  /* for the leader to carry out a command */
+#define COMMAND_MS   10000 /* for that, with changes of the leader */
+#define HAND_OVER_MS 5000
+#define MAX_ADDRESS  100 /* so that a sentence has room for it */
+
+#define REFUSE(call, e, ...) \
+	(snprintf((call)->why, sizeof((call)->why), __VA_ARGS__), (e))
+
+/* A change of members.  ERR_BUSY means throughout: look again in a moment. */
+struct order {
+	struct cluster_call *call;
+	const char *added, *removed; /* addresses, or NULL */
+	bool may_vote;
+	bool is_forget;
+	int64_t began_ms;
+	bool has_found_member; /* the one to remove */
+};
+
+static enum err
+step_add(struct cluster_node *node, const struct survey *s, struct order *o)
+{
+	const Pb__Cluster *c = survey_self(s)->cluster;
+	const Pb__NodeStatus *added = survey_find_at(s, o->added);
+	const Pb__ClusterMember *m;
+	struct member_change change;
+
+	if (added == NULL) {
+		peers_want(node->peers, o->added);
+		if (clock_mono_ms() - o->began_ms < HEAR_MS)
+			return ERR_BUSY;
+		return REFUSE(o->call, ERR_INVALID,
+		    "No node answers as %s: start it first, with this address "
+		    "as its \"listen\".",
+		    o->added);
+	}
+	m = survey_member(c, added->id);
+	if (m != NULL && !m->may_vote == !o->may_vote)
+		return ERR_OK;
+	if (added->cluster != NULL ? added->cluster->id != c->id
+				   : !founding_may_replace(added->store, c))
+		return REFUSE(o->call, ERR_INVALID,
+		    "%s has events of its own or is in another cluster; empty "
+		    "its data folder first.",
+		    o->added);
+	if (m == NULL && c->n_members == SURVEY_MAX_MEMBERS)
+		return REFUSE(o->call, ERR_INVALID,
+		    "A cluster can have at most %d members.",
+		    SURVEY_MAX_MEMBERS);
+	if (m != NULL && !o->may_vote && !survey_has_majority(s, c, m->id))
+		return REFUSE(o->call, ERR_INVALID,
+		    "Without the vote of %s, no majority would be up.",
+		    o->added);
+	change = membership_add(added, o->may_vote);
+	change.member.is_voter = m != NULL && m->is_voter && o->may_vote;
+	membership_change(node, s, &change);
+	return ERR_BUSY;
+}
+
+static enum err
+check_removal(
+    const struct cluster_node *node, const struct survey *s, struct order *o)
+{
+	const Pb__Cluster *c = survey_self(s)->cluster;
+	const Pb__ClusterMember *m = survey_member_at(c, o->removed);
+
+	if (m == NULL && !o->has_found_member)
+		return REFUSE(o->call, ERR_INVALID,
+		    "%s is not a member of the cluster.", o->removed);
+	if (o->is_forget &&
+	    conf_cluster_find(node->conf->cluster, o->removed) != NULL)
+		return REFUSE(o->call, ERR_INVALID,
+		    "\"forget\" removes only a node that \"cluster\" shows as "
+		    "unlisted; use \"remove-node\" for others.");
+	o->has_found_member = true;
+	if (m != NULL && !survey_has_majority(s, c, m->id))
+		return REFUSE(o->call, ERR_INVALID,
+		    "Without %s, no majority would be up.", o->removed);
+	return ERR_OK;
+}
+
+/* A replacement is added first, and votes as the old member did. */
+static enum err
+step_order(struct cluster_node *node, const struct survey *s, struct order *o)
+{
+	const Pb__ClusterMember *m = NULL;
+	enum err e;
+
+	if (!survey_self(s)->is_leader)
+		return ERR_NOT_MASTER;
+	if (o->removed != NULL) {
+		if ((e = check_removal(node, s, o)) != ERR_OK)
+			return e;
+		if ((m = survey_member_at(
+			 survey_self(s)->cluster, o->removed)) != NULL)
+			o->may_vote = m->may_vote;
+	}
+	if (o->added != NULL && (e = step_add(node, s, o)) != ERR_OK)
+		return e;
+	if (m == NULL)
+		return ERR_OK;
+	membership_change(
+	    node, s, &(struct member_change){.member = *m, .is_removed = true});
+	return ERR_BUSY;
+}
+
+static bool
+is_address(const char *text)
+{
+	return text != NULL && strlen(text) <= MAX_ADDRESS &&
+	       conf_is_address(text);
+}
+
+static enum err
+read_order(struct order *o, struct cluster_call *call)
+{
+	const json_t *votes = json_object_get(call->request, "votes");
+	const char *name =
+	    json_string_value(json_object_get(call->request, "command"));
+	const char *address =
+	    json_string_value(json_object_get(call->request, "address"));
+	const char *with =
+	    json_string_value(json_object_get(call->request, "with"));
+	const bool adds = strcmp(name, "add") == 0;
+	const bool replaces = strcmp(name, "replace") == 0;
+
+	*o = (struct order){.call = call,
+	    .added = adds       ? address
+		     : replaces ? with
+				: NULL,
+	    .removed = adds ? NULL : address,
+	    .may_vote = !json_is_false(votes),
+	    .is_forget = strcmp(name, "forget") == 0,
+	    .began_ms = clock_mono_ms()};
+	if (!is_address(address) || (replaces && !is_address(with)))
+		return REFUSE(call, ERR_INVALID,
+		    "A node is named by its \"listen\" address, as in "
+		    "10.0.0.1:7001.");
+	if (json_object_size(call->request) !=
+	    (replaces || (adds && json_is_boolean(votes)) ? 3 : 2))
+		return REFUSE(call, ERR_INVALID,
+		    "This command was given a member that it does not take.");
+	if (replaces && strcmp(address, with) == 0)
+		o->removed =
+		    NULL; /* the leader removes the old one by itself */
+	return ERR_OK;
+}
+
+static enum err
+carry_out_order(struct cluster_node *node, struct order *o)
+{
+	struct survey s;
+	enum err e;
+
+	do {
+		peers_survey(node->peers, &s);
+		e = step_order(node, &s, o);
+		survey_fini(&s);
+		if (e == ERR_BUSY)
+			clock_sleep_ms(LOOK_MS);
+	} while (e == ERR_BUSY && clock_mono_ms() - o->began_ms < CHANGE_MS);
+	return e;
+}
+
+static bool
+is_ascii(struct slice text)
+{
+	size_t i;
+
+	for (i = 0; i < text.n; i++)
+		if (text.p[i] < ' ' || text.p[i] > '~')
+			return false;
+	return true;
+}
+
+/* ERR_NOT_MASTER: ask again. */
+static enum err
+ask_node(struct cluster_node *node, uint64_t id, struct cluster_call *call)
+{
+	const int64_t deadline = clock_mono_ms() + CHANGE_MS + HEAR_MS / 4;
+	char *text = json_dumps(call->request, JSON_COMPACT);
+	struct frame f = {FRAME_COMMAND, slice_str(text)};
+	enum err e = ERR_NOT_MASTER;
+	struct channel c;
+
+	if (peers_dial(node->peers, id, &c, deadline) == ERR_OK &&
+	    channel_send(&c, f, deadline) == ERR_OK &&
+	    channel_receive(&c, &f, deadline) == ERR_OK) {
+		if (f.kind == FRAME_ANSWER)
+			e = ERR_OK;
+		else if (f.kind == FRAME_REFUSED &&
+			 f.bytes.n < sizeof(call->why) && is_ascii(f.bytes))
+			e = REFUSE(call, ERR_INVALID, "%.*s", (int)f.bytes.n,
+			    f.bytes.p);
+	}
+	channel_close(&c);
+	free(text);
+	return e;
+}
+
+static enum err
+change_members(struct cluster_node *node, struct cluster_call *call)
+{
+	struct consensus *consensus = node->consensus;
+	const int64_t deadline = clock_mono_ms() + COMMAND_MS;
+	struct consensus_view v;
+	struct order o;
+	enum err e = read_order(&o, call);
+
+	if (e != ERR_OK)
+		return e;
+	if (consensus == NULL)
+		return REFUSE(call, ERR_NO_MASTER,
+		    "This node is not a member of a cluster yet; run the "
+		    "command on one that is.");
+	do {
+		v = consensus_look(consensus);
+		e = v.is_leader ? carry_out_order(node, &o)
+				: ask_node(node, v.leader, call);
+		if (e != ERR_NOT_MASTER && e != ERR_BUSY)
+			return e;
+		clock_sleep_ms(LOOK_MS);
+	} while (clock_mono_ms() < deadline);
+	return REFUSE(call, ERR_NO_MASTER,
+	    "The cluster has no master that can change its members; try again "
+	    "when it has one.");
+}
+
+static enum err
+check_rebuild(const struct survey *s, struct cluster_call *call)
+{
+	const Pb__NodeStatus *leader = survey_leader(s, 0), *node;
+	size_t i;
+
+	/* A leader without a majority loses its role before it steps down. */
+	if (leader != NULL && leader->role == ROLE_MASTER)
+		return REFUSE(call, ERR_INVALID,
+		    "The cluster has a master, %.100s, so there is nothing to "
+		    "rebuild.",
+		    leader->url);
+	for (i = 0; i < s->nheard; i++) {
+		node = s->nodes[i].status;
+		if (node->cluster != NULL &&
+		    node->cluster->voters_needed == 0 &&
+		    survey_has_majority(s, node->cluster, 0))
+			return REFUSE(call, ERR_INVALID,
+			    "A majority of the nodes is up, and will elect a "
+			    "master.");
+	}
+	if (founding_best(s)->store->kind == PB__STORE_VERSION__KIND__KURRENTDB)
+		return REFUSE(call, ERR_INVALID,
+		    "The nodes are still moving in from KurrentDB. Start the "
+		    "missing ones, on empty volumes if theirs are lost.");
+	return ERR_OK;
+}
+
+static json_t *
+explain_choice(const struct survey *s, const Pb__NodeStatus *best)
+{
+	char why[CONTROL_WHY_SIZE];
+
+	if (s->nheard == 1)
+		snprintf(why, sizeof(why),
+		    "It is the only node that can be reached; its events end "
+		    "at position %" PRIu64 ".",
+		    best->position);
+	else
+		snprintf(why, sizeof(why),
+		    "None of the %zu nodes that can be reached is ahead of it: "
+		    "it has term %" PRIu64 ", and its events end at position "
+		    "%" PRIu64 ".",
+		    s->nheard, best->store->term, best->position);
+	return json_pack("{s:s, s:s, s:s}", "listen", best->listen, "url",
+	    best->url, "why", why);
+}
+
+/* With is_chosen, another node has decided that it is this one. */
+static enum err
+rebuild_cluster(
+    struct cluster_node *node, struct cluster_call *call, bool is_chosen)
+{
+	const Pb__NodeStatus *best;
+	struct survey s;
+	enum err e;
+
+	peers_survey(node->peers, &s);
+	best = is_chosen ? survey_self(&s) : founding_best(&s);
+	if ((e = check_rebuild(&s, call)) == ERR_OK &&
+	    best != survey_self(&s) &&
+	    (e = ask_node(node, best->id, call)) == ERR_NOT_MASTER)
+		e = REFUSE(call, ERR_UNAVAILABLE,
+		    "%.100s has the best store, but did not answer; try again.",
+		    best->listen);
+	if (e == ERR_OK && best == survey_self(&s))
+		atomic_store(&node->wants_rebuild, true);
+	if (e == ERR_OK)
+		call->result = explain_choice(&s, best);
+	survey_fini(&s);
+	return e;
+}
+
+static enum err
+hand_over(struct cluster_node *node, struct cluster_call *call)
+{
+	const int64_t deadline = clock_mono_ms() + HAND_OVER_MS;
+	const unsigned long long looks = node->looks;
+	struct consensus *consensus = node->consensus;
+
+	if (consensus == NULL || !consensus_leads(consensus))
+		return REFUSE(
+		    call, ERR_NOT_MASTER, "This node is not the master.");
+	while (consensus_leads(consensus)) {
+		if (clock_mono_ms() >= deadline)
+			return REFUSE(call, ERR_BUSY,
+			    "No other node is ready to take over.");
+		/* Choose by a survey that knows of priorities just set. */
+		if (node->looks >= looks + 2)
+			consensus_resign(consensus);
+		clock_sleep_ms(LOOK_MS);
+	}
+	return ERR_OK;
+}
+
+static enum err
+set_priority(struct cluster_node *node, struct cluster_call *call)
+{
+	const json_t *value = json_object_get(call->request, "priority");
+	const json_int_t n = json_integer_value(value);
+
+	if (json_object_size(call->request) != 2 || !json_is_integer(value) ||
+	    n < INT32_MIN || n > INT32_MAX)
+		return REFUSE(call, ERR_INVALID,
+		    "This command takes one member, \"priority\", an integer "
+		    "of 32 bits.");
+	atomic_store(&node->priority, (int32_t)n);
+	log_info("cluster", "this node's priority is now %d", (int)n);
+	return ERR_OK;
+}
+
+static bool
+is_command(const struct cluster_call *call, const char *name)
+{
+	const char *given =
+	    json_string_value(json_object_get(call->request, "command"));
+
+	return given != NULL && strcmp(given, name) == 0;
+}
+
+enum err
+cluster_commands_run(struct cluster_node *node, struct cluster_call *call)
+{
+	if (is_command(call, "cluster")) {
+		call->result = member_report(node);
+		return ERR_OK;
+	}
+	if (is_command(call, "step_down"))
+		return hand_over(node, call);
+	if (is_command(call, "priority"))
+		return set_priority(node, call);
+	if (is_command(call, "rebuild"))
+		return rebuild_cluster(node, call, false);
+	return change_members(node, call);
+}
+
+enum frame_kind
+cluster_commands_serve(
+    struct cluster_node *node, struct slice request, struct buf *answer)
+{
+	json_t *json = request.n > CONTROL_MAX_LINE
+			   ? NULL
+			   : json_loadb(request.p, request.n, 0, NULL);
+	struct cluster_call call = {.request = json};
+	enum err e = ERR_NOT_MASTER;
+	struct order o;
+
+	if (is_command(&call, "rebuild"))
+		e = rebuild_cluster(node, &call, true);
+	else if ((is_command(&call, "add") || is_command(&call, "remove") ||
+		     is_command(&call, "replace") ||
+		     is_command(&call, "forget")) &&
+		 (e = read_order(&o, &call)) == ERR_OK)
+		e = carry_out_order(node, &o);
+	json_decref(call.result);
+	json_decref(json);
+	if (e != ERR_INVALID)
+		return e == ERR_OK ? FRAME_ANSWER : FRAME_UNKNOWN;
+	buf_add_str(answer, call.why);
+	return FRAME_REFUSED;
+}

@@ -1,0 +1,69 @@
+/*
+ * join - how a node's files become those of a member, and cease to be.
+ *
+ * Three things must fit together: the tables' rows (cluster_row.h), the Raft
+ * log, and the node's state.  The state is written last, so that after a crash
+ * in between the node is no member, and begins again.  Where the three do not
+ * fit, it takes a new id: it may have lost something that it had promised.
+ *
+ * One thread calls these functions, and no consensus runs meanwhile.  Errors
+ * are those of transactions and files.
+ */
+#ifndef CLUSTER_AGENT_MEMBERSHIP_JOIN_H
+#define CLUSTER_AGENT_MEMBERSHIP_JOIN_H
+
+#include <stdbool.h>
+
+#include "cluster-agent/membership/cluster_row.h"
+#include "cluster-agent/raft/term_and_vote.h"
+#include "store/bdb/env_copy.h"
+
+struct raft_log;
+
+struct joining {
+	const char *dir; /* the data folder */
+	const char *listen;
+	struct env *env;
+	bool skips_flushes; /* so a power cut may take the end of the log */
+
+	char *folder; /* Raft's */
+	struct node_state state;
+	struct raft_log *log; /* NULL unless the node is a member */
+	struct cluster_row row;
+	Pb__StoreVersion store; /* while it is no member */
+	char store_id[ENV_ID_SIZE];
+};
+
+/*
+ * Fill in the rest from the files; was_copied: the tables are a new copy.  A
+ * node that was leaving its cluster finishes that.
+ */
+enum err joining_open(struct joining *, bool was_copied);
+
+/* Become the only member of a new cluster; voters_needed 0: it is rebuilt. */
+enum err joining_found(struct joining *, unsigned int voters_needed);
+
+/* Whether to fetch a copy of the cluster's store before joining it. */
+bool joining_needs_copy(const struct joining *, const Pb__Cluster *);
+
+/* Note that the node belongs to a cluster, so that it founds none. */
+enum err joining_expect(struct joining *, const Pb__Cluster *);
+
+/* Become a member of a cluster whose store the node has. */
+enum err joining_join(struct joining *, const Pb__Cluster *);
+
+/* Be a new node that waits for the same cluster; no consensus has run yet. */
+enum err joining_start_over(struct joining *);
+
+/* These two take effect when the agent has restarted. */
+
+/* Give up a cluster that has never taken a write. */
+enum err joining_give_up(struct joining *);
+
+/* Leave the cluster with all that the log has. */
+enum err joining_depart(struct joining *, Pb__Cluster__Departure);
+
+/* The same at once, for a node that is to run alone; its Raft folder goes. */
+enum err joining_go_alone(const char *dir, struct env *);
+
+#endif

@@ -1,0 +1,22 @@
+/*
+ * own_status - what this node tells the others about itself, and what it tells
+ * its own consensus about them.
+ */
+#ifndef CLUSTER_AGENT_MEMBERSHIP_OWN_STATUS_H
+#define CLUSTER_AGENT_MEMBERSHIP_OWN_STATUS_H
+
+#include <stdbool.h>
+
+#include "cluster-agent/raft/consensus.h"
+
+struct cluster_node;
+struct joining;
+
+/* Send this node's status; the survey is the one taken before. */
+void own_status_announce(const struct cluster_node *, const struct joining *,
+    const struct survey *, bool is_disk_full);
+
+/* For a member: all of the advice but whether it serves. */
+struct consensus_advice own_status_advice(const struct survey *);
+
+#endif

@@ -1,0 +1,517 @@
+#include "config.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "cluster-agent/membership/peers.h"
+#include "cluster-agent/transport/transport.h"
+#include "lib/alloc.h"
+#include "lib/clock.h"
+#include "lib/config/cluster.h"
+#include "lib/log.h"
+#include "lib/mutex.h"
+
+#define DIAL_MS       1000
+#define SLOW_DIAL_MS  4000 /* every fourth time, for a slow network */
+#define REDIAL_MS     100
+#define STRANGER_MS   500 /* until an address with a stranger is tried again */
+#define SEND_MS       30000
+#define ANNOUNCE_MS   200    /* a status that has not changed */
+#define RESOLVE_MS    1000   /* between two lookups of a name */
+#define RECHECK_MS    3000   /* the same, while its address answers */
+#define FORGET_MS     600000 /* an address that nobody wants */
+#define MAX_ADDRESSES 16     /* of a name */
+#define MAX_QUEUED    ((size_t)16 << 20)
+#define KEPT_BYTES    ((size_t)1 << 20) /* a larger buffer is freed */
+
+struct peer {
+	struct peers *peers;
+	char *listen;
+	pthread_cond_t changed;
+	int64_t wanted_ms;
+
+	struct peer_address addresses[MAX_ADDRESSES];
+	size_t naddresses, tries;
+	bool is_name;
+	int64_t resolved_ms;
+
+	bool is_connected;
+	struct peer_address connected_to;
+	struct buf queue;
+
+	struct buf status; /* empty: it was never heard */
+	uint64_t id;
+	char *url;
+	bool votes;
+	int64_t heard_ms;
+};
+
+struct peers {
+	const struct conf_cluster *conf;
+	struct tls *tls;
+	int64_t started_ms;
+	struct mutex mutex; /* of all below, and of each peer */
+	pthread_cond_t has_new_name;
+	struct peer *all[SURVEY_MAX_NODES]; /* NULL: a free place */
+	struct buf status;
+	uint64_t id;
+	int64_t announced_ms;
+	enum peers_twin twin; /* since the id was last changed */
+};
+
+static void
+queue_status(struct peer *p)
+{
+	const struct buf *status = &p->peers->status;
+
+	if (!p->is_connected || status->n == 0 || p->queue.n > MAX_QUEUED)
+		return;
+	channel_add_head(&p->queue, FRAME_STATUS, status->n);
+	buf_add_slice(&p->queue, buf_slice(status));
+	pthread_cond_signal(&p->changed);
+}
+
+static bool
+is_wanted(const struct peer *p)
+{
+	return clock_mono_ms() - p->wanted_ms < FORGET_MS ||
+	       conf_cluster_find(p->peers->conf, p->listen) != NULL;
+}
+
+/* An outdated answer from DNS may have led to another node of the cluster. */
+static bool
+has_moved(const struct peer *p)
+{
+	const struct peer_address *a, *to = &p->connected_to;
+
+	for (a = p->addresses; a < p->addresses + p->naddresses; a++)
+		if (a->len == to->len &&
+		    memcmp(&a->socket, &to->socket, a->len) == 0)
+			return false;
+	return true;
+}
+
+/* Send what is queued until the connection ends.  Unlocks while it writes. */
+static void
+send_queued(struct peer *p, struct channel *c)
+{
+	struct mutex *mutex = &p->peers->mutex;
+	struct buf out = {0}, empty;
+	enum err e = ERR_OK;
+
+	while (e == ERR_OK && is_wanted(p) && !has_moved(p)) {
+		if (p->queue.n == 0 && !buf_failed(&p->queue)) {
+			mutex_wait(mutex, &p->changed);
+			continue;
+		}
+		empty = out;
+		out = p->queue;
+		p->queue = empty;
+		mutex_unlock(mutex);
+		if ((e = buf_error(&out)) == ERR_OK)
+			e = channel_write(
+			    c, buf_slice(&out), clock_mono_ms() + SEND_MS);
+		if (out.size > KEPT_BYTES)
+			buf_fini(&out);
+		buf_reset(&out);
+		mutex_lock(mutex);
+	}
+	buf_fini(&out);
+}
+
+/* Connect once, and stay while that lasts.  Returns the ms to the next try. */
+static int64_t
+stay_connected(struct peer *p)
+{
+	const struct peer_address to = p->addresses[p->tries % p->naddresses];
+	const bool is_slow = p->tries++ / p->naddresses % 4 == 3;
+	struct channel c;
+	enum err e;
+
+	mutex_unlock(&p->peers->mutex);
+	e = transport_dial(&c, &to, p->peers->tls,
+	    clock_mono_ms() + (is_slow ? SLOW_DIAL_MS : DIAL_MS));
+	mutex_lock(&p->peers->mutex);
+	if (e != ERR_OK)
+		return e == ERR_DENIED ? STRANGER_MS : REDIAL_MS;
+	p->is_connected = true;
+	p->connected_to = to;
+	p->tries = 0;
+	queue_status(p);
+	send_queued(p, &c);
+	p->is_connected = false;
+	buf_fini(&p->queue);
+	channel_close(&c);
+	return 1;
+}
+
+static struct peer **
+find_place(struct peers *ps, const char *listen)
+{
+	struct peer **place, **free_place = NULL;
+
+	for (place = ps->all; place < ps->all + SURVEY_MAX_NODES; place++)
+		if (*place != NULL && strcmp((*place)->listen, listen) == 0)
+			return place;
+		else if (*place == NULL && free_place == NULL)
+			free_place = place;
+	return free_place;
+}
+
+static void
+free_peer(struct peer *p)
+{
+	pthread_cond_destroy(&p->changed);
+	buf_fini(&p->status);
+	free(p->listen);
+	free(p->url);
+	free(p);
+}
+
+static void *
+send_on(void *arg)
+{
+	struct peer *p = arg, **place;
+	struct peers *ps = p->peers;
+	int64_t rest_ms;
+
+	mutex_lock(&ps->mutex);
+	while (is_wanted(p)) {
+		rest_ms = p->naddresses == 0 ? RESOLVE_MS : stay_connected(p);
+		mutex_wait_until(
+		    &ps->mutex, &p->changed, clock_mono_ms() + rest_ms);
+	}
+	place = find_place(ps, p->listen);
+	assert(place != NULL && *place == p);
+	*place = NULL;
+	mutex_unlock(&ps->mutex);
+	free_peer(p);
+	return NULL;
+}
+
+static struct peer *
+start_peer(struct peers *ps, const char *listen)
+{
+	struct peer *p = xcalloc(1, sizeof(*p));
+
+	p->peers = ps;
+	p->listen = xstrdup(listen);
+	clock_cond_init(&p->changed);
+	p->naddresses =
+	    transport_resolve(listen, p->addresses, MAX_ADDRESSES, false);
+	if ((p->is_name = p->naddresses == 0))
+		pthread_cond_signal(&ps->has_new_name);
+	if (transport_spawn(send_on, p))
+		return p;
+	free_peer(p);
+	return NULL;
+}
+
+/* NULL: it is this node, or there is no room. */
+static struct peer *
+want_peer(struct peers *ps, const char *listen)
+{
+	struct peer **place = find_place(ps, listen);
+
+	assert(mutex_is_held(&ps->mutex));
+	if (place == NULL ||
+	    strcmp(listen, ps->conf->nodes[ps->conf->self].listen) == 0)
+		return NULL;
+	if (*place == NULL)
+		*place = start_peer(ps, listen);
+	if (*place != NULL)
+		(*place)->wanted_ms = clock_mono_ms();
+	return *place;
+}
+
+void
+peers_want(struct peers *ps, const char *address)
+{
+	mutex_lock(&ps->mutex);
+	want_peer(ps, address);
+	mutex_unlock(&ps->mutex);
+}
+
+/* If the lookup has failed, the old addresses stay. */
+static void
+keep_addresses(struct peer *p, const struct peer_address *found, size_t n)
+{
+	if (n == 0 && p->resolved_ms == 0)
+		log_info("cluster", "the name in %s does not resolve yet",
+		    p->listen);
+	p->resolved_ms = clock_mono_ms();
+	if (n == 0)
+		return;
+	memcpy(p->addresses, found, n * sizeof(*found));
+	p->naddresses = n;
+	pthread_cond_signal(&p->changed);
+}
+
+/* Unlocks meanwhile. */
+static void
+resolve_peer(struct peers *ps, size_t i)
+{
+	struct peer_address found[MAX_ADDRESSES];
+	char *name = xstrdup(ps->all[i]->listen);
+	struct peer *p;
+	size_t n;
+
+	mutex_unlock(&ps->mutex);
+	n = transport_resolve(name, found, MAX_ADDRESSES, true);
+	mutex_lock(&ps->mutex);
+	if ((p = ps->all[i]) != NULL && strcmp(p->listen, name) == 0)
+		keep_addresses(p, found, n);
+	free(name);
+}
+
+static bool
+is_lookup_due(const struct peer *p)
+{
+	return p->is_name &&
+	       (!p->is_connected ||
+		   clock_mono_ms() - p->resolved_ms >= RECHECK_MS);
+}
+
+static void *
+resolve_on(void *arg)
+{
+	struct peers *ps = arg;
+	const struct peer *p;
+	size_t i;
+
+	for (;;) {
+		mutex_lock(&ps->mutex);
+		for (i = 0; i < SURVEY_MAX_NODES; i++)
+			if ((p = ps->all[i]) != NULL && is_lookup_due(p))
+				resolve_peer(ps, i);
+		mutex_wait_until(&ps->mutex, &ps->has_new_name,
+		    clock_mono_ms() + RESOLVE_MS);
+		mutex_unlock(&ps->mutex);
+	}
+	return NULL;
+}
+
+struct peers *
+peers_start(const struct conf_cluster *conf, struct tls *tls)
+{
+	struct peers *ps = xcalloc(1, sizeof(*ps));
+	size_t i;
+
+	ps->conf = conf;
+	ps->tls = tls;
+	ps->started_ms = clock_mono_ms();
+	mutex_init(&ps->mutex);
+	clock_cond_init(&ps->has_new_name);
+	for (i = 0; i < conf->nnodes; i++)
+		peers_want(ps, conf->nodes[i].listen);
+	if (!transport_spawn(resolve_on, ps))
+		abort();
+	return ps;
+}
+
+void
+peers_announce(struct peers *ps, const Pb__NodeStatus *status)
+{
+	const int64_t now = clock_mono_ms();
+	struct buf packed = {0}, old;
+	size_t i;
+
+	survey_pack(&packed, &status->base);
+	mutex_lock(&ps->mutex);
+	if (!buf_failed(&packed) &&
+	    (now - ps->announced_ms >= ANNOUNCE_MS ||
+		!slice_eq(buf_slice(&packed), buf_slice(&ps->status)))) {
+		old = ps->status;
+		ps->status = packed;
+		packed = old;
+		if (ps->id != status->id)
+			ps->twin = PEERS_NO_TWIN;
+		ps->id = status->id;
+		ps->announced_ms = now;
+		for (i = 0; i < SURVEY_MAX_NODES; i++)
+			if (ps->all[i] != NULL)
+				queue_status(ps->all[i]);
+	}
+	mutex_unlock(&ps->mutex);
+	buf_fini(&packed);
+}
+
+/* NULL if no node of this id was heard. */
+static struct peer *
+find_peer(struct peers *ps, uint64_t id)
+{
+	size_t i;
+
+	assert(mutex_is_held(&ps->mutex));
+	for (i = 0; i < SURVEY_MAX_NODES; i++)
+		if (ps->all[i] != NULL && ps->all[i]->id == id && id != 0)
+			return ps->all[i];
+	return NULL;
+}
+
+static void
+keep_status(struct peer *p, const Pb__NodeStatus *status, struct slice bytes)
+{
+	struct peer *former = find_peer(p->peers, status->id);
+
+	/* A node that is not yet sure to have moved may be a twin. */
+	if (former != NULL && former != p && status->cluster == NULL &&
+	    clock_mono_ms() - former->heard_ms < SURVEY_SILENT_MS)
+		return;
+	if (former != NULL) {
+		former->id = 0;
+		buf_reset(&former->status);
+	}
+	buf_reset(&p->status);
+	buf_add_slice(&p->status, bytes);
+	p->id = status->id;
+	p->votes = status->votes;
+	free(p->url);
+	p->url = xstrdup(status->url);
+	p->heard_ms = clock_mono_ms();
+	if (!p->is_connected)
+		pthread_cond_signal(&p->changed); /* it is back: dial now */
+}
+
+bool
+peers_note(struct peers *ps, struct slice bytes)
+{
+	Pb__NodeStatus *status = survey_read_status(bytes);
+	struct peer *p;
+	size_t i;
+
+	if (status == NULL)
+		return false;
+	mutex_lock(&ps->mutex);
+	p = want_peer(ps, status->listen);
+	if (p != NULL && status->id != ps->id)
+		keep_status(p, status, bytes);
+	else if (p != NULL)
+		ps->twin = status->cluster == NULL ? PEERS_TWIN_WAITS
+						   : PEERS_TWIN_IS_MEMBER;
+	for (i = 0; i < status->n_known; i++)
+		want_peer(ps, status->known[i]);
+	mutex_unlock(&ps->mutex);
+	survey_free_status(status);
+	return true;
+}
+
+enum peers_twin
+peers_twin(struct peers *ps)
+{
+	enum peers_twin twin;
+
+	mutex_lock(&ps->mutex);
+	twin = ps->twin;
+	mutex_unlock(&ps->mutex);
+	return twin;
+}
+
+void
+peers_survey(struct peers *ps, struct survey *s)
+{
+	const struct peer *p;
+	Pb__NodeStatus *status;
+	size_t i;
+
+	s->n = s->nheard = 0;
+	s->uptime_ms = clock_mono_ms() - ps->started_ms;
+	mutex_lock(&ps->mutex);
+	survey_add(s, survey_read_status(buf_slice(&ps->status)), 0);
+	for (i = 0; i < SURVEY_MAX_NODES; i++)
+		if ((p = ps->all[i]) != NULL && p->id != 0 &&
+		    (status = survey_read_status(buf_slice(&p->status))) !=
+			NULL)
+			survey_add(s, status, clock_mono_ms() - p->heard_ms);
+	mutex_unlock(&ps->mutex);
+}
+
+int64_t
+peers_silence_ms(struct peers *ps, uint64_t id)
+{
+	const struct peer *p;
+	int64_t ms = INT64_MAX;
+
+	mutex_lock(&ps->mutex);
+	if ((p = find_peer(ps, id)) != NULL)
+		ms = clock_mono_ms() - p->heard_ms;
+	mutex_unlock(&ps->mutex);
+	return ms;
+}
+
+size_t
+peers_count_voters(struct peers *ps)
+{
+	size_t i, n = ps->conf->votes;
+	const struct peer *p;
+
+	mutex_lock(&ps->mutex);
+	for (i = 0; i < SURVEY_MAX_NODES; i++)
+		if ((p = ps->all[i]) != NULL && p->id != 0 && p->votes)
+			n += clock_mono_ms() - p->heard_ms < SURVEY_SILENT_MS;
+	mutex_unlock(&ps->mutex);
+	return n;
+}
+
+bool
+peers_url(struct peers *ps, uint64_t id, char url[CONF_TEXT_MAX + 1])
+{
+	const struct peer *p;
+
+	mutex_lock(&ps->mutex);
+	if ((p = find_peer(ps, id)) != NULL)
+		snprintf(url, CONF_TEXT_MAX + 1, "%s", p->url);
+	mutex_unlock(&ps->mutex);
+	return p != NULL;
+}
+
+static struct peer *
+find_ready_peer(struct peers *ps, uint64_t id)
+{
+	struct peer *p = find_peer(ps, id);
+
+	return p != NULL && p->is_connected && p->queue.n <= MAX_QUEUED ? p
+									: NULL;
+}
+
+bool
+peers_can_send(struct peers *ps, uint64_t id)
+{
+	bool can;
+
+	mutex_lock(&ps->mutex);
+	can = find_ready_peer(ps, id) != NULL;
+	mutex_unlock(&ps->mutex);
+	return can;
+}
+
+void
+peers_send(struct peers *ps, uint64_t id, const Pb__RaftMessage *m)
+{
+	struct peer *p;
+
+	mutex_lock(&ps->mutex);
+	if ((p = find_ready_peer(ps, id)) != NULL) {
+		channel_add_head(&p->queue, FRAME_RAFT,
+		    protobuf_c_message_get_packed_size(&m->base));
+		survey_pack(&p->queue, &m->base);
+		pthread_cond_signal(&p->changed);
+	}
+	mutex_unlock(&ps->mutex);
+}
+
+enum err
+peers_dial(struct peers *ps, uint64_t id, struct channel *c, int64_t deadline)
+{
+	struct peer_address to = {.len = 0};
+	const struct peer *p;
+
+	mutex_lock(&ps->mutex);
+	if ((p = find_peer(ps, id)) != NULL && p->is_connected)
+		to = p->connected_to;
+	mutex_unlock(&ps->mutex);
+	*c = (struct channel){.fd = -1};
+	return to.len == 0 ? ERR_UNAVAILABLE
+			   : transport_dial(c, &to, ps->tls, deadline);
+}

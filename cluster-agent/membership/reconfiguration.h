@@ -1,0 +1,48 @@
+/*
+ * reconfiguration - the changes of members that the leader makes by itself.
+ *
+ * It admits a waiting node that rill.json expects, or that has a member's
+ * address; removes the member whose address another one has taken; gives a vote
+ * to a member that has caught up; and notes new addresses.  One change at a
+ * time.
+ *
+ * "gossip_seeds" are for containers, whose addresses change and are reused.
+ * There a waiting node also replaces a member that is gone, at any address: it
+ * is added, and that member is removed when the new one has caught up.
+ */
+#ifndef CLUSTER_AGENT_MEMBERSHIP_RECONFIGURATION_H
+#define CLUSTER_AGENT_MEMBERSHIP_RECONFIGURATION_H
+
+#include <stdbool.h>
+
+#include "cluster-agent/membership/cluster_view.h"
+
+#define MEMBERSHIP_GONE_MS 5000 /* of silence */
+
+struct cluster_node;
+struct conf_cluster;
+
+struct member_change {
+	Pb__ClusterMember member; /* its text is borrowed from the survey */
+	bool is_removed;
+};
+
+/* The next change that the survey of a leader calls for.  False: none. */
+bool membership_plan(
+    const struct survey *, const struct conf_cluster *, struct member_change *);
+
+/* Whether it has the most voters allowed: further members do not vote. */
+bool membership_is_full(const Pb__Cluster *);
+
+/* The change that adds a node. */
+struct member_change membership_add(const Pb__NodeStatus *, bool may_vote);
+
+/*
+ * Begin a change that was decided by the survey.  A leader does not take its
+ * own vote away: it resigns, and leaves that to the next.  Returns whether it
+ * began.
+ */
+bool membership_change(
+    struct cluster_node *, const struct survey *, const struct member_change *);
+
+#endif

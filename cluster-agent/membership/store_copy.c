@@ -1,0 +1,450 @@
+#include "config.h"
+
+#include <errno.h>
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "cluster-agent/cluster_node.h"
+#include "cluster-agent/jobs/purger.h"
+#include "cluster-agent/membership/store_copy.h"
+#include "lib/alloc.h"
+#include "lib/clock.h"
+#include "lib/config/conf.h"
+#include "lib/files/files.h"
+#include "lib/log.h"
+#include "store/bdb/env_copy.h"
+#include "store/bdb/repmgr_store.h"
+#include "store/bdb/tables/cluster.h"
+#include "store/maintenance/keeper.h"
+#include "store/process/ipc/channel.h"
+#include "store/process/store.h"
+
+#define FOLDER "copy"
+/* Empty files there: all of it has come; the old store is gone. */
+#define COMPLETE "complete"
+#define MOVING   "moving"
+
+#define PIECE_BYTES     ((size_t)512 << 10)
+#define FLUSH_BYTES     ((uint64_t)16 << 20) /* so that no flush takes long */
+#define SILENT_MS       30000
+#define CATCH_UP_FACTOR 20 /* times as long as the tables took */
+#define LOOK_MS         100
+#define NAME_SIZE       32
+
+struct sending {
+	struct cluster_node *node;
+	int64_t began_ms;
+	struct channel *channel;
+	const char *name; /* of the file */
+	struct buf frame;
+	struct env_pages pages;
+	uint32_t first_log, last_log;
+	uint64_t last_bytes;
+};
+
+static enum err
+send_piece(struct sending *s, const void *bytes, size_t n)
+{
+	buf_reset(&s->frame);
+	buf_add(&s->frame, s->name, strlen(s->name) + 1);
+	buf_add(&s->frame, bytes, n);
+	if (buf_failed(&s->frame))
+		return ERR_NO_MEMORY;
+	return channel_send(s->channel,
+	    (struct frame){FRAME_FILE, buf_slice(&s->frame)},
+	    clock_mono_ms() + SILENT_MS);
+}
+
+/*
+ * A txn_body_f.  The copy will have this entry, and its node needs those that
+ * follow once it has recovered, however many they are by then.
+ */
+static enum err
+note_copied(struct txn *tx, void *arg)
+{
+	struct sending *s = arg;
+	const int64_t now = clock_mono_ms();
+	struct log_point applied;
+	enum err e = tbl_cluster_get_applied(tx, &applied);
+
+	if (now >= s->node->copy_kept_ms)
+		s->node->copied_index = applied.index;
+	s->node->copy_kept_ms =
+	    now + SILENT_MS + CATCH_UP_FACTOR * (now - s->began_ms);
+	return e;
+}
+
+/* The store is only entered for moments: the network may take its time. */
+enum copy_step { FIND_FIRST_LOG, READ_PAGES, FIND_LOG_END };
+
+static enum err
+visit_for_copy(struct sending *s, enum copy_step step)
+{
+	struct env *env;
+	enum err e = store_enter(s->node->store, 0, &env);
+
+	if (e != ERR_OK)
+		return e;
+	if (step == FIND_FIRST_LOG)
+		e = env_copy_first_log(env, &s->first_log);
+	else if (step == READ_PAGES)
+		e = env_copy_pages(env, &s->pages);
+	else if ((e = txn_run_once(env, TXN_READ, note_copied, s)) == ERR_OK)
+		e = env_copy_log_end(env, &s->last_log, &s->last_bytes);
+	store_exit(s->node->store, e);
+	return e;
+}
+
+static enum err
+send_table(struct sending *s, enum table t)
+{
+	struct env_pages *p = &s->pages;
+	enum err e;
+
+	s->name = tables_kind(t)->file;
+	p->table = t;
+	p->at = p->end = 0;
+	do {
+		if ((e = visit_for_copy(s, READ_PAGES)) == ERR_OK)
+			e = send_piece(s, p->bytes, p->n);
+		p->at += p->n;
+	} while (e == ERR_OK && p->at < p->end);
+	return e;
+}
+
+static enum err
+send_log(struct sending *s, uint32_t file)
+{
+	uint64_t at = 0, end = file == s->last_log ? s->last_bytes : UINT64_MAX;
+	char name[ENV_LOG_NAME_SIZE], *path;
+	enum err e = ERR_OK;
+	ssize_t n = 1;
+	int fd;
+
+	env_copy_log_name(name, file);
+	s->name = name;
+	path = xasprintf("%s/%s", s->node->conf->data, name);
+	fd = open(path, O_RDONLY | O_CLOEXEC);
+	for (; e == ERR_OK && n > 0 && at < end; at += (uint64_t)n) {
+		n = pread(fd, s->pages.bytes,
+		    end - at < PIECE_BYTES ? end - at : PIECE_BYTES, (off_t)at);
+		e = n < 0 ? ERR_IO : send_piece(s, s->pages.bytes, (size_t)n);
+	}
+	if (fd >= 0)
+		close(fd);
+	free(path);
+	s->name = NULL;
+	return e;
+}
+
+/* The log comes last, so that it has all that changed the tables meanwhile. */
+static enum err
+send_files(struct sending *s)
+{
+	enum err e = visit_for_copy(s, FIND_FIRST_LOG);
+	uint32_t file;
+	enum table t;
+
+	for (t = 0; e == ERR_OK && t < tables_count(); t++)
+		e = send_table(s, t);
+	if (e == ERR_OK)
+		e = visit_for_copy(s, FIND_LOG_END);
+	for (file = s->first_log; e == ERR_OK && file <= s->last_log; file++)
+		e = send_log(s, file);
+	return e;
+}
+
+enum err
+store_copy_send(struct cluster_node *node, struct channel *c)
+{
+	struct sending s = {.node = node,
+	    .began_ms = clock_mono_ms(),
+	    .channel = c,
+	    .pages = {.bytes = xmalloc(PIECE_BYTES), .size = PIECE_BYTES}};
+	struct env *env;
+	enum err e;
+
+	/* The keeper is there for as long as the store lets anybody in. */
+	if ((e = store_enter(node->store, 0, &env)) == ERR_OK) {
+		keeper_hold_logs(node->keeper);
+		store_exit(node->store, ERR_OK);
+		e = send_files(&s);
+		if (store_enter(node->store, 0, &env) == ERR_OK) {
+			keeper_release_logs(node->keeper);
+			store_exit(node->store, ERR_OK);
+		}
+	}
+	free(s.pages.bytes);
+	buf_fini(&s.frame);
+	if (e == ERR_OK)
+		return channel_send(c, (struct frame){.kind = FRAME_ANSWER},
+		    clock_mono_ms() + SILENT_MS);
+	log_warn("copy", "sending the store: %s", err_text(e));
+	return e;
+}
+
+/* A files_filter_f: a table, or a log file. */
+static bool
+is_store_file(const char *name)
+{
+	enum table t;
+
+	for (t = 0; t < tables_count(); t++)
+		if (strcmp(name, tables_kind(t)->file) == 0)
+			return true;
+	return strlen(name) == ENV_LOG_NAME_SIZE - 2 &&
+	       strncmp(name, "log.", 4) == 0 &&
+	       name[4 + strspn(name + 4, "0123456789")] == '\0';
+}
+
+/* A files_filter_f. */
+static bool
+is_staged_file(const char *name)
+{
+	return is_store_file(name) ||
+	       strncmp(name, COMPLETE, strlen(COMPLETE)) == 0 ||
+	       strcmp(name, MOVING) == 0;
+}
+
+struct fetching {
+	char *folder;
+	char name[NAME_SIZE];
+	char *path; /* NULL: no file is open */
+	struct files_draft file;
+	uint64_t bytes;
+};
+
+static int
+end_staged_file(struct fetching *f, bool is_whole)
+{
+	int error = f->path == NULL ? 0 : files_end(&f->file, is_whole);
+
+	free(f->path);
+	f->path = NULL;
+	return error;
+}
+
+static int
+begin_staged_file(struct fetching *f, const char *name)
+{
+	int error = end_staged_file(f, true);
+
+	if (error != 0)
+		return error;
+	snprintf(f->name, sizeof(f->name), "%s", name);
+	f->file = (struct files_draft){
+	    .path = f->path = xasprintf("%s/%s", f->folder, name)};
+	if ((error = files_begin(&f->file)) != 0) {
+		free(f->path);
+		f->path = NULL;
+	}
+	return error;
+}
+
+static int
+stage_piece(struct fetching *f, struct slice frame)
+{
+	const size_t name_len = strnlen(frame.p, frame.n);
+	const uint64_t before = f->bytes;
+	struct slice piece;
+	int error;
+
+	if (name_len == frame.n || !is_store_file(frame.p))
+		return EPROTO;
+	if (strcmp(frame.p, f->name) != 0 &&
+	    (error = begin_staged_file(f, frame.p)) != 0)
+		return error;
+	piece = slice_from(frame, name_len + 1);
+	f->bytes += piece.n;
+	if ((error = files_add(&f->file, piece.p, piece.n)) == 0 &&
+	    f->bytes / FLUSH_BYTES != before / FLUSH_BYTES &&
+	    fdatasync(f->file.fd) != 0)
+		error = errno;
+	return error;
+}
+
+/* Returns 0 or an errno. */
+static int
+stage_files(
+    struct fetching *f, struct channel *c, store_copy_go_on_f *go_on, void *arg)
+{
+	int64_t deadline = clock_mono_ms() + SILENT_MS;
+	struct frame frame = {.kind = FRAME_COPY};
+	enum err e = channel_send(c, frame, deadline);
+	int error = 0;
+
+	c->max_bytes = 2 * PIECE_BYTES;
+	while (error == 0 && (e == ERR_OK || e == ERR_BUSY)) {
+		if (!go_on(arg))
+			return ECANCELED;
+		e = channel_receive(c, &frame, clock_mono_ms() + LOOK_MS);
+		if (e == ERR_BUSY && clock_mono_ms() >= deadline)
+			return ETIMEDOUT;
+		if (e != ERR_OK)
+			continue;
+		if (frame.kind == FRAME_ANSWER && f->path != NULL)
+			return end_staged_file(f, true);
+		if (frame.kind != FRAME_FILE)
+			return EPROTO;
+		error = stage_piece(f, frame.bytes);
+		deadline = clock_mono_ms() + SILENT_MS;
+	}
+	return error != 0 ? error : ECONNRESET;
+}
+
+enum err
+store_copy_fetch(
+    const char *dir, struct channel *c, store_copy_go_on_f *go_on, void *arg)
+{
+	struct fetching f = {.folder = xasprintf("%s/" FOLDER, dir)};
+	int error;
+
+	if ((error = files_make_dir(f.folder)) == 0 &&
+	    (error = stage_files(&f, c, go_on, arg)) == 0 &&
+	    (error = files_flush_names(dir)) == 0 &&
+	    (error = files_flush_names(f.folder)) == 0)
+		error = files_write(f.folder, COMPLETE, "");
+	end_staged_file(&f, false);
+	if (error == 0) {
+		log_info(
+		    "copy", "copied the store, %" PRIu64 " bytes", f.bytes);
+	} else {
+		log_warn("copy", "copying the store: %s", strerror(error));
+		if (files_remove(f.folder, COMPLETE) == 0 &&
+		    files_flush_names(f.folder) == 0)
+			files_remove_dir(f.folder, is_staged_file);
+	}
+	free(f.folder);
+	return error == 0 ? ERR_OK : ERR_IO;
+}
+
+/* A walk over a folder's store files, which are moved, or removed. */
+struct sweep {
+	const char *from, *to; /* to NULL: remove */
+	int error;
+};
+
+static int
+move_file(
+    const char *from, const char *name, const char *to, const char *new_name)
+{
+	char *old_path = xasprintf("%s/%s", from, name);
+	char *new_path = xasprintf("%s/%s", to, new_name);
+	int error = rename(old_path, new_path) == 0 ? 0 : errno;
+
+	free(old_path);
+	free(new_path);
+	return error;
+}
+
+/* A files_each_f. */
+static bool
+sweep_file(void *arg, const char *name)
+{
+	struct sweep *s = arg;
+
+	if (is_store_file(name))
+		s->error = s->to == NULL
+			       ? files_remove(s->from, name)
+			       : move_file(s->from, name, s->to, name);
+	return s->error == 0;
+}
+
+static int
+sweep_store(const char *from, const char *to)
+{
+	struct sweep s = {from, to, 0};
+	int error;
+
+	if ((error = files_each(from, sweep_file, &s)) != 0 ||
+	    (error = s.error) != 0 ||
+	    (to != NULL && (error = files_flush_names(to)) != 0))
+		return error;
+	return files_flush_names(from);
+}
+
+static int
+replace_store(const char *dir, const char *folder)
+{
+	int error = 0;
+
+	if (files_have(folder, COMPLETE)) {
+		if (repmgr_store_forget(dir) != ERR_OK)
+			return EIO;
+		/* The sender may not have purged as far as this node had. */
+		if ((error = files_remove(dir, PURGER_FILE)) == 0 &&
+		    (error = sweep_store(dir, NULL)) == 0 &&
+		    (error = move_file(folder, COMPLETE, folder, MOVING)) == 0)
+			error = files_flush_names(folder);
+	}
+	return error == 0 ? sweep_store(folder, dir) : error;
+}
+
+static enum err
+end_installing(char *folder, int error)
+{
+	if (error != 0)
+		log_error("copy", "%s: %s", folder, strerror(error));
+	free(folder);
+	return error == 0 ? ERR_OK : ERR_IO;
+}
+
+/* A files_each_f. */
+static bool
+remove_unless_stored(void *arg, const char *name)
+{
+	struct sweep *s = arg;
+
+	if (!is_store_file(name))
+		s->error = files_remove(s->from, name);
+	return s->error == 0;
+}
+
+enum err
+store_copy_adopt(const char *dir, const char *subfolder)
+{
+	char *folder = xasprintf("%s/%s", dir, subfolder);
+	struct sweep s = {.from = folder};
+	int error;
+
+	if ((error = files_each(folder, remove_unless_stored, &s)) == 0 &&
+	    (error = s.error) == 0 &&
+	    (error = files_write(folder, COMPLETE, "")) == 0 &&
+	    (error = move_file(dir, subfolder, dir, FOLDER)) == 0)
+		error = files_flush_names(dir);
+	return end_installing(folder, error);
+}
+
+enum err
+store_copy_install(const char *dir, bool *is_copy)
+{
+	char *folder = xasprintf("%s/" FOLDER, dir);
+	int error;
+
+	*is_copy = files_have(folder, COMPLETE) || files_have(folder, MOVING);
+	if (*is_copy)
+		return end_installing(folder, replace_store(dir, folder));
+	/* A folder of that name with other files is not ours. */
+	if ((error = files_remove_dir(folder, is_staged_file)) == ENOTEMPTY)
+		error = 0;
+	if (error == 0 && repmgr_store_is_partial(dir)) {
+		log_info(
+		    "copy", "removing the incomplete copy of an older version");
+		if ((error = sweep_store(dir, NULL)) == 0)
+			error = repmgr_store_clear(dir);
+	}
+	return end_installing(folder, error);
+}
+
+enum err
+store_copy_finish(const char *dir)
+{
+	char *folder = xasprintf("%s/" FOLDER, dir);
+	int error = files_remove_dir(folder, is_staged_file);
+
+	return end_installing(
+	    folder, error == 0 ? files_flush_names(dir) : error);
+}

@@ -1,0 +1,45 @@
+/*
+ * term_and_vote - who this node is in Raft, and whom it voted for.
+ *
+ * The file DATA/raft/state has two slots with checksums, which are written in
+ * turn.  So a torn write leaves the previous state, and a full disk does not
+ * keep a node from voting.
+ */
+#ifndef CLUSTER_AGENT_RAFT_TERM_AND_VOTE_H
+#define CLUSTER_AGENT_RAFT_TERM_AND_VOTE_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "lib/err.h"
+
+struct node_state {
+	uint64_t id;      /* random, never 0 */
+	uint64_t cluster; /* that it is or was a member of; 0: none */
+	bool is_member;   /* it has a log, and may have voted */
+	uint64_t term, vote;
+
+	int fd;
+	uint64_t writes;
+};
+
+/*
+ * Read the state from the Raft folder, or make both.  ERR_CORRUPT: it was
+ * damaged, and is a new one now.  ERR_IO: logged.
+ */
+enum err node_state_open(struct node_state *, const char *folder);
+void node_state_close(struct node_state *);
+
+/* Returns when it is on the disk.  ERR_IO: logged. */
+enum err node_state_write(struct node_state *);
+
+/*
+ * Become another node, which is no member.  Raft relies on a member never
+ * forgetting a vote or an entry, so one that has must not come back.
+ */
+enum err node_state_renew(struct node_state *);
+
+/* A random number for an id; never 0. */
+uint64_t node_state_new_id(void);
+
+#endif

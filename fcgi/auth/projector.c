@@ -1,0 +1,100 @@
+#include "config.h"
+
+#include <fcntl.h>
+#include <nettle/memops.h>
+#include <unistd.h>
+
+#include "fcgi/auth/projection_owner.h"
+#include "fcgi/auth/projector.h"
+#include "fcgi/server/fastcgi/request_body.h"
+#include "fcgi/server/request.h"
+#include "fcgi/server/server.h"
+#include "lib/config/conf.h"
+#include "lib/identity.h"
+
+/* Where the parts of the header begin. */
+#define KEY_AT   (sizeof(PROGRAM_SCHEME) - 1)
+#define OWNER_AT (KEY_AT + PROGRAM_KEY_LEN + 1)
+
+bool
+program_is(const struct request *r)
+{
+	return slice_starts(
+	    request_header(r, HEADER_AUTHORIZATION), PROGRAM_SCHEME);
+}
+
+/* False: there is no whole key. */
+static bool
+read_key(const char *folder, char key[PROGRAM_KEY_LEN])
+{
+	int dir = open(folder, O_PATH | O_DIRECTORY | O_CLOEXEC), fd;
+	ssize_t n = -1;
+
+	if (dir < 0)
+		return false;
+	fd = openat(dir, PROGRAM_KEY_FILE, O_RDONLY | O_NOFOLLOW | O_CLOEXEC);
+	close(dir);
+	if (fd < 0)
+		return false;
+	n = read(fd, key, PROGRAM_KEY_LEN);
+	close(fd);
+	return n == PROGRAM_KEY_LEN;
+}
+
+static bool
+is_key(const char *given, const char *folder)
+{
+	char key[PROGRAM_KEY_LEN];
+	bool is = read_key(folder, key) &&
+		  memeql_sec(key, given, PROGRAM_KEY_LEN) != 0;
+
+	explicit_bzero(key, sizeof(key));
+	return is;
+}
+
+static enum err
+sign_in_for(struct request *r, struct slice owner)
+{
+	struct maker m;
+	enum err e;
+
+	if ((e = maker_find(&m, r->server, owner)) != ERR_OK)
+		return e;
+	identity_free(&r->who);
+	r->who = identity_of_projection(m.who);
+	r->account = m.mark;
+	identity_free(&m.who);
+	return ERR_OK;
+}
+
+enum err
+program_find_owner(struct request *r)
+{
+	const struct slice admins = slice_str(IDENTITY_ADMINS),
+			   owner = slice_from(
+			       request_header(r, HEADER_AUTHORIZATION),
+			       OWNER_AT);
+	const struct identity_parts parts = {
+	    .login = owner, .groups = &admins, .ngroups = 1};
+
+	if (!slice_is(owner, PROGRAM_LOGIN))
+		return sign_in_for(r, owner);
+	identity_free(&r->who);
+	return identity_new(&r->who, &parts);
+}
+
+enum err
+program_sign_in(struct request *r)
+{
+	struct slice header = request_header(r, HEADER_AUTHORIZATION);
+
+	if (header.n <= OWNER_AT || header.p[OWNER_AT - 1] != ' ' ||
+	    !is_key(header.p + KEY_AT, r->server->conf->data)) {
+		request_wipe_header(r, HEADER_AUTHORIZATION);
+		return ERR_DENIED;
+	}
+	/* libfcgi's own copy, which is ours to write to. */
+	memset((char *)(uintptr_t)header.p + KEY_AT, '-', PROGRAM_KEY_LEN);
+	intake_wipe(r);
+	return program_find_owner(r);
+}

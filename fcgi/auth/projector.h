@@ -1,0 +1,45 @@
+/*
+ * projector - rill-projector signs in, for itself or for whom it reads.
+ *
+ *   Authorization: Rill-Projector KEY OWNER
+ *
+ * KEY is the text of a file in the data folder that only the node's user can
+ * read, and that the program makes itself.  OWNER is the maker of a projection
+ * (projection_owner.h), whose current rights apply, or PROGRAM_LOGIN for the
+ * program's own work.  Both are in one header, so that no proxy passes on one
+ * without the other.
+ */
+#ifndef FCGI_AUTH_PROJECTOR_H
+#define FCGI_AUTH_PROJECTOR_H
+
+#include <stdbool.h>
+
+#include "lib/err.h"
+
+struct request;
+
+#define PROGRAM_SCHEME   "Rill-Projector "
+#define PROGRAM_LOGIN    "$projector"
+#define PROGRAM_KEY_FILE "projector.key"
+#define PROGRAM_KEY_LEN  64 /* bytes; a line end may stand behind them */
+
+/* Whether the request's credentials can only be the program's. */
+bool program_is(const struct request *);
+
+/* What is said when it acts for somebody who cannot act any more. */
+#define PROGRAM_NOBODY                                                       \
+	"The account that created the projection is disabled or deleted. A " \
+	"member of $admins can take the projection over by enabling it."
+
+/*
+ * Check the key against that in the store's folder, overwrite it in the header,
+ * and fill in request->who and its account.  ERR_DENIED: the key is wrong, or
+ * no owner is named.  ERR_NO_STREAM: the owner cannot act, see PROGRAM_NOBODY.
+ * Else as maker_find().
+ */
+enum err program_sign_in(struct request *);
+
+/* The same without the key, for a request that program_sign_in() has passed. */
+enum err program_find_owner(struct request *);
+
+#endif

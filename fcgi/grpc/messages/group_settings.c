@@ -1,0 +1,233 @@
+#include "config.h"
+
+#include <stdio.h>
+
+#include "fcgi/grpc/messages/group_settings.h"
+#include "fcgi/server/request.h"
+#include "fcgi/service/groups.h"
+#include "lib/buf.h"
+#include "lib/clock.h"
+#include "lib/json/json.h"
+#include "store/events/filter.h"
+#include "store/events/filter_expression.h"
+#include "store/events/filter_json.h"
+#include "store/events/protobuf.h"
+#include "store/groups/task.h"
+
+#define TICKS_PER_MS (CLOCK_TICKS_PER_S / 1000)
+
+/* Always false, as a check that is not passed. */
+static bool
+reject(char why[SUBSCRIPTION_WHY_SIZE], const char *sentence)
+{
+	snprintf(why, SUBSCRIPTION_WHY_SIZE, "%s", sentence);
+	return false;
+}
+
+/* Those of 2^63 and more are how some clients say: the end. */
+static int64_t
+place_of(uint64_t n)
+{
+	return n > INT64_MAX ? -1 : (int64_t)n;
+}
+
+static bool
+read_stream(const Pb__StreamFrom *f, int64_t *start)
+{
+	switch (f->from_case) {
+	case PB__STREAM_FROM__FROM_NUMBER:
+		*start = place_of(f->number);
+		return true;
+	case PB__STREAM_FROM__FROM_START:
+		*start = 0;
+		return true;
+	case PB__STREAM_FROM__FROM_END:
+		*start = -1;
+		return true;
+	case PB__STREAM_FROM__FROM__NOT_SET:
+	case _PB__STREAM_FROM__FROM__CASE_IS_INT_SIZE:
+		break;
+	}
+	return false;
+}
+
+/* A client's position P is that of our event P - 1, with which it begins. */
+static bool
+read_all(const Pb__GroupAllFrom *f, int64_t *start)
+{
+	switch (f->from_case) {
+	case PB__GROUP_ALL_FROM__FROM_POSITION:
+		*start = place_of(f->position->commit);
+		if (*start > 0)
+			*start = message_place(
+			    f->position->commit, f->position->prepare);
+		return true;
+	case PB__GROUP_ALL_FROM__FROM_START:
+		*start = 0;
+		return true;
+	case PB__GROUP_ALL_FROM__FROM_END:
+		*start = -1;
+		return true;
+	case PB__GROUP_ALL_FROM__FROM__NOT_SET:
+	case _PB__GROUP_ALL_FROM__FROM__CASE_IS_INT_SIZE:
+		break;
+	}
+	return false;
+}
+
+static bool
+read_start(const Pb__GroupOptions *o, int64_t *start)
+{
+	switch (o->feed_case) {
+	case PB__GROUP_OPTIONS__FEED_STREAM:
+		return read_stream(o->stream, start);
+	case PB__GROUP_OPTIONS__FEED_ALL:
+		return read_all(o->all, start);
+	case PB__GROUP_OPTIONS__FEED__NOT_SET:
+	case _PB__GROUP_OPTIONS__FEED__CASE_IS_INT_SIZE:
+		break;
+	}
+	*start = place_of(o->settings->old_number);
+	return true;
+}
+
+/* What is not said stays as it is. */
+static void
+read_times(const Pb__GroupSettings *s, int64_t *n)
+{
+	if (s->timeout_case == PB__GROUP_SETTINGS__TIMEOUT_TIMEOUT_MS)
+		n[SUBSCRIPTION_TIMEOUT] = s->timeout_ms;
+	else if (s->timeout_case == PB__GROUP_SETTINGS__TIMEOUT_TIMEOUT_TICKS)
+		n[SUBSCRIPTION_TIMEOUT] = s->timeout_ticks / TICKS_PER_MS;
+	if (s->stored_after_case ==
+	    PB__GROUP_SETTINGS__STORED_AFTER_STORED_AFTER_MS)
+		n[SUBSCRIPTION_STORED_AFTER] = s->stored_after_ms;
+	else if (s->stored_after_case ==
+		 PB__GROUP_SETTINGS__STORED_AFTER_STORED_AFTER_TICKS)
+		n[SUBSCRIPTION_STORED_AFTER] =
+		    s->stored_after_ticks / TICKS_PER_MS;
+}
+
+static void
+read_numbers(const Pb__GroupSettings *s, int64_t *n)
+{
+	n[SUBSCRIPTION_RESOLVES_LINKS] = s->resolve_links != 0;
+	n[SUBSCRIPTION_STATISTICS] = s->extra_statistics != 0;
+	n[SUBSCRIPTION_RETRIES] = s->retries;
+	n[SUBSCRIPTION_LIVE_BUFFER] = s->live_buffer;
+	n[SUBSCRIPTION_BUFFER] = s->buffer;
+	n[SUBSCRIPTION_BATCH] = s->batch;
+	n[SUBSCRIPTION_STORED_LEAST] = s->stored_least;
+	n[SUBSCRIPTION_STORED_MOST] = s->stored_most;
+	n[SUBSCRIPTION_CONSUMERS] = s->consumers;
+}
+
+/* As a regular expression: beginnings, of which one must be there. */
+static void
+print_prefixes(struct buf *b, const Pb__Expression *x)
+{
+	size_t i;
+
+	buf_add_str(b, "^(");
+	for (i = 0; i < x->n_prefixes; i++) {
+		if (i > 0)
+			buf_add_char(b, '|');
+		expression_quote(b, message_text(x->prefixes[i]));
+	}
+	buf_add_char(b, ')');
+}
+
+/* Settings that have nothing but the filter, as HTTP takes them. */
+static void
+print_filter(struct buf *b, const Pb__FilterOptions *f)
+{
+	bool is_of_type = f->subject_case == PB__FILTER_OPTIONS__SUBJECT_TYPE;
+	const Pb__Expression *x = is_of_type ? f->type : f->stream;
+	struct buf regex = {0};
+
+	if (f->subject_case != PB__FILTER_OPTIONS__SUBJECT__NOT_SET &&
+	    x->regex.len > 0)
+		buf_add_slice(&regex, message_text(x->regex));
+	else if (f->subject_case != PB__FILTER_OPTIONS__SUBJECT__NOT_SET &&
+		 x->n_prefixes > 0)
+		print_prefixes(&regex, x);
+	buf_add_str(b, "{\"filter\":{\"");
+	buf_add_str(b, is_of_type ? "typeRegex" : "streamRegex");
+	buf_add_str(b, "\":");
+	json_quote(b, buf_slice(&regex));
+	buf_add_str(b, "}}");
+	buf_fini_part(&regex, b);
+}
+
+/* The defaults, and the filter if there is one. */
+static bool
+begin_settings(const Pb__GroupOptions *o, struct subscription_settings *s,
+    char why[SUBSCRIPTION_WHY_SIZE])
+{
+	struct subscription_text t = {.json = slice("", 0)};
+	struct buf json = {0};
+	enum err e = ERR_NO_MEMORY;
+
+	if (o->feed_case == PB__GROUP_OPTIONS__FEED_ALL &&
+	    o->all->choice_case == PB__GROUP_ALL_FROM__CHOICE_FILTER)
+		print_filter(&json, o->all->filter);
+	t.json = buf_slice(&json);
+	if (!buf_failed(&json))
+		e = subscription_settings_read(s, &t);
+	buf_fini(&json);
+	return e == ERR_OK || reject(why, t.why);
+}
+
+static bool
+read_settings(const Pb__GroupOptions *o, struct subscription_settings *s,
+    char why[SUBSCRIPTION_WHY_SIZE])
+{
+	if (o->settings == NULL)
+		return reject(
+		    why, "The request has no settings for the group.");
+	if (!begin_settings(o, s, why))
+		return false;
+	read_times(o->settings, s->numbers);
+	read_numbers(o->settings, s->numbers);
+	return read_start(o, &s->numbers[SUBSCRIPTION_START]) ||
+	       reject(
+		   why, "The request does not specify where the group starts.");
+}
+
+/* A group would wait for ever for what $all cannot have. */
+static bool
+check_filter(struct request *r, const struct subscription_settings *s)
+{
+	char unused[PATTERN_WHY_SIZE];
+	const char *why;
+	struct filter f;
+	enum err e;
+
+	if (s->filter_len == 0 ||
+	    !filter_json_read(&f, subscription_settings_filter(s), unused))
+		return true;
+	e = filter_check_indexes(&f, &why);
+	filter_fini(&f);
+	return e == ERR_OK || fail_because(r, ERR_INVALID, why);
+}
+
+bool
+group_settings_read(
+    struct request *r, const Pb__GroupOptions *o, struct task *t)
+{
+	static const enum subscription_strategy by_number[] = {
+	    [PB__GROUP_STRATEGY__TO_SINGLE] = SUBSCRIPTION_TO_SINGLE,
+	    [PB__GROUP_STRATEGY__BY_TURNS] = SUBSCRIPTION_BY_TURNS,
+	    [PB__GROUP_STRATEGY__PINNED] = SUBSCRIPTION_PINNED};
+	char why[SUBSCRIPTION_WHY_SIZE];
+	unsigned int n;
+
+	if (!read_settings(o, &t->settings, why))
+		return fail_because(r, ERR_INVALID, why);
+	n = (unsigned int)o->settings->old_strategy;
+	t->settings.strategy = n < sizeof(by_number) / sizeof(by_number[0])
+				   ? by_number[n]
+				   : SUBSCRIPTION_STRATEGIES;
+	return check_filter(r, &t->settings) &&
+	       groups_check_settings(r, t, message_text(o->settings->strategy));
+}

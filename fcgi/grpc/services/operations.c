@@ -1,0 +1,172 @@
+/*
+ * operations - Operations and Monitoring: scavenging, the node's role, and its
+ * statistics.
+ */
+#include "config.h"
+
+#include <stdlib.h>
+
+#include "fcgi/grpc/call.h"
+#include "fcgi/grpc/services/services.h"
+#include "fcgi/server/request.h"
+#include "fcgi/service/groups.h"
+#include "fcgi/service/operations.h"
+#include "fcgi/service/stats/statistics.h"
+#include "lib/alloc.h"
+#include "lib/clock.h"
+#include "protocol/operations.pb-c.h"
+#include "store/events/protobuf.h"
+
+#define MOST_BYTES 1024 /* of a message */
+
+/* Between two answers with statistics, in milliseconds. */
+#define LEAST_PERIOD 100
+#define MOST_PERIOD  86400000
+
+static void
+add_scavenge(struct request *r, Pb__ScavengeState state, const char *id)
+{
+	Pb__ScavengeResponse m = PB__SCAVENGE_RESPONSE__INIT;
+
+	m.state = state;
+	m.id = message_bytes(slice_str(id));
+	message_add(&r->reply.body, &m.base);
+}
+
+/* The client's options for threads and chunks have no meaning here. */
+static void
+start_scavenge(struct request *r)
+{
+	struct operations_pass pass;
+
+	if (call_read_only(r, MOST_BYTES) && operations_scavenge(r, &pass))
+		add_scavenge(r,
+		    pass.is_new ? PB__SCAVENGE_STATE__SCAVENGE_BEGUN
+				: PB__SCAVENGE_STATE__SCAVENGE_UNDER_WAY,
+		    pass.id);
+}
+
+static void
+stop_scavenge(struct request *r)
+{
+	const Pb__StopScavengeRequest *m =
+	    call_message(r, &pb__stop_scavenge_request__descriptor, MOST_BYTES);
+	struct slice id = slice_str("");
+	struct operations_pass pass;
+
+	if (m == NULL)
+		return;
+	if (m->options != NULL && m->options->id.len > 0)
+		id = message_text(m->options->id);
+	r->failure.scavenge_id = id;
+	if (operations_stop_scavenge(r, id, &pass))
+		add_scavenge(r, PB__SCAVENGE_STATE__SCAVENGE_STOPPED, pass.id);
+}
+
+static void
+restart_groups(struct request *r)
+{
+	if (call_read_only(r, MOST_BYTES) && groups_restart(r))
+		message_add_nothing(&r->reply.body);
+}
+
+/* Indexes have no parts to merge. */
+static void
+confirm(struct request *r)
+{
+	if (call_read_only(r, MOST_BYTES) && operations_check_right(r))
+		message_add_nothing(&r->reply.body);
+}
+
+static void
+shut_down(struct request *r)
+{
+	if (call_read_only(r, MOST_BYTES) && operations_shut_down(r))
+		message_add_nothing(&r->reply.body);
+}
+
+static void
+resign(struct request *r)
+{
+	if (call_read_only(r, MOST_BYTES) && operations_resign(r))
+		message_add_nothing(&r->reply.body);
+}
+
+static void
+set_priority(struct request *r)
+{
+	const Pb__PriorityRequest *m =
+	    call_message(r, &pb__priority_request__descriptor, MOST_BYTES);
+
+	if (m != NULL && operations_set_priority(r, m->priority))
+		message_add_nothing(&r->reply.body);
+}
+
+static void
+add_statistics(struct request *r)
+{
+	Pb__StatsResponse m = PB__STATS_RESPONSE__INIT;
+	Pb__Pair pairs[STATISTICS_MAX], *list[STATISTICS_MAX];
+	struct statistics s;
+	size_t i;
+
+	statistics_read(&s, r->server);
+	for (i = 0; i < s.n; i++) {
+		list[i] = &pairs[i];
+		pairs[i] = (Pb__Pair)PB__PAIR__INIT;
+		pairs[i].key = message_bytes(slice_str(s.all[i].key));
+		pairs[i].value = message_bytes(slice_str(s.all[i].value));
+	}
+	m.stats = list;
+	m.n_stats = s.n;
+	message_add(&r->reply.body, &m.base);
+}
+
+/* The request's context is the period at which the client wants them. */
+static bool
+begin_statistics(struct request *r)
+{
+	const Pb__StatsRequest *m =
+	    call_message(r, &pb__stats_request__descriptor, MOST_BYTES);
+	int64_t *period;
+
+	if (m == NULL)
+		return false;
+	r->context = period = xmalloc(sizeof(*period));
+	r->free_context = free;
+	*period =
+	    m->period_ms > MOST_PERIOD ? MOST_PERIOD : (int64_t)m->period_ms;
+	if (*period < LEAST_PERIOD)
+		*period = LEAST_PERIOD;
+	return true;
+}
+
+/* Runs once for each message, for as long as the client listens. */
+static void
+stream_statistics(struct request *r)
+{
+	if ((r->context == NULL && !begin_statistics(r)) ||
+	    !statistics_may_look(r) || !streaming_take_place(r, PARKING_LIVE))
+		return;
+	add_statistics(r);
+	streaming_send(r);
+	if (!streaming_wait(r, clock_mono_ms() + *(int64_t *)r->context))
+		fail_because(r, ERR_UNAVAILABLE,
+		    "The node is restarting. Retry the request.");
+}
+
+#define OPERATIONS "/event_store.client.operations.Operations/"
+
+const struct grpc_method grpc_operations_methods[] = {
+    {OPERATIONS "StartScavenge", start_scavenge, HANDLER_WAITS, false},
+    {OPERATIONS "RestartPersistentSubscriptions", restart_groups, HANDLER_WAITS,
+	false},
+    {OPERATIONS "ResignNode", resign, HANDLER_WAITS, false},
+    {OPERATIONS "SetNodePriority", set_priority, HANDLER_WAITS, false},
+    {OPERATIONS "StopScavenge", stop_scavenge, HANDLER_WAITS, false},
+    {OPERATIONS "MergeIndexes", confirm, HANDLER_READS, false},
+    {OPERATIONS "Shutdown", shut_down, HANDLER_WAITS, false},
+    {"/event_store.client.monitoring.Monitoring/Stats", stream_statistics,
+	HANDLER_READS, false},
+    {.path = NULL},
+};

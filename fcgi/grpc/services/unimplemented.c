@@ -1,0 +1,68 @@
+/*
+ * unimplemented - KurrentDB's services that Rill lacks.  Each call is refused
+ * with the name of what is missing, and with what to use instead.
+ */
+#include "config.h"
+
+#include "fcgi/grpc/services/services.h"
+#include "fcgi/server/request.h"
+
+static void
+refuse_indexes(struct request *r)
+{
+	fail_titled(r, ERR_NO_ROUTE, "Rill has no IndexesService",
+	    "User-defined indexes are not supported. The indexes by category "
+	    "and "
+	    "event type are built in; for others, write a projection that "
+	    "calls "
+	    "linkTo().");
+}
+
+static void
+refuse_registry(struct request *r)
+{
+	fail_titled(r, ERR_NO_ROUTE, "Rill has no SchemaRegistryService",
+	    "Records keep their schema's name, format and id, but schemas are "
+	    "neither stored nor checked. Use a separate registry.");
+}
+
+static void
+refuse_connectors(struct request *r)
+{
+	fail_titled(r, ERR_NO_ROUTE, "Rill has no Connectors",
+	    "To send events to another system, run a consumer of a persistent "
+	    "subscription.");
+}
+
+static void
+refuse_redaction(struct request *r)
+{
+	fail_titled(r, ERR_NO_ROUTE, "Rill has no Redaction service",
+	    "To remove the data of events, use rillctl erase or POST "
+	    "/admin/erase.");
+}
+
+static void
+refuse_flight(struct request *r)
+{
+	fail_titled(r, ERR_NO_ROUTE, "Rill has no Arrow Flight SQL service",
+	    "To query events with SQL, load the output of rillctl export into "
+	    "a "
+	    "database.");
+}
+
+const struct grpc_method grpc_absent_methods[] = {
+    {"/kurrentdb.protocol.v2.indexes.IndexesService/*", refuse_indexes,
+	HANDLER_READS, false},
+    {"/kurrentdb.protocol.registry.v2.SchemaRegistryService/*", refuse_registry,
+	HANDLER_READS, false},
+    {"/eventstore.connectors.v1.ConnectorsCommandService/*", refuse_connectors,
+	HANDLER_READS, false},
+    {"/eventstore.connectors.v1.ConnectorsQueryService/*", refuse_connectors,
+	HANDLER_READS, false},
+    {"/kurrent.client.redaction.Redaction/*", refuse_redaction, HANDLER_READS,
+	false},
+    {"/arrow.flight.protocol.FlightService/*", refuse_flight, HANDLER_READS,
+	false},
+    {.path = NULL},
+};

@@ -1,0 +1,632 @@
+#include "config.h"
+
+#include <stdlib.h>
+
+#include "fcgi/http/formats/body.h"
+#include "fcgi/http/formats/cloud_event.h"
+#include "fcgi/http/formats/json_out.h"
+#include "fcgi/server/header.h"
+#include "lib/alloc.h"
+#include "lib/clock.h"
+#include "lib/json/json.h"
+#include "lib/json/line_column.h"
+#include "lib/json/string.h"
+#include "store/events/page.h"
+
+#define BINARY "data_base64" /* kept of those whose data came so */
+#define TYPE   "datacontenttype"
+#define DATA   "data" /* kept of those whose data is an empty text */
+
+#define SECONDS "0000-00-00T00:00:00"
+#define ZONE    "+00:00"
+
+/* The member of an event's metadata that keeps a CloudEvent's attributes. */
+#define KEPT "cloudEvent"
+
+/*
+ * Begin with the attributes that an event's metadata keeps.  False: it was not
+ * written as a CloudEvent.
+ */
+static bool
+find_kept(const struct event *ev, struct json_iter *it)
+{
+	struct json_value v;
+	struct json_iter members;
+	struct slice name;
+
+	if (!event_metadata_is_json(ev) || !json_parse(&v, ev->metadata, NULL))
+		return false;
+	json_iter_init(&members, v);
+	while (json_iter_member(&members, &name, &v))
+		if (json_says(name, slice_str(KEPT)) && v.kind == JSON_OBJECT) {
+			json_iter_init(it, v);
+			return true;
+		}
+	return false;
+}
+
+static bool
+is_guid(struct guid *g, struct slice id)
+{
+	return guid_parse(g, id) && !guid_is_zero(g);
+}
+
+static void
+print_name(struct buf *b, struct slice source, struct slice id)
+{
+	char text[GUID_TEXT_LEN + 1];
+	struct guid g;
+
+	if (is_guid(&g, id)) {
+		guid_print(text, &g);
+		id = slice(text, GUID_TEXT_LEN);
+	}
+	buf_add_slice(b, source);
+	buf_add_char(b, '\0');
+	buf_add_slice(b, id);
+}
+
+bool
+cloud_name_ids(struct guid ids[2], struct slice source, struct slice id)
+{
+	struct buf name = {0};
+	bool has_memory;
+
+	print_name(&name, source, id);
+	has_memory = !buf_failed(&name);
+	if (has_memory) {
+		guid_from_name(&ids[1], buf_slice(&name));
+		name.p[source.n] = ' ';
+		if (!is_guid(&ids[0], id))
+			guid_from_name(&ids[0], buf_slice(&name));
+	}
+	buf_fini(&name);
+	return has_memory;
+}
+
+void
+cloud_name_print(struct buf *b, const struct event *ev)
+{
+	struct buf source = {0}, id = {0};
+	struct json_value v;
+	struct json_iter it;
+	struct slice name;
+
+	if (!find_kept(ev, &it))
+		return;
+	while (json_iter_member(&it, &name, &v))
+		if (v.kind == JSON_STRING && slice_is(name, "source"))
+			json_unescape(&source, v.text);
+		else if (v.kind == JSON_STRING && slice_is(name, "id"))
+			json_unescape(&id, v.text);
+	print_name(b, buf_slice(&source), buf_slice(&id));
+	buf_fini_part(&source, b);
+	buf_fini_part(&id, b);
+}
+
+/* Whether a media type is one of JSON; empty: it is. */
+static bool
+is_json_type(struct slice type)
+{
+	type = header_trim(slice_take(&type, ';'));
+	return type.n == 0 ||
+	       (type.n > 5 &&
+		   (header_is(slice_from(type, type.n - 5), "/json") ||
+		       header_is(slice_from(type, type.n - 5), "+json")));
+}
+
+/* What is known of an event that is printed. */
+struct printer {
+	struct buf *buf;
+	const struct entry *entry;
+	struct buf content_type;
+	bool is_kept, is_binary, is_empty_text;
+	bool has_id, has_source, has_subject, has_time;
+};
+
+static void
+note_attribute(struct printer *p, struct slice name)
+{
+	p->has_id = p->has_id || slice_is(name, "id");
+	p->has_source = p->has_source || slice_is(name, "source");
+	p->has_subject = p->has_subject || slice_is(name, "subject");
+	p->has_time = p->has_time || slice_is(name, "time");
+}
+
+/* An object, but for its end. */
+static void
+add_member(struct buf *b, struct slice name, struct slice value)
+{
+	buf_add_char(b, b->n == 0 ? '{' : ',');
+	buf_add_char(b, '"');
+	buf_add_slice(b, name);
+	buf_add_str(b, "\":");
+	buf_add_slice(b, value);
+}
+
+/* Older versions kept it twice, if it was sent twice: the last one counts. */
+static void
+print_content_type(struct printer *p, struct slice value)
+{
+	if (value.n == 0)
+		return;
+	json_unescape(&p->content_type, value);
+	add_member(p->buf, slice_str(TYPE), value);
+}
+
+static void
+print_kept(struct printer *p)
+{
+	struct json_iter it;
+	struct json_value v;
+	struct slice name, content_type = slice("", 0);
+
+	p->is_kept = find_kept(entry_subject(p->entry), &it);
+	while (p->is_kept && json_iter_member(&it, &name, &v)) {
+		p->is_binary = p->is_binary || slice_is(name, BINARY);
+		p->is_empty_text = p->is_empty_text || slice_is(name, DATA);
+		if (slice_is(name, BINARY) || slice_is(name, DATA))
+			continue;
+		if (slice_is(name, TYPE) && v.kind == JSON_STRING) {
+			content_type = v.text;
+			continue;
+		}
+		note_attribute(p, name);
+		add_member(p->buf, name, v.text);
+	}
+	print_content_type(p, content_type);
+}
+
+static void
+print_text(struct buf *b, const char *name, struct slice text)
+{
+	buf_add_str(b, name);
+	json_quote(b, text);
+}
+
+static void
+print_others(struct printer *p, struct slice source)
+{
+	const struct event *ev = entry_subject(p->entry);
+	char id[GUID_TEXT_LEN + 1], created[CLOCK_TEXT_SIZE];
+
+	guid_print(id, &ev->id);
+	clock_print(created, ev->created);
+	if (!p->has_id)
+		print_text(p->buf, ",\"id\":", slice_str(id));
+	if (!p->has_source)
+		print_text(p->buf, ",\"source\":", source);
+	if (!p->has_subject)
+		print_text(
+		    p->buf, ",\"subject\":", entry_subject_stream(p->entry));
+	if (!p->has_time)
+		print_text(p->buf, ",\"time\":", slice_str(created));
+	if ((ev->flags & EVENT_ERASED) != 0)
+		buf_add_str(p->buf, ",\"isredacted\":true");
+}
+
+static void
+print_data(struct printer *p)
+{
+	const struct event *ev = entry_subject(p->entry);
+	bool is_json = p->is_kept ? is_json_type(buf_slice(&p->content_type))
+				  : event_data_is_json(ev);
+
+	if (ev->data.n == 0 && !p->is_binary && !p->is_empty_text)
+		return;
+	if (!p->is_binary && is_json) {
+		buf_add_str(p->buf, ",\"data\":");
+		buf_add_slice(p->buf, ev->data);
+	} else if (!p->is_binary && p->is_kept && json_utf8_valid(ev->data)) {
+		print_text(p->buf, ",\"data\":", ev->data);
+	} else {
+		buf_add_str(p->buf, ",\"" BINARY "\":");
+		json_out_base64(p->buf, ev->data);
+	}
+}
+
+void
+cloud_event_print(
+    struct buf *b, const struct entry *e, struct slice source, bool with_data)
+{
+	struct printer p = {.buf = b, .entry = e};
+
+	print_text(
+	    b, "{\"specversion\":\"1.0\",\"type\":", entry_subject(e)->type);
+	print_kept(&p);
+	print_others(&p, source);
+	if (with_data)
+		print_data(&p);
+	buf_add_char(b, '}');
+	buf_fini_part(&p.content_type, b);
+}
+
+static size_t
+count_digits(struct slice s)
+{
+	size_t n = 0;
+
+	while (n < s.n && s.p[n] >= '0' && s.p[n] <= '9')
+		n++;
+	return n;
+}
+
+/* Z, or hours and minutes. */
+static bool
+is_zone(struct slice s)
+{
+	if (slice_is(s, "Z") || slice_is(s, "z"))
+		return true;
+	return s.n == sizeof(ZONE) - 1 && (s.p[0] == '+' || s.p[0] == '-') &&
+	       count_digits(slice_from(s, 1)) == 2 && s.p[3] == ':' &&
+	       count_digits(slice_from(s, 4)) == 2 &&
+	       memcmp(s.p + 1, "24", 2) < 0 && s.p[4] < '6';
+}
+
+/* Whether it is a time as RFC 3339 has it, with any zone. */
+static bool
+is_time(struct slice s)
+{
+	char whole[] = SECONDS ".0000000Z";
+	const size_t n = sizeof(SECONDS) - 1;
+	size_t digits;
+	int64_t ticks;
+
+	if (s.n <= n || strchr("Tt ", s.p[10]) == NULL)
+		return false;
+	memcpy(whole, s.p, n);
+	whole[10] = 'T';
+	if (memcmp(whole + n - 2, "60", 2) == 0)
+		memcpy(whole + n - 2, "59", 2); /* a leap second */
+	s = slice_from(s, n);
+	if (s.p[0] == '.') {
+		digits = count_digits(slice_from(s, 1));
+		if (digits == 0)
+			return false;
+		s = slice_from(s, 1 + digits);
+	}
+	return is_zone(s) && clock_parse_whole(&ticks, slice_str(whole));
+}
+
+static bool
+is_name(struct slice name)
+{
+	size_t i = 0;
+
+	while (i < name.n && ((name.p[i] >= 'a' && name.p[i] <= 'z') ||
+				 (name.p[i] >= '0' && name.p[i] <= '9')))
+		i++;
+	return i == name.n && i > 0;
+}
+
+/* Where a text is needed, not only kept; NULL: it is not. */
+static struct buf *
+place_for(struct cloud_event *c, struct slice name)
+{
+	if (slice_is(name, "id"))
+		return &c->id;
+	if (slice_is(name, "source"))
+		return &c->source;
+	if (slice_is(name, "type"))
+		return &c->type;
+	return slice_is(name, TYPE) ? &c->content_type : NULL;
+}
+
+static enum err
+check_attribute(struct new_events *b, struct slice name, struct json_value v)
+{
+	bool says_time = slice_is(name, "time");
+	int n = name.n > 40 ? 40 : (int)name.n;
+
+	if (!is_name(name))
+		return new_events_refuse(b,
+		    "Event %zu has an attribute name with characters other "
+		    "than lowercase letters and digits.",
+		    b->n);
+	if (v.kind == JSON_ARRAY || v.kind == JSON_OBJECT)
+		return new_events_refuse(b,
+		    "The attribute %.*s of event %zu must be a string, number "
+		    "or boolean.",
+		    n, name.p, b->n);
+	if (says_time && (v.kind != JSON_STRING ||
+			     !is_time(slice(v.text.p + 1, v.text.n - 2))))
+		return new_events_refuse(b,
+		    "The \"time\" of event %zu must be an RFC 3339 timestamp, "
+		    "such as 2018-04-05T17:31:00Z.",
+		    b->n);
+	return ERR_OK;
+}
+
+static enum err
+refuse_twice(struct new_events *b, struct slice name)
+{
+	return new_events_refuse(b, "Event %zu has the attribute %.*s twice.",
+	    b->n, name.n > 40 ? 40 : (int)name.n, name.p);
+}
+
+/* One that is needed here, not only kept. */
+static enum err
+take_needed(struct new_events *b, struct buf *place, struct slice name,
+    struct json_value v)
+{
+	if (v.kind != JSON_STRING)
+		return new_events_refuse(b,
+		    "The attribute %.*s of event %zu must be a string.",
+		    (int)name.n, name.p, b->n);
+	if (place->n > 0)
+		return refuse_twice(b, name);
+	json_unescape(place, v.text);
+	return ERR_OK;
+}
+
+static enum err
+take_attribute(struct new_events *b, struct cloud_event *c, struct slice name,
+    struct json_value v)
+{
+	struct buf *place = place_for(c, name);
+	enum err e = check_attribute(b, name, v);
+
+	if (e == ERR_OK && place != NULL)
+		e = take_needed(b, place, name, v);
+	if (e != ERR_OK)
+		return e;
+	if (place != &c->type)
+		add_member(&c->kept, name, v.text);
+	if (slice_is(name, "correlationid"))
+		add_member(&c->links, slice_str("$correlationId"), v.text);
+	if (slice_is(name, "causationid"))
+		add_member(&c->links, slice_str("$causationId"), v.text);
+	return ERR_OK;
+}
+
+static enum err
+take_version(struct new_events *b, struct cloud_event *c, struct json_value v)
+{
+	c->has_version = slice_is(v.text, "\"1.0\"");
+	return c->has_version
+		   ? ERR_OK
+		   : new_events_refuse(b,
+			 "The \"specversion\" of event %zu must be \"1.0\".",
+			 b->n);
+}
+
+/* A null beside the other way to have data is none. */
+static enum err
+take_data(struct new_events *b, struct cloud_event *c, struct slice name,
+    struct json_value v)
+{
+	if (c->is_raw)
+		return new_events_refuse(
+		    b, "The data must be in the body, not in a header.");
+	if (v.kind != JSON_NULL && c->has_data)
+		return new_events_refuse(b,
+		    "Event %zu has its data twice: use either \"data\" or "
+		    "\"data_base64\", once.",
+		    b->n);
+	c->has_data = c->has_data || v.kind != JSON_NULL;
+	if (slice_is(name, BINARY) && v.kind == JSON_NULL)
+		return ERR_OK;
+	if (slice_is(name, BINARY)) {
+		c->is_binary = true;
+		buf_reset(&c->data);
+		return body_read_base64(b, BINARY, &v, &c->data);
+	}
+	if (v.kind != JSON_NULL || c->payload.n == 0)
+		c->payload = v.text;
+	return ERR_OK;
+}
+
+enum err
+cloud_event_take(struct new_events *b, struct cloud_event *c, struct slice name,
+    struct json_value v)
+{
+	if (slice_is(name, DATA) || slice_is(name, BINARY))
+		return take_data(b, c, name, v);
+	if (v.kind == JSON_NULL)
+		return ERR_OK;
+	if (slice_is(name, "specversion"))
+		return take_version(b, c, v);
+	return take_attribute(b, c, name, v);
+}
+
+/* Data of another type than JSON is what a string of JSON says. */
+static enum err
+settle_data(struct new_events *b, struct cloud_event *c)
+{
+	struct json_value v;
+
+	if (c->is_binary) {
+		add_member(&c->kept, slice_str(BINARY), slice_str("true"));
+		c->payload = buf_slice(&c->data);
+		return ERR_OK;
+	}
+	if (c->is_raw && c->content_type.n == 0) { /* nobody says what it is */
+		add_member(&c->kept, slice_str(BINARY), slice_str("true"));
+		return ERR_OK;
+	}
+	c->is_json =
+	    c->payload.n > 0 && is_json_type(buf_slice(&c->content_type));
+	if (c->is_raw && c->is_json)
+		return body_parse(b, &c->payload, &v);
+	if (c->is_raw || c->is_json || c->payload.n == 0)
+		return ERR_OK;
+	if (!c->has_data) {
+		c->payload.n = 0;
+		return ERR_OK;
+	}
+	if (c->payload.p[0] != '"')
+		return new_events_refuse(b,
+		    "The data of event %zu must be a string, since its "
+		    "datacontenttype is not JSON.",
+		    b->n);
+	json_unescape(&c->data, c->payload);
+	c->payload = buf_slice(&c->data);
+	if (c->payload.n == 0)
+		add_member(&c->kept, slice_str(DATA), slice_str("\"\""));
+	return ERR_OK;
+}
+
+static enum err
+check_whole(struct new_events *b, const struct cloud_event *c)
+{
+	if (c->has_version && c->id.n > 0 && c->source.n > 0 && c->type.n > 0)
+		return ERR_OK;
+	return new_events_refuse(b,
+	    "Event %zu needs specversion, id, source and type, which "
+	    "CloudEvents 1.0 requires.",
+	    b->n);
+}
+
+static bool
+any_failed(const struct cloud_event *c)
+{
+	return buf_failed(&c->id) || buf_failed(&c->source) ||
+	       buf_failed(&c->type) || buf_failed(&c->content_type) ||
+	       buf_failed(&c->kept) || buf_failed(&c->links) ||
+	       buf_failed(&c->data);
+}
+
+/* What is known of it, as metadata. */
+static void
+print_metadata(struct buf *b, const struct cloud_event *c)
+{
+	add_member(b, slice_str(KEPT), buf_slice(&c->kept));
+	if (c->links.n > 0) {
+		buf_add_char(b, ',');
+		buf_add_slice(b, slice_from(buf_slice(&c->links), 1));
+	}
+	buf_add_char(b, '}');
+}
+
+static int
+compare_names(const void *a, const void *b)
+{
+	return slice_compare(
+	    *(const struct slice *)a, *(const struct slice *)b);
+}
+
+/* Whether two members of an object, with valid text, have the same name. */
+static bool
+has_twice(struct slice text, struct slice *name)
+{
+	struct json_value v = {JSON_OBJECT, text};
+	struct slice *names;
+	struct json_iter it;
+	size_t n = 0, i;
+
+	for (json_iter_init(&it, v); json_iter_member(&it, name, &v);)
+		n++;
+	names = xcalloc(n + 1, sizeof(*names));
+	v = (struct json_value){JSON_OBJECT, text};
+	json_iter_init(&it, v);
+	for (i = 0; i < n && json_iter_member(&it, &names[i], &v);)
+		i++;
+	qsort(names, n, sizeof(*names), compare_names);
+	for (i = 1; i < n && compare_names(&names[i - 1], &names[i]) != 0;)
+		i++;
+	if (i < n)
+		*name = names[i];
+	free(names);
+	return i < n;
+}
+
+static enum err
+add_event(struct new_events *b, struct cloud_event *c)
+{
+	struct buf metadata = {0};
+	char id[GUID_TEXT_LEN + 1];
+	struct guid ids[2];
+	struct sent_event ev = {.id = slice(id, GUID_TEXT_LEN),
+	    .type = buf_slice(&c->type),
+	    .data = c->payload,
+	    .flags =
+		EVENT_METADATA_IS_JSON | (c->is_json ? EVENT_DATA_IS_JSON : 0)};
+	struct slice twice;
+	enum err e = ERR_NO_MEMORY;
+
+	buf_add_char(&c->kept, '}');
+	if (any_failed(c))
+		return e;
+	if (has_twice(buf_slice(&c->kept), &twice))
+		return refuse_twice(b, twice);
+	if (cloud_name_ids(ids, buf_slice(&c->source), buf_slice(&c->id)))
+		guid_print(id, &ids[0]);
+	else
+		return e;
+	print_metadata(&metadata, c);
+	ev.metadata = buf_slice(&metadata);
+	if (!buf_failed(&metadata))
+		e = new_events_add(b, &ev);
+	buf_fini(&metadata);
+	return e;
+}
+
+enum err
+cloud_event_add(struct new_events *b, struct cloud_event *c, enum err e)
+{
+	if (e == ERR_OK)
+		e = check_whole(b, c);
+	if (e == ERR_OK)
+		e = settle_data(b, c);
+	if (e == ERR_OK)
+		e = add_event(b, c);
+	buf_fini(&c->id);
+	buf_fini(&c->source);
+	buf_fini(&c->type);
+	buf_fini(&c->content_type);
+	buf_fini(&c->kept);
+	buf_fini(&c->links);
+	buf_fini(&c->data);
+	return e;
+}
+
+/* Where it stands is said, too, when it is refused. */
+static enum err
+read_object(struct new_events *b, struct slice text, struct json_value v)
+{
+	struct cloud_event c = {0};
+	struct json_value member;
+	struct json_iter it;
+	struct slice name;
+	struct place at;
+	enum err e = ERR_OK;
+
+	if (v.kind != JSON_OBJECT)
+		e = new_events_refuse(b, "Event %zu is not an object.", b->n);
+	json_iter_init(&it, v);
+	while (e == ERR_OK && json_iter_member(&it, &name, &member))
+		e = cloud_event_take(b, &c, name, member);
+	e = cloud_event_add(b, &c, e);
+	if (e == ERR_INVALID || e == ERR_TOO_LARGE) {
+		at = place_of(text, (size_t)(v.text.p - text.p));
+		body_refuse_at(b, &at);
+	}
+	return e;
+}
+
+enum err
+cloud_event_read(struct new_events *b, struct slice text)
+{
+	struct json_value v;
+	enum err e = body_parse(b, &text, &v);
+
+	return e == ERR_OK ? read_object(b, text, v) : e;
+}
+
+enum err
+cloud_event_read_batch(struct new_events *b, struct slice text)
+{
+	struct json_value array, v;
+	struct json_iter it;
+	enum err e = body_parse(b, &text, &array);
+
+	if (e != ERR_OK)
+		return e;
+	if (array.kind != JSON_ARRAY)
+		return new_events_refuse(
+		    b, "The body must be an array of events.");
+	json_iter_init(&it, array);
+	while (e == ERR_OK && json_iter_next(&it, &v))
+		e = read_object(b, text, v);
+	return e;
+}

@@ -1,0 +1,67 @@
+/*
+ * cloud_event - an event as CloudEvents 1.0 has it.
+ *
+ * docs/cloudevents.md has the mapping.  Of one that was written so, the
+ * attributes are kept in its metadata, as a member cloudEvent, and come back as
+ * they were; others get theirs from what the event is.
+ */
+#ifndef FCGI_HTTP_FORMATS_CLOUD_EVENT_H
+#define FCGI_HTTP_FORMATS_CLOUD_EVENT_H
+
+#include <stdbool.h>
+
+#include "lib/buf.h"
+#include "lib/err.h"
+#include "lib/guid.h"
+#include "lib/json/json.h"
+
+struct new_events;
+struct entry;
+struct event;
+
+/* As a JSON object; source is that of events that have none of their own. */
+void cloud_event_print(
+    struct buf *, const struct entry *, struct slice source, bool with_data);
+
+/* Read one object, or an array of them, perhaps none.  As body_read_batch(). */
+enum err cloud_event_read(struct new_events *, struct slice text);
+enum err cloud_event_read_batch(struct new_events *, struct slice text);
+
+/* One that is read attribute by attribute; starts as all zero. */
+struct cloud_event {
+	struct buf id, source, type, content_type;
+	struct buf kept;  /* attributes, as members of an object */
+	struct buf links; /* what says the same in other events' metadata */
+	struct buf data;  /* if it was encoded */
+	struct slice payload;
+	bool is_raw;    /* the payload is no JSON value that holds the data */
+	bool is_binary; /* it came as data_base64 */
+	bool is_json, has_version, has_data;
+};
+
+/* ERR_INVALID: the body says why. */
+enum err cloud_event_take(struct new_events *, struct cloud_event *,
+    struct slice name, struct json_value);
+
+/*
+ * Add it to the body's events, with its payload, and free it, also when err, of
+ * what went before, is not ERR_OK.
+ */
+enum err cloud_event_add(struct new_events *, struct cloud_event *, enum err);
+
+/*
+ * What names a CloudEvent is its source and its id together; the store knows
+ * events by GUIDs.  An id that is one stands for itself, as does that of any
+ * other event; one that is none gets a GUID made of source and id.  Where the
+ * stream knows another event by that, a second one is made: see
+ * fcgi/http/formats/cloud_event_ids.h.  False: there is no memory.
+ */
+bool cloud_name_ids(struct guid ids[2], struct slice source, struct slice id);
+
+/*
+ * Add its source, a zero byte and its id, a GUID in its usual form.  Nothing if
+ * it was not written as a CloudEvent.
+ */
+void cloud_name_print(struct buf *, const struct event *);
+
+#endif

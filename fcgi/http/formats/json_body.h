@@ -1,0 +1,18 @@
+/*
+ * json_body - syntax errors for handlers that read their body with jansson,
+ * whose header cannot be included together with lib/json/json.h.
+ */
+#ifndef FCGI_HTTP_FORMATS_JSON_BODY_H
+#define FCGI_HTTP_FORMATS_JSON_BODY_H
+
+#include <stdbool.h>
+
+struct request;
+
+/*
+ * Whether the body that has been read is JSON, or empty.  If not, the request
+ * fails with the place and the cause.
+ */
+bool json_body_check(struct request *);
+
+#endif

@@ -1,0 +1,255 @@
+/*
+ * metrics - /metrics: Rill's own names, and then kurrentdb_names.h.
+ */
+#include "config.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "fcgi/http/caching.h"
+#include "fcgi/http/metrics/kurrentdb_names.h"
+#include "fcgi/http/metrics/prometheus.h"
+#include "fcgi/http/response.h"
+#include "fcgi/http/routes/routes.h"
+#include "fcgi/server/meter.h"
+#include "fcgi/server/request.h"
+#include "fcgi/service/stats/inventory.h"
+#include "fcgi/service/stats/snapshot.h"
+#include "fcgi/service/stats/statistics.h"
+
+#define LABELS_SIZE 64
+
+static void
+print_counter(
+    struct prometheus *p, const char *name, uint64_t value, const char *help)
+{
+	prometheus_counter(p, name, help);
+	prometheus_int(p, "", value);
+}
+
+static void
+print_gauge(
+    struct prometheus *p, const char *name, uint64_t value, const char *help)
+{
+	prometheus_gauge(p, name, help);
+	prometheus_int(p, "", value);
+}
+
+static void
+print_requests(struct prometheus *p, const struct tally_sums *sums)
+{
+	char labels[LABELS_SIZE];
+	enum tally_method m;
+	int c;
+
+	prometheus_counter(
+	    p, "requests", "Requests served, by method and status class.");
+	for (m = 0; m < TALLY_METHODS; m++) {
+		for (c = 0; c < TALLY_CLASSES; c++) {
+			snprintf(labels, sizeof(labels),
+			    "method=\"%s\",status=\"%dxx\"",
+			    meter_method_name(m), c + 2);
+			prometheus_int(p, labels, sums->requests[m][c]);
+		}
+	}
+	prometheus_histogram(p, "request_seconds",
+	    "Time from a request's arrival at the worker to its response.");
+	prometheus_buckets(p, "what=\"read\"", sums->buckets[TALLY_READ],
+	    sums->timed_us[TALLY_READ]);
+	prometheus_buckets(p, "what=\"append\"", sums->buckets[TALLY_APPEND],
+	    sums->timed_us[TALLY_APPEND]);
+}
+
+static void
+print_counts(struct prometheus *p, const struct snapshot *s)
+{
+	const uint64_t *n = s->sums.counts;
+
+	print_counter(p, "appends", n[TALLY_APPENDS],
+	    "Successful append and delete requests.");
+	print_counter(p, "events_written", n[TALLY_EVENTS],
+	    "Events written by this node.");
+	print_counter(p, "event_bytes", n[TALLY_EVENT_BYTES],
+	    "Bytes of events in successful appends.");
+	print_counter(p, "commits", n[TALLY_COMMITS],
+	    "Transactions that committed appends.");
+	prometheus_counter(p, "commit_seconds",
+	    "Time spent in transactions that committed appends.");
+	prometheus_real(p, "", (double)n[TALLY_COMMIT_US] / 1e6);
+	print_counter(p, "events_read", s->sums.events_read,
+	    "Events read from the store for readers and subscribers.");
+	print_counter(p, "failed_logins", n[TALLY_FAILED_LOGINS],
+	    "Requests whose credentials were rejected.");
+	print_counter(p, "recoveries", n[TALLY_RECOVERIES],
+	    "Recoveries of the store, including the one at each start.");
+	print_counter(p, "repeated_answers", n[TALLY_REPEATED],
+	    "Reads served from the response cache because nothing had been "
+	    "written since.");
+}
+
+static void
+print_state(struct prometheus *p, const struct snapshot *s)
+{
+	const struct role_view *role = &s->role;
+	char labels[LABELS_SIZE];
+	enum role_kind kind;
+
+	prometheus_gauge(p, "role",
+	    "1 for the node's current role in its cluster, 0 for the others.");
+	for (kind = ROLE_NONE; kind <= ROLE_MASTER; kind++) {
+		snprintf(
+		    labels, sizeof(labels), "role=\"%s\"", role_text(kind));
+		prometheus_int(p, labels, role->kind == kind);
+	}
+	print_gauge(p, "replication_lag_events", role->lag,
+	    "Events that the master was last known to have and this node "
+	    "lacks.");
+	print_gauge(p, "up", s->is_open, "Whether the store is open.");
+	print_gauge(p, "waiting_requests",
+	    (uint64_t)s->living.gauges[TALLY_WAITING],
+	    "Long polls waiting for events.");
+	print_gauge(p, "queued_appends",
+	    (uint64_t)s->living.gauges[TALLY_QUEUED],
+	    "Appends waiting for the writer.");
+}
+
+/* What is known of an open store only. */
+static void
+print_store(struct prometheus *p, const struct snapshot *s)
+{
+	const struct usage *u = &s->usage;
+
+	print_gauge(
+	    p, "next_position", s->end, "Position of the next event in $all.");
+	print_gauge(
+	    p, "table_bytes", u->table_bytes, "Size of the store's tables.");
+	print_gauge(
+	    p, "log_bytes", u->log_bytes, "Size of the store's log files.");
+	print_gauge(p, "last_checkpoint_timestamp_seconds",
+	    (uint64_t)u->library.checkpoint_s,
+	    "When the last checkpoint was written.");
+	print_counter(p, "cache_hits", u->library.cache_hits,
+	    "Pages found in the cache since the last recovery.");
+	print_counter(p, "cache_misses", u->library.cache_misses,
+	    "Pages not found in the cache since the last recovery.");
+}
+
+static void
+print_groups(struct prometheus *p, const struct inventory_group_sums *s)
+{
+	print_gauge(p, "groups", s->n, "Consumer groups.");
+	print_gauge(p, "group_most_behind", s->most_behind,
+	    "Largest backlog of any consumer group, in messages.");
+	print_gauge(p, "messages_out", s->out,
+	    "Messages in flight: delivered but not yet acknowledged.");
+	print_gauge(
+	    p, "messages_to_retry", s->waiting, "Messages awaiting retry.");
+	print_gauge(p, "messages_parked", s->parked, "Parked messages.");
+	print_gauge(p, "messages_delivered", s->delivered,
+	    "Messages delivered so far by the existing groups.");
+	print_gauge(p, "messages_answered", s->answered,
+	    "Messages that consumers of the existing groups have acknowledged "
+	    "or rejected.");
+}
+
+static void
+print_machine(struct prometheus *p, const struct snapshot *s)
+{
+	print_gauge(p, "disk_bytes", s->usage.disk_bytes,
+	    "Size of the file system that holds the data folder.");
+	print_gauge(p, "disk_free_bytes", s->usage.disk_free_bytes,
+	    "Free space on the file system that holds the data folder.");
+	print_gauge(p, "processes", s->living.npids,
+	    "Processes of the node: the agent and the workers.");
+	print_gauge(p, "threads", s->processes.threads,
+	    "Threads of the node's processes.");
+	print_gauge(p, "resident_memory_bytes", s->processes.resident_bytes,
+	    "Resident memory of the node's processes; shared memory is counted "
+	    "once per process.");
+	print_gauge(p, "open_files", s->processes.open_files,
+	    "Open files of the node's processes, where they can be counted.");
+	prometheus_gauge(p, "cpu_percent",
+	    "CPU use of the node's processes, in percent of one processor.");
+	prometheus_real(p, "", s->sampled.cpu);
+}
+
+static const struct prometheus_family of_groups[] = {
+    {"group_lag_messages", prometheus_gauge, INVENTORY_LAG,
+	"Messages that the group has yet to deliver, including retries."},
+    {"group_in_flight_messages", prometheus_gauge, INVENTORY_IN_FLIGHT,
+	"Messages delivered but not yet acknowledged."},
+    {"group_parked_messages", prometheus_gauge, INVENTORY_PARKED,
+	"Parked messages."},
+    {"group_oldest_parked_seconds", prometheus_gauge, INVENTORY_PARKED_AGE,
+	"How long the oldest parked message has been parked."},
+    {"group_consumers", prometheus_gauge, INVENTORY_CONSUMERS,
+	"Connected consumers."},
+    {"group_delivered", prometheus_counter, INVENTORY_DELIVERED,
+	"Messages delivered, including retries."},
+    {.name = NULL},
+};
+
+static const struct prometheus_family of_projections[] = {
+    {"projection_progress_ratio", prometheus_gauge, INVENTORY_PROGRESS,
+	"How much of its source the projection has handled."},
+    {"projection_events", prometheus_counter, INVENTORY_HANDLED,
+	"Events handled since the projection was last started."},
+    {.name = NULL},
+};
+
+static void
+print_inventory(struct prometheus *p, const struct inventory *inventory)
+{
+	const struct inventory_list *list = &inventory->projections;
+
+	print_groups(p, &inventory->sums);
+	prometheus_families(p, of_groups, &inventory->groups);
+	print_gauge(p, "projections_faulted", inventory->faulted,
+	    "Projections that an error has stopped.");
+	prometheus_gauge(p, "projection_state",
+	    "1 for the projection's current state, 0 for the others.");
+	prometheus_items(p, "state=\"running\"", list, INVENTORY_RUNNING);
+	prometheus_items(p, "state=\"stopped\"", list, INVENTORY_STOPPED);
+	prometheus_items(p, "state=\"faulted\"", list, INVENTORY_FAULTED);
+	prometheus_families(p, of_projections, list);
+	prometheus_gauge(p, "omitted",
+	    "Groups and projections that are too many to have their own "
+	    "series.");
+	prometheus_int(p, "what=\"groups\"", inventory->groups.omitted);
+	prometheus_int(p, "what=\"projections\"", list->omitted);
+}
+
+/* A failing store does not fail the scrape: that is when it is needed most. */
+static void
+metrics(struct request *r)
+{
+	struct prometheus p = {.buf = &r->reply.body,
+	    .prefix = "rill_",
+	    .total = "_total",
+	    .stream_label = "stream",
+	    .group_label = "group"};
+	struct inventory *inventory = NULL;
+	struct snapshot s;
+
+	if (!statistics_may_look(r))
+		return;
+	snapshot_take(&s, r->server);
+	print_requests(&p, &s.sums);
+	print_counts(&p, &s);
+	print_state(&p, &s);
+	if (s.is_open)
+		print_store(&p, &s);
+	if (s.is_open && inventory_read(&inventory, r) == ERR_OK)
+		print_inventory(&p, inventory);
+	print_machine(&p, &s);
+	dashboard_metrics_print(r, &s, inventory);
+	free(inventory);
+	r->http->content_type = PROMETHEUS_TYPE;
+	caching_for_metrics(r);
+}
+
+/* ASK(): other requests get the thread's turn while it lists and waits. */
+const struct resource http_metrics_routes[] = {
+    {"/metrics", "GET, OPTIONS", {ASK(NULL, metrics)}},
+    {.path = NULL},
+};

@@ -1,0 +1,350 @@
+/*
+ * erase - /admin/erase: taking the data out of events.
+ */
+#include "config.h"
+
+#include <inttypes.h>
+#include <jansson.h>
+#include <stdlib.h>
+
+#include "fcgi/http/formats/json_body.h"
+#include "fcgi/http/formats/json_out.h"
+#include "fcgi/http/media.h"
+#include "fcgi/http/response.h"
+#include "fcgi/http/routes/routes.h"
+#include "fcgi/server/request.h"
+#include "fcgi/server/server.h"
+#include "fcgi/service/read.h"
+#include "lib/alloc.h"
+#include "lib/identity.h"
+#include "lib/log.h"
+#include "store/events/tag.h"
+#include "store/maintenance/erasure/erase.h"
+#include "store/maintenance/erasure/parked_scan.h"
+#include "store/projections/partition_scan.h"
+#include "store/projections/traces.h"
+
+#define MAX_BODY   16384 /* bytes */
+#define MAX_REASON 1000
+
+/* Where else the data of the events is. */
+struct findings {
+	const struct erase *erase;
+	struct traces traces;
+	struct partition_scan partitions;
+	struct parked_scan parked;
+};
+
+/* Returns what is wrong with the member, or NULL. */
+static const char *
+read_member(struct erase *er, struct slice name, const json_t *v)
+{
+	const struct slice text =
+	    slice(json_string_value(v), json_string_length(v));
+
+	if (slice_is(name, "stream")) {
+		er->choice.stream = text;
+		return text.n > 0 ? NULL : "must be the name of a stream";
+	}
+	if (slice_is(name, "number")) {
+		er->choice.number = json_integer_value(v);
+		return json_is_integer(v) && er->choice.number >= 0
+			   ? NULL
+			   : "must be an event number";
+	}
+	if (slice_is(name, "tag")) {
+		er->choice.tag = text;
+		return text.n > 0 && text.n <= TAG_MAX_BYTES
+			   ? NULL
+			   : "must be a string of 1 to 255 bytes";
+	}
+	if (slice_is(name, "reason")) {
+		er->reason = text;
+		return json_is_string(v) && text.n <= MAX_REASON
+			   ? NULL
+			   : "must be a string of at most 1000 bytes";
+	}
+	if (slice_is(name, "dryRun")) {
+		er->is_dry_run = json_is_true(v);
+		return json_is_boolean(v) ? NULL : "must be true or false";
+	}
+	if (slice_is(name, "includingCopies")) {
+		er->with_copies = json_is_true(v);
+		return json_is_boolean(v) ? NULL : "must be true or false";
+	}
+	return "is unknown: use \"stream\", \"number\", \"tag\", \"dryRun\", "
+	       "\"includingCopies\" and \"reason\"";
+}
+
+static bool
+check_choice(struct request *r, const struct erasure_choice *c)
+{
+	const bool has_number = c->number != EVENT_NUMBER_NONE;
+
+	if ((c->stream.n > 0) == (c->tag.n > 0))
+		return fail_because(
+		    r, ERR_INVALID, "Give either \"stream\" or \"tag\".");
+	if (c->tag.n > 0)
+		return !has_number || fail_because(r, ERR_INVALID,
+					  "\"number\" goes with \"stream\", "
+					  "not with \"tag\".");
+	return read_check_name(r, c->stream) &&
+	       (erasure_is_allowed(&(struct erasure_item){
+		    c->stream, has_number ? c->number : 0}) ||
+		   fail_because(r, ERR_INVALID,
+		       "Tombstones and events of streams that start with $ "
+		       "cannot be erased, except for results and parked "
+		       "messages."));
+}
+
+/*
+ * Nothing but null is ignored, not even a query: a misspelt "dryRun" or
+ * "number" would erase more than was meant.  The texts are borrowed from the
+ * body.
+ */
+static bool
+read_request(struct request *r, json_t *body, struct erase *er)
+{
+	char quoted[LOG_QUOTE_SIZE];
+	const char *name, *why;
+	json_t *value;
+
+	if (r->uri.query.n > 0)
+		return fail_because(r, ERR_INVALID,
+		    "This path takes no query: put everything in the body.");
+	if (!json_is_object(body))
+		return fail_because(r, ERR_INVALID,
+		    "The body must be a JSON object that names each member "
+		    "once, such as {\"stream\": \"customer-17\"}.");
+	json_object_foreach(body, name, value)
+		if (!json_is_null(value) &&
+		    (why = read_member(er, slice_str(name), value)) != NULL)
+			return fail_format(r, ERR_INVALID, "%s %s.",
+			    log_quote(quoted, slice_str(name)), why);
+	if (er->choice.stream.n > 0 &&
+	    json_is_null(json_object_get(body, "number")))
+		return fail_because(r, ERR_INVALID,
+		    "\"number\" must be an event number. To erase the whole "
+		    "stream, leave it out.");
+	return check_choice(r, &er->choice);
+}
+
+static void
+fail_erasure(struct request *r, const struct erase *er, enum err e)
+{
+	if (e == ERR_DELETED)
+		fail_because(r, ERR_CONFLICT,
+		    "The stream $erasures has been permanently deleted, so an "
+		    "erasure cannot be recorded.");
+	else if (!er->is_dry_run &&
+		 (er->counts.events > 0 || e == ERR_NOT_ACKED))
+		fail_format(r, e,
+		    "The erasure was interrupted (%s) after at least %" PRIu64
+		    " events. Send the request again to complete it.",
+		    err_text(e), er->counts.events);
+	else
+		fail_with(r, e);
+}
+
+static struct erasure_item
+item_of(const struct traces_copy *copy)
+{
+	return (struct erasure_item){slice_str(copy->stream), copy->number};
+}
+
+static void
+print_copy(
+    struct json_out *o, const struct erase *er, const struct traces_copy *copy)
+{
+	const struct erasure_item item = item_of(copy);
+
+	json_out_open_item(o, '{');
+	json_out_string_member(o, "stream", slice_str(copy->stream));
+	json_out_int_member(o, "number", copy->number);
+	json_out_name(o, "projection");
+	if (copy->projection == NULL)
+		buf_add_str(o->buf, "null");
+	else
+		json_out_string(o, slice_str(copy->projection));
+	if (er->with_copies)
+		json_out_bool_member(o, "erased", erasure_is_allowed(&item));
+	json_out_close(o, '}');
+}
+
+static void
+print_traces(struct json_out *o, const struct erase *er, const struct traces *t)
+{
+	size_t i;
+
+	json_out_open_member(o, "projections", '[');
+	for (i = 0; i < t->readers.n; i++)
+		if (t->readers.all[i].has_read) {
+			json_out_item(o);
+			json_out_string(o, slice_str(t->readers.all[i].name));
+		}
+	json_out_close(o, ']');
+	json_out_open_member(o, "copies", '[');
+	for (i = 0; i < t->ncopies; i++)
+		print_copy(o, er, &t->copies[i]);
+	json_out_close(o, ']');
+}
+
+static void
+print_partitions(struct json_out *o, const struct partition_scan *s)
+{
+	size_t i;
+
+	json_out_open_member(o, "partitions", '[');
+	for (i = 0; i < s->n; i++) {
+		json_out_open_item(o, '{');
+		json_out_string_member(
+		    o, "projection", slice_str(s->found[i].projection));
+		json_out_string_member(
+		    o, "partition", slice_str(s->found[i].name));
+		json_out_close(o, '}');
+	}
+	json_out_close(o, ']');
+}
+
+static void
+print_parked(struct json_out *o, const struct parked_scan *s)
+{
+	size_t i;
+
+	json_out_open_member(o, "parked", '[');
+	for (i = 0; i < s->n; i++) {
+		json_out_open_item(o, '{');
+		json_out_string_member(o, "stream", s->found[i].stream);
+		json_out_int_member(o, "number", s->found[i].number);
+		json_out_close(o, '}');
+	}
+	json_out_close(o, ']');
+}
+
+static void
+print_result(
+    struct request *r, const struct erase *er, const struct findings *f)
+{
+	struct json_out o = {.buf = &r->reply.body};
+
+	r->http->content_type = media_content_type(r->http->wanted);
+	json_out_open(&o, '{');
+	json_out_bool_member(&o, "dryRun", er->is_dry_run);
+	json_out_int_member(&o, "events", (int64_t)er->counts.events);
+	json_out_int_member(&o, "bytes", (int64_t)er->counts.bytes);
+	json_out_int_member(&o, "streams", (int64_t)er->counts.streams);
+	json_out_int_member(
+	    &o, "alreadyErased", (int64_t)er->counts.already_erased);
+	print_traces(&o, er, &f->traces);
+	print_partitions(&o, &f->partitions);
+	print_parked(&o, &f->parked);
+	json_out_bool_member(&o, "moreCopies",
+	    f->traces.has_more || f->partitions.has_more ||
+		f->parked.n == PARKED_SCAN_MAX);
+	json_out_close(&o, '}');
+}
+
+/* An erase_each_f. */
+static void
+note_event(void *arg, const struct entry *e)
+{
+	struct findings *f = arg;
+
+	traces_add(&f->traces, e);
+	if (f->traces.readers.n > 0)
+		partition_scan_add(&f->partitions, e);
+}
+
+/* The events of a chosen stream count even if they have been scavenged. */
+static bool
+is_chosen(void *arg, const struct erasure_item *item)
+{
+	const struct findings *f = arg;
+	const struct erasure_choice *c = &f->erase->choice;
+
+	return traces_has(&f->traces, item->stream, item->number) ||
+	       (slice_eq(c->stream, item->stream) &&
+		   (c->number == EVENT_NUMBER_NONE ||
+		       c->number == item->number));
+}
+
+static enum err
+erase_emitted(struct store *st, const struct findings *f)
+{
+	const struct traces *t = &f->traces;
+	struct erasure_item *items = xcalloc(t->ncopies + 1, sizeof(*items));
+	size_t i, n = 0;
+	enum err e;
+
+	for (i = 0; i < t->ncopies; i++) {
+		items[n] = item_of(&t->copies[i]);
+		n += erasure_is_allowed(&items[n]);
+	}
+	e = erase_copies(st, f->erase, items, n);
+	free(items);
+	return e;
+}
+
+static enum err
+follow_up(struct store *st, struct findings *f)
+{
+	const struct erase *er = f->erase;
+	enum err e;
+
+	if (er->with_copies)
+		f->traces.max_copies = TRACES_MOST_CAUSES;
+	traces_search(&f->traces);
+	partition_scan_run(&f->partitions, st, &f->traces.readers);
+	if (er->with_copies && !er->is_dry_run &&
+	    (e = erase_emitted(st, f)) != ERR_OK)
+		return e;
+	if ((e = parked_scan_run(st, &f->parked)) != ERR_OK || er->is_dry_run)
+		return e;
+	return erase_copies(st, er, f->parked.found, f->parked.n);
+}
+
+static void
+carry_out(struct request *r, struct erase er)
+{
+	struct store *st = r->server->store;
+	struct findings f = {
+	    .erase = &er, .parked = {.is_chosen = is_chosen, .arg = &f}};
+	enum err e = traces_init(&f.traces, st);
+
+	er.each = note_event;
+	er.arg = &f;
+	if (e == ERR_OK && (e = erase_run(st, &er)) == ERR_OK &&
+	    (e = follow_up(st, &f)) == ERR_OK)
+		print_result(r, &er, &f);
+	else
+		fail_erasure(r, &er, e);
+	parked_scan_fini(&f.parked);
+	partition_scan_fini(&f.partitions);
+	traces_fini(&f.traces);
+}
+
+static void
+serve_erasure(struct request *r)
+{
+	struct erase er = {.choice = {.number = EVENT_NUMBER_NONE},
+	    .login = identity_login(r->who)};
+	json_t *body;
+
+	if (!identity_is_admin(r->who)) {
+		fail_because(
+		    r, ERR_DENIED, "Only members of $admins can erase events.");
+		return;
+	}
+	if (!http_read_body(r, MAX_BODY) || !json_body_check(r))
+		return;
+	body = json_loadb(r->body.p, r->body.n, JSON_REJECT_DUPLICATES, NULL);
+	if (read_request(r, body, &er))
+		carry_out(r, er);
+	json_decref(body);
+}
+
+const struct resource http_erase_routes[] = {
+    {"/admin/erase", "POST, OPTIONS",
+	{POST(&media_json, &media_json, serve_erasure)}},
+    {.path = NULL},
+};

@@ -1,0 +1,491 @@
+#include "config.h"
+
+#include <errno.h>
+#include <fastcgi.h>
+#include <fcntl.h>
+#include <poll.h>
+#include <stddef.h>
+#include <stdlib.h>
+#include <sys/epoll.h>
+#include <sys/eventfd.h>
+#include <sys/socket.h>
+#include <unistd.h>
+
+#include "fcgi/server/fastcgi/front_trust.h"
+#include "fcgi/server/fastcgi/mux.h"
+#include "fcgi/server/fastcgi/mux_call.h"
+#include "fcgi/server/fastcgi/records.h"
+#include "lib/alloc.h"
+#include "lib/clock.h"
+#include "lib/mutex.h"
+#include "protocol/mux.h"
+
+#define MOST_MUXES 8 /* one for each gateway */
+#define READ_BYTES 65536
+
+/* So much is written though more follows, for the gateway to get on with. */
+#define FLUSH_BYTES 32768
+
+/* While so much is unwritten, calls are sent back instead of being served. */
+#define BACKLOG_BYTES ((size_t)1 << 20)
+
+/* A peer that leaves so much unread and still sends calls is no gateway. */
+#define MOST_UNREAD (256 * BACKLOG_BYTES)
+
+#define KEPT_BYTES (4 * FLUSH_BYTES) /* by a buffer that is empty */
+#define LAST_MS    1000 /* for the gateway to read, when the worker stops */
+
+STAILQ_HEAD(mux_calls, mux_call);
+
+struct mux {
+	struct watcher heard, room;
+	struct muxes *all;
+	LIST_ENTRY(mux) link;
+	struct front_peer peer;
+	int fd;
+	int room_fd; /* a duplicate, which epoll can watch independently */
+
+	/* These belong to the thread that was told of heard. */
+	char input[READ_BYTES];
+	size_t ninput; /* of a request that is not yet whole */
+
+	/* These belong to the thread that set is_writing, or was told of room.
+	 */
+	struct buf going;
+	size_t sent;
+
+	struct buf out;
+	unsigned int ncalls; /* that are not answered */
+	bool has_ended;      /* nothing more is read */
+	bool is_writing;
+};
+
+struct muxes {
+	struct watcher bell; /* wakes a thread for the inbox */
+	int epoll;
+	int bell_fd; /* always readable */
+	atomic_uint n;
+	struct mutex mutex; /* of what follows, and the last part of each mux */
+	LIST_HEAD(mux_list, mux) list;
+	struct mux_calls inbox;
+	bool is_ringing, is_closing;
+};
+
+static const FCGI_Header hello = {.version = FCGI_VERSION_1, .type = MUX_HELLO},
+			 goodbye = {
+			     .version = FCGI_VERSION_1, .type = MUX_GOODBYE};
+
+/* An event that epoll tells once; it must be watched again after that. */
+static struct epoll_event
+once(uint32_t events, struct watcher *w)
+{
+	return (struct epoll_event){events | EPOLLONESHOT, {.ptr = w}};
+}
+
+static bool
+watch_fd(struct muxes *all, int how, int fd, struct epoll_event e)
+{
+	return epoll_ctl(all->epoll, how, fd, &e) == 0;
+}
+
+static void
+free_mux(struct mux *m)
+{
+	if (m->room_fd >= 0)
+		close(m->room_fd);
+	close(m->fd);
+	buf_fini(&m->going);
+	buf_fini(&m->out);
+	explicit_bzero(m->input, m->ninput);
+	free(m);
+}
+
+static void
+remove_mux(struct mux *m)
+{
+	LIST_REMOVE(m, link);
+	atomic_fetch_sub(&m->all->n, 1);
+	free_mux(m);
+}
+
+/* False: the gateway has no room for the rest. */
+static bool
+send_going(struct mux *m)
+{
+	ssize_t n = 0;
+
+	while (!buf_failed(&m->going) && m->sent < m->going.n &&
+	       (n = send(m->fd, m->going.p + m->sent, m->going.n - m->sent,
+		    MSG_DONTWAIT | MSG_NOSIGNAL)) >= 0)
+		m->sent += (size_t)n;
+	if (n < 0 && errno == EAGAIN)
+		return false;
+	/* After a lost answer nothing may follow, least of all a goodbye. */
+	if (n < 0 || buf_failed(&m->going))
+		shutdown(m->fd, SHUT_RDWR);
+	if (m->going.size > KEPT_BYTES || buf_failed(&m->going))
+		buf_fini(&m->going);
+	m->going.n = m->sent = 0;
+	return true;
+}
+
+static bool
+has_output(const struct mux *m)
+{
+	return m->out.n > 0 || buf_failed(&m->out);
+}
+
+/*
+ * Write until nothing is left, or there is no room.  The mutex is unlocked
+ * meanwhile, and the mux may be gone afterwards.
+ */
+static void
+write_out(struct mux *m)
+{
+	struct muxes *all = m->all;
+	struct buf empty;
+	bool is_sent;
+
+	m->is_writing = true;
+	do {
+		if (m->going.n == 0) {
+			empty = m->going;
+			m->going = m->out;
+			m->out = empty;
+		}
+		mutex_unlock(&all->mutex);
+		is_sent = send_going(m);
+		mutex_lock(&all->mutex);
+	} while (is_sent && has_output(m));
+	m->is_writing = !is_sent;
+	if (!is_sent)
+		watch_fd(
+		    all, EPOLL_CTL_MOD, m->room_fd, once(EPOLLOUT, &m->room));
+	else if (m->has_ended && m->ncalls == 0)
+		remove_mux(m);
+}
+
+static void
+on_room(struct watcher *w)
+{
+	struct mux *m = (void *)((char *)w - offsetof(struct mux, room));
+	struct muxes *all = m->all;
+
+	mutex_lock(&all->mutex);
+	write_out(m);
+	mutex_unlock(&all->mutex);
+}
+
+static void
+flush_all(struct muxes *all)
+{
+	struct mux *m = LIST_FIRST(&all->list);
+
+	while (m != NULL) {
+		if (m->is_writing || !has_output(m)) {
+			m = LIST_NEXT(m, link);
+			continue;
+		}
+		write_out(m);
+		m = LIST_FIRST(&all->list);
+	}
+}
+
+static void
+say_goodbye_if_done(struct mux *m)
+{
+	if (m->has_ended && m->ncalls == 0)
+		buf_add(&m->out, &goodbye, sizeof(goodbye));
+}
+
+/*
+ * Take the whole requests off the input.  Returns how many there are; -1: one
+ * is malformed.
+ */
+static int
+take_calls(struct mux *m, struct mux_calls *calls)
+{
+	struct slice rest = slice(m->input, m->ninput);
+	struct mux_call *c;
+	size_t size;
+	int n = 0;
+
+	for (; (size = records_request_size(rest)) > 0; n++) {
+		if ((c = mux_call_new(slice(rest.p, size))) == NULL)
+			return -1;
+		c->mux = m;
+		c->peer = &m->peer;
+		STAILQ_INSERT_TAIL(calls, c, link);
+		rest = slice_from(rest, size);
+	}
+	memmove(m->input, rest.p, rest.n);
+	explicit_bzero(m->input + rest.n, m->ninput - rest.n);
+	m->ninput = rest.n;
+	return rest.n < MUX_REQUEST_BYTES ? n : -1;
+}
+
+/* False: nothing more will come. */
+static bool
+read_input(struct mux *m)
+{
+	ssize_t n = recv(m->fd, m->input + m->ninput,
+	    sizeof(m->input) - m->ninput, MSG_DONTWAIT);
+
+	if (n > 0)
+		m->ninput += (size_t)n;
+	return n > 0 || (n < 0 && errno == EAGAIN);
+}
+
+static void
+drop_calls(struct mux_calls *calls)
+{
+	struct mux_call *c;
+
+	while ((c = STAILQ_FIRST(calls)) != NULL) {
+		STAILQ_REMOVE_HEAD(calls, link);
+		mux_call_free(c);
+	}
+}
+
+static void
+on_heard(struct watcher *w)
+{
+	struct mux *m = (struct mux *)w;
+	struct muxes *all = m->all;
+	struct mux_calls calls = STAILQ_HEAD_INITIALIZER(calls);
+	int n = read_input(m) ? take_calls(m, &calls) : -1;
+	bool goes_on;
+
+	mutex_lock(&all->mutex);
+	goes_on = n >= 0 && m->ncalls + (unsigned int)n <= MUX_MOST_CALLS &&
+		  m->out.n <= MOST_UNREAD;
+	if (goes_on) {
+		m->ncalls += (unsigned int)n;
+		STAILQ_CONCAT(&all->inbox, &calls);
+	} else {
+		m->has_ended = true;
+		say_goodbye_if_done(m);
+	}
+	mutex_unlock(&all->mutex);
+	if (goes_on)
+		watch_fd(all, EPOLL_CTL_MOD, m->fd, once(EPOLLIN, &m->heard));
+	drop_calls(&calls);
+}
+
+static void
+on_bell(struct watcher *w)
+{
+	struct muxes *all = (struct muxes *)w;
+
+	mutex_lock(&all->mutex);
+	all->is_ringing = false;
+	mutex_unlock(&all->mutex);
+}
+
+struct muxes *
+muxes_new(int epoll)
+{
+	struct muxes *all = xcalloc(1, sizeof(*all));
+
+	all->bell.is_ready = on_bell;
+	all->epoll = epoll;
+	all->bell_fd = eventfd(1, EFD_CLOEXEC);
+	mutex_init(&all->mutex);
+	STAILQ_INIT(&all->inbox);
+	if (!watch_fd(all, EPOLL_CTL_ADD, all->bell_fd, once(0, &all->bell)))
+		muxes_free(&all);
+	return all;
+}
+
+/* No other thread is left. */
+static void
+write_last(struct mux *m, int64_t until_ms)
+{
+	struct pollfd p = {m->fd, POLLOUT, 0};
+	int64_t left;
+
+	buf_add_slice(&m->going, buf_slice(&m->out));
+	buf_fail_with(&m->going, &m->out);
+	while (!send_going(m) && (left = until_ms - clock_mono_ms()) > 0)
+		poll(&p, 1, (int)left);
+}
+
+void
+muxes_free(struct muxes **allp)
+{
+	struct muxes *all = *allp;
+	int64_t until_ms = clock_mono_ms() + LAST_MS;
+	struct mux *m, *next;
+
+	if (all == NULL)
+		return;
+	drop_calls(&all->inbox);
+	for (m = LIST_FIRST(&all->list); m != NULL; m = next) {
+		next = LIST_NEXT(m, link);
+		write_last(m, until_ms);
+		free_mux(m);
+	}
+	if (all->bell_fd >= 0)
+		close(all->bell_fd);
+	mutex_fini(&all->mutex);
+	free(all);
+	*allp = NULL;
+}
+
+bool
+muxes_are_wanted(struct slice said)
+{
+	return slice_eq(said, slice(&hello, sizeof(hello)));
+}
+
+/*
+ * epoll reports a hang-up though it is not asked to.  So room_fd is watched at
+ * first by one that ignores this.
+ */
+static void
+ignore_event(struct watcher *w)
+{
+	(void)w;
+}
+
+static bool
+begin_mux(struct muxes *all, struct mux *m)
+{
+	static struct watcher nobody = {ignore_event};
+	FCGI_Header said;
+
+	/* epoll may still know it from before it spoke. */
+	epoll_ctl(all->epoll, EPOLL_CTL_DEL, m->fd, NULL);
+	return !all->is_closing && atomic_load(&all->n) < MOST_MUXES &&
+	       recv(m->fd, &said, sizeof(said), MSG_DONTWAIT) == sizeof(said) &&
+	       watch_fd(all, EPOLL_CTL_ADD, m->room_fd, once(0, &nobody)) &&
+	       watch_fd(all, EPOLL_CTL_ADD, m->fd, once(EPOLLIN, &m->heard));
+}
+
+void
+muxes_add(struct muxes *all, int fd)
+{
+	struct mux *m = xcalloc(1, sizeof(*m));
+
+	m->heard.is_ready = on_heard;
+	m->room.is_ready = on_room;
+	m->all = all;
+	m->fd = fd;
+	m->peer = front_peer_of(fd);
+	m->room_fd = fcntl(fd, F_DUPFD_CLOEXEC, 0);
+	mutex_lock(&all->mutex);
+	if (begin_mux(all, m)) {
+		LIST_INSERT_HEAD(&all->list, m, link);
+		atomic_fetch_add(&all->n, 1);
+		buf_add(&m->out, &hello, sizeof(hello));
+		write_out(m);
+	} else {
+		free_mux(m);
+	}
+	mutex_unlock(&all->mutex);
+}
+
+bool
+muxes_has_any(struct muxes *all)
+{
+	return atomic_load(&all->n) > 0;
+}
+
+void
+muxes_close(struct muxes *all)
+{
+	struct mux *m;
+
+	mutex_lock(&all->mutex);
+	all->is_closing = true;
+	for (m = LIST_FIRST(&all->list); m != NULL; m = LIST_NEXT(m, link))
+		shutdown(m->fd, SHUT_RD);
+	mutex_unlock(&all->mutex);
+}
+
+/* With the mutex locked; the call is yet to be freed. */
+static void
+end_call(struct mux *m)
+{
+	m->ncalls--;
+	say_goodbye_if_done(m);
+}
+
+static struct mux_call *
+take_first(struct muxes *all)
+{
+	struct mux_call *c;
+
+	while ((c = STAILQ_FIRST(&all->inbox)) != NULL) {
+		STAILQ_REMOVE_HEAD(&all->inbox, link);
+		if (c->mux->out.n < BACKLOG_BYTES)
+			break;
+		records_add_sent_back(&c->mux->out, c->id);
+		end_call(c->mux);
+		mux_call_free(c);
+	}
+	return c;
+}
+
+struct mux_call *
+muxes_take(struct muxes *all)
+{
+	struct mux_call *c;
+	bool rings;
+
+	if (!muxes_has_any(all))
+		return NULL;
+	mutex_lock(&all->mutex);
+	c = take_first(all);
+	rings = !all->is_ringing && !STAILQ_EMPTY(&all->inbox);
+	all->is_ringing |= rings;
+	if (c == NULL)
+		flush_all(all);
+	else
+		c->has_company = !STAILQ_EMPTY(&all->inbox);
+	mutex_unlock(&all->mutex);
+	if (rings)
+		watch_fd(all, EPOLL_CTL_MOD, all->bell_fd,
+		    once(EPOLLIN, &all->bell));
+	return c;
+}
+
+void
+muxes_flush(struct muxes *all)
+{
+	if (!muxes_has_any(all))
+		return;
+	mutex_lock(&all->mutex);
+	flush_all(all);
+	mutex_unlock(&all->mutex);
+}
+
+/* While the inbox has calls, whoever finds it empty will flush. */
+void
+mux_answer(struct mux_call *c, struct answer a, bool is_followed)
+{
+	struct mux *m = c->mux;
+	struct muxes *all = m->all;
+
+	mutex_lock(&all->mutex);
+	records_add_answer(&m->out, c->id, a);
+	end_call(m);
+	if (m->out.n >= FLUSH_BYTES ||
+	    (!is_followed && STAILQ_EMPTY(&all->inbox)))
+		flush_all(all);
+	mutex_unlock(&all->mutex);
+	mux_call_free(c);
+}
+
+void
+mux_send_back(struct mux_call *c)
+{
+	struct muxes *all = c->mux->all;
+
+	mutex_lock(&all->mutex);
+	records_add_sent_back(&c->mux->out, c->id);
+	end_call(c->mux);
+	flush_all(all);
+	mutex_unlock(&all->mutex);
+	mux_call_free(c);
+}

@@ -1,0 +1,55 @@
+/*
+ * request_body - the body of a request, as it comes from the web server.
+ *
+ * libfcgi's copies of it are wiped, since it may be somebody's password.
+ */
+#ifndef FCGI_SERVER_FASTCGI_REQUEST_BODY_H
+#define FCGI_SERVER_FASTCGI_REQUEST_BODY_H
+
+#include <stdbool.h>
+#include <stddef.h>
+
+struct request;
+
+/* A body of this size costs nothing: every thread keeps that much anyway. */
+#define INTAKE_UNCHARGED 8192
+
+/*
+ * As buf_room() for the body, which is charged to the budget.  If that has no
+ * room, the body fails as if memory had run out.
+ */
+char *intake_room(struct request *, size_t n);
+
+/* The body is not needed any more; if it is large, free its memory. */
+void intake_drop(struct request *);
+
+/*
+ * Add to the body what comes next of it, at most n bytes; less only at its end,
+ * or where the connection failed, which intake_is_cut() tells.  For bodies
+ * whose length nobody knows before.
+ */
+size_t intake_read_part(struct request *, size_t n);
+bool intake_is_cut(const struct request *);
+
+/*
+ * Read the body to its end and forget it, within bounds of time and size.
+ * False: it did not come in time, or the connection is broken.
+ */
+bool intake_skip(struct request *);
+
+/* The same behind the answer: who has it may take some time to go on. */
+bool intake_skip_rest(struct request *);
+
+/* Skip what has come, without waiting for more. */
+void intake_skip_here(struct request *);
+
+/* Leave the rest unread.  The connection is closed behind the answer. */
+void intake_end(struct request *);
+
+/*
+ * Overwrite what was read last of libfcgi's buffer, which it frees as it is:
+ * bytes that could be put back.
+ */
+void intake_wipe(struct request *);
+
+#endif

@@ -1,0 +1,34 @@
+/*
+ * watcher - sees that what parked requests wait for has come.
+ *
+ * One thread sleeps until a stream that somebody waits for has moved or a time
+ * is up, another until a web server has closed a connection.  Nothing here is
+ * touched while nobody writes, but by a timer.
+ */
+#ifndef FCGI_SERVER_WAITING_WATCHER_H
+#define FCGI_SERVER_WAITING_WATCHER_H
+
+#include "fcgi/server/waiting/suspension.h"
+
+struct lookout;
+
+/*
+ * Called once for each request.  The lookout has forgotten it then, and holds a
+ * mutex.
+ */
+typedef void lookout_found_f(struct request *, enum due);
+
+/*
+ * Make one for at most max requests at a time.  ERR_IO: the system refused a
+ * thread or a file, as the log says.
+ */
+enum err lookout_new(
+    struct lookout **, struct server *, unsigned int max, lookout_found_f *);
+
+/* To be called when all requests have been found.  Accepts NULL inside. */
+void lookout_free(struct lookout **);
+
+/* Look out for what request->wait names, and for its connection's end. */
+void lookout_add(struct lookout *, struct request *);
+
+#endif

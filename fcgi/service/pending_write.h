@@ -1,0 +1,97 @@
+/*
+ * pending_write - a request's write, from when it is parsed until it is
+ * answered.
+ *
+ * A handler fills in the change, hands it over with pending_leave() and
+ * returns. If the store's writer is idle, the same thread carries the change
+ * out and answers it.  Otherwise the request is parked and the thread moves on.
+ * A single thread then answers all finished writes in a row, which saves waking
+ * one for each.
+ *
+ * A cluster's master parks every write, since only the writer's thread may wait
+ * for the other nodes.  If the node loses its role meanwhile, other threads
+ * take the write to the next master.  On a replica a write keeps its thread.
+ */
+#ifndef FCGI_SERVICE_PENDING_WRITE_H
+#define FCGI_SERVICE_PENDING_WRITE_H
+
+#include <sys/queue.h>
+
+#include "fcgi/service/append/new_events.h"
+#include "lib/buf.h"
+#include "store/groups/change.h"
+#include "store/process/writer/submit.h"
+
+struct pending_writes;
+struct request;
+struct server;
+
+/* Builds the reply from the change's result; it may write again. */
+typedef void pending_answer_f(struct request *, enum err result);
+
+/* The parts of a multi-stream append.  All of them are owned. */
+struct append_list {
+	struct append *appends; /* linked, in the order of the request */
+	struct task *tasks;     /* linked; messages to acknowledge or reject */
+	struct condition *condition; /* NULL: there is none */
+	struct buf names;            /* of their streams and groups */
+};
+
+struct pending {
+	struct change change;
+	pending_answer_f *answer;
+	bool answers_slowly; /* so it must not hold up other writes' answers */
+	enum err result;
+
+	/* While it is parked. */
+	struct request *request; /* NULL: it is due */
+	LIST_ENTRY(pending) link;
+	struct submit_start start;
+
+	/* Room for the parts of the change. */
+	struct append append;
+	struct task task;
+	struct guid *ids; /* the task's; owned */
+	struct append_list list;
+	struct new_events events;
+};
+
+/* Start a write: returns request->pending, without events. */
+struct pending *pending_begin(struct request *);
+
+/* Have the change carried out when the handler has returned, then answered. */
+void pending_leave(struct request *, pending_answer_f *);
+
+/* The same for one append or one task, which is copied. */
+void pending_leave_append(
+    struct request *, const struct append *, pending_answer_f *);
+void pending_leave_task(
+    struct request *, const struct task *, pending_answer_f *);
+
+/* Free the parts of a change that will not be left after all. */
+void pending_forget(struct request *);
+
+/* Whether a write may be parked: not on a replica, nor without a place. */
+bool pending_may_park(struct server *);
+
+/*
+ * Carry out the change that was left.  If the request is parked for it, returns
+ * an empty request for the thread to go on with.  NULL: it has been answered,
+ * or has failed as auth_holds().
+ */
+struct request *pending_carry_out(struct request *);
+
+/* Answer a parked request that is due.  One of PARKING_RETRY may take long. */
+void pending_answer(struct request *);
+
+/* The list of a worker's parked writes. */
+struct pending_writes *pending_writes_new(void);
+void pending_writes_free(struct pending_writes **);
+
+/*
+ * The store's give_up(): the writer hangs, so have all on the list answered
+ * with ERR_UNAVAILABLE.
+ */
+void pending_writes_give_up(void *writes);
+
+#endif

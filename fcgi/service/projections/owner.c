@@ -1,0 +1,177 @@
+#include "config.h"
+
+#include <jansson.h>
+#include <stdlib.h>
+
+#include "fcgi/auth/projection_owner.h"
+#include "fcgi/server/request.h"
+#include "fcgi/server/server.h"
+#include "fcgi/service/projections/owner.h"
+#include "lib/identity.h"
+#include "store/access/projections.h"
+#include "store/process/transaction.h"
+#include "store/projections/projection.h"
+
+static bool
+is_transient(const json_t *definition)
+{
+	return slice_is(projection_text(definition, "mode"), "Transient");
+}
+
+static bool
+is_askers(const struct request *r, const json_t *definition)
+{
+	struct slice maker = projection_text(definition, "maker");
+	bool is = false;
+
+	return r->who != NULL && maker_is_asking(r, maker, &is) == ERR_OK && is;
+}
+
+bool
+projection_may_change(const struct request *r, const json_t *definition)
+{
+	if (!is_transient(definition))
+		return identity_is_operator(r->who);
+	return identity_is_admin(r->who) || is_askers(r, definition);
+}
+
+bool
+projection_may_see(const struct request *r, const json_t *definition)
+{
+	return !is_transient(definition) ||
+	       projection_may_change(r, definition);
+}
+
+struct reader {
+	const struct identity *who;
+	char *definition;
+};
+
+/* A run_body_f. */
+static enum err
+check_sources(struct txn *tx, void *arg)
+{
+	const struct reader *reader = arg;
+
+	return projection_access_check(
+	    tx, reader->who, slice_str(reader->definition));
+}
+
+enum err
+projection_check_reader(const struct request *r, const json_t *definition)
+{
+	struct reader reader = {.who = r->who};
+	enum err e;
+
+	if (identity_is_admin(r->who) || is_askers(r, definition))
+		return ERR_OK;
+	if ((reader.definition = json_dumps(definition, JSON_COMPACT)) == NULL)
+		return ERR_NO_MEMORY;
+	e = run_read(r->server->store, check_sources, &reader);
+	free(reader.definition);
+	return e;
+}
+
+enum err
+projection_take_over(const struct request *r, json_t *definition)
+{
+	enum err e;
+
+	if (identity_is_admin(r->who) || is_askers(r, definition))
+		return ERR_OK;
+	if ((e = projection_check_reader(r, definition)) == ERR_OK)
+		projection_set_maker(r, definition);
+	return e;
+}
+
+/* What is in a buf, which is freed. */
+static json_t *
+make_string(struct buf *text)
+{
+	json_t *made = buf_failed(text) ? NULL : json_stringn(text->p, text->n);
+
+	buf_fini(text);
+	return made;
+}
+
+json_t *
+projection_asker(const struct request *r)
+{
+	struct buf text = {0};
+
+	maker_print(&text, r);
+	return make_string(&text);
+}
+
+/*
+ * Whether an older node passes a role on as it is: one that it would change
+ * could become another's.
+ */
+static bool
+is_plain(struct slice role)
+{
+	size_t i;
+
+	for (i = 0; i < role.n; i++)
+		if (role.p[i] < ' ' || role.p[i] > '~' || role.p[i] == ',' ||
+		    role.p[i] == ';')
+			return false;
+	return role.n > 0 && role.p[0] != ' ' && role.p[role.n - 1] != ' ';
+}
+
+/* Without the groups that are not plain it reads less there. */
+static json_t *
+print_for_older_nodes(const struct request *r)
+{
+	struct slice role = identity_login(r->who);
+	struct buf text = {0};
+	size_t i;
+
+	if (!is_plain(role))
+		return json_null();
+	buf_add_slice(&text, role);
+	buf_add_char(&text, ';');
+	for (i = 1; identity_role(r->who, i, &role); i++) {
+		if (!is_plain(role))
+			continue;
+		buf_add_char(&text, i == 1 ? ' ' : ',');
+		buf_add_slice(&text, role);
+	}
+	return make_string(&text);
+}
+
+void
+projection_set_maker(const struct request *r, json_t *definition)
+{
+	struct slice login = identity_login(r->who);
+
+	json_object_set_new(definition, "maker", projection_asker(r));
+	json_object_set_new(
+	    definition, "login", json_stringn(login.p, login.n));
+	json_object_set_new(definition, "runAs", print_for_older_nodes(r));
+}
+
+/* Whether it says of nobody, or of an account that cannot act any more. */
+static bool
+is_nobodys(const struct request *r, const json_t *definition)
+{
+	struct slice text = projection_text(definition, "maker");
+	struct maker m = {.who = NULL};
+	bool is =
+	    text.n == 0 || maker_find(&m, r->server, text) == ERR_NO_STREAM;
+
+	identity_free(&m.who);
+	return is;
+}
+
+void
+projection_renew_maker(
+    const struct request *r, json_t *definition, bool may_adopt)
+{
+	bool is_trusted = r->account.number == EVENT_NUMBER_NONE;
+
+	if ((is_trusted && is_askers(r, definition)) ||
+	    (may_adopt && identity_is_admin(r->who) &&
+		is_nobodys(r, definition)))
+		projection_set_maker(r, definition);
+}

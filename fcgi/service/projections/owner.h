@@ -1,0 +1,55 @@
+/*
+ * owner - who made a projection, and what follows from that.
+ *
+ * A definition keeps it as three texts: "maker", as
+ * fcgi/auth/projection_owner.h has it, "login", for people, and "runAs", in
+ * which nodes of version 0.2 look for "login; group, group".
+ */
+#ifndef FCGI_SERVICE_PROJECTIONS_OWNER_H
+#define FCGI_SERVICE_PROJECTIONS_OWNER_H
+
+#include <stdbool.h>
+
+#include "lib/err.h"
+
+struct json_t; /* jansson's */
+struct request;
+
+/*
+ * Whether somebody may change a projection, or see it.  Members of $admins may
+ * change all, members of $ops those that are not transient, and everybody their
+ * own transient ones.  Everybody may see those that are not transient, and
+ * those that they may change.
+ */
+bool projection_may_change(const struct request *, const struct json_t *);
+bool projection_may_see(const struct request *, const struct json_t *);
+
+/*
+ * Whether somebody may read what it has computed: its owner may, and whoever
+ * may read all of its sources.  ERR_DENIED, or as run_read().
+ */
+enum err projection_check_reader(const struct request *, const struct json_t *);
+
+/*
+ * Call this before its source is replaced.  Unless a member of $admins asks,
+ * the new source must not run with another's rights, nor inherit a state that
+ * its author may not read: the author becomes the owner.  Returns as
+ * projection_check_reader().
+ */
+enum err projection_take_over(const struct request *, struct json_t *);
+
+/* Note whoever asks as the maker of a definition. */
+void projection_set_maker(const struct request *, struct json_t *definition);
+
+/*
+ * The same if who made it asks, and came by ES-TrustedAuth: there is no account
+ * that tells his groups of now.  Or if a member of $admins may adopt it, asks,
+ * and it says of nobody, or of an account that cannot act any more.
+ */
+void projection_renew_maker(
+    const struct request *, struct json_t *definition, bool may_adopt);
+
+/* Who asks, for rill-projector; the caller drops it. */
+struct json_t *projection_asker(const struct request *);
+
+#endif

@@ -1,0 +1,372 @@
+#include "config.h"
+
+#include <inttypes.h>
+#include <jansson.h>
+#include <stdio.h>
+
+#include "fcgi/server/request.h"
+#include "fcgi/server/server.h"
+#include "fcgi/service/projections/owner.h"
+#include "fcgi/service/projections/projector.h"
+#include "fcgi/service/projections/status.h"
+#include "lib/buf.h"
+#include "lib/config/conf.h"
+#include "store/process/transaction.h"
+#include "store/projections/built_in.h"
+#include "store/projections/built_in_state.h"
+#include "store/projections/migrated.h"
+#include "store/projections/progress.h"
+#include "store/projections/projection.h"
+#include "store/read/source.h"
+
+/* The built-in projections, in the order in which they are listed. */
+static const enum index_kind own[] = {INDEX_STREAMS, INDEX_CATEGORY_STREAMS,
+    INDEX_CATEGORY, INDEX_TYPE, INDEX_CORRELATION};
+#define OWN (sizeof(own) / sizeof(own[0]))
+
+/*
+ * Their definition without the source, in the form in which others are stored.
+ */
+static const char own_definition[] =
+    "{\"mode\":\"Continuous\",\"enabled\":true,\"version\":1,"
+    "\"config\":{\"emitEnabled\":true,\"checkpointHandledThreshold\":4000,"
+    "\"checkpointUnhandledBytesThreshold\":10000000,"
+    "\"pendingEventsThreshold\":5000,\"maxWriteBatchLength\":500},"
+    "\"definition\":{\"allEvents\":true,\"allStreams\":true,"
+    "\"categories\":[],\"events\":[],\"streams\":[],"
+    "\"options\":{\"definesFold\":true,\"includeLinks\":true}}}";
+
+bool
+projection_is_own(struct slice name)
+{
+	enum index_kind kind;
+
+	return index_rule_kind(name, &kind);
+}
+
+static enum err
+make_own(struct request *r, struct projection_view *s, enum index_kind kind)
+{
+	json_t *definition = json_loads(own_definition, 0, NULL);
+	struct buf query = {0};
+	enum err e = built_in_query(r->server->store, kind, &query);
+
+	if (!buf_failed(&query))
+		json_object_set_new(definition, "query",
+		    json_stringn(query.n > 0 ? query.p : "", query.n));
+	buf_fini(&query);
+	*s = (struct projection_view){
+	    .name = slice_str(index_rule_projection(kind)),
+	    .is_own = true,
+	    .projection.definition = definition};
+	return e;
+}
+
+bool
+projection_fail(struct request *r, enum err e, struct slice name)
+{
+	const char *why;
+
+	if (e == ERR_NO_STREAM && name_check(name, &why))
+		return fail_format(r, ERR_NO_PROJECTION,
+		    "Projection '%.*s' not found", (int)name.n, name.p);
+	if (e == ERR_DENIED)
+		return fail_because(r, e,
+		    "Reading a projection's state requires permission to read "
+		    "all the streams that it is computed from.");
+	return fail_with(r, e == ERR_NO_STREAM ? ERR_NO_PROJECTION : e);
+}
+
+/* The progress of a built-in projection, which is that of the indexes. */
+static enum err
+read_own_progress(struct store *st, json_t **progress)
+{
+	struct index_reach reach;
+	char position[64];
+	double percent = 100;
+	enum err e = run_read(st, source_progress_without_tags, &reach);
+
+	*progress = NULL;
+	if (e != ERR_OK)
+		return e;
+	if (reach.position < reach.end)
+		percent = 100.0 * (double)reach.position / (double)reach.end;
+	snprintf(position, sizeof(position), "C:%" PRIu64 "/P:%" PRIu64,
+	    reach.position, reach.position);
+	*progress =
+	    json_pack("{s:s, s:f}", "position", position, "progress", percent);
+	return ERR_OK;
+}
+
+/*
+ * The fault of a handler is forgotten when the projection is enabled again, or
+ * changed.
+ */
+static struct slice
+fault_of(const struct projection *p, const json_t *progress)
+{
+	const json_t *of = json_object_get(progress, "definition");
+
+	return json_is_integer(of) && json_integer_value(of) == p->number
+		   ? projection_text(progress, "fault")
+		   : projection_text(p->definition, "sourceFault");
+}
+
+/* 0 if it is missing. */
+static int64_t
+number_in(const json_t *object, const char *member)
+{
+	return json_integer_value(json_object_get(object, member));
+}
+
+bool
+projection_find_end(
+    struct request *r, const struct projection *p, struct projection_end *end)
+{
+	json_t *progress;
+	enum err e = projection_progress(r->server->store, p, &progress);
+
+	end->is_faulted = fault_of(p, progress).n > 0;
+	end->is_completed = projection_flag(progress, "completed");
+	json_decref(progress);
+	return e == ERR_OK || fail_with(r, e);
+}
+
+static const char *
+status_of(const struct projection *p, const json_t *progress, bool runs)
+{
+	bool enabled = projection_flag(p->definition, "enabled");
+
+	if (projection_text(p->definition, "sourceFault").n > 0)
+		return "Faulted";
+	if (fault_of(p, progress).n > 0)
+		return enabled ? "Faulted (Enabled)" : "Faulted";
+	if (enabled && projection_flag(progress, "completed"))
+		return "Completed/Stopped/Writing results";
+	if (!enabled)
+		return projection_flag(p->definition, "aborted")
+			   ? "Aborted/Stopped"
+			   : "Stopped";
+	return runs ? "Running" : "Stopped (Enabled)";
+}
+
+/* Of a built-in one, whose definition learns here whether it is enabled. */
+static enum err
+read_own_status(
+    struct store *st, const struct projection_view *s, json_t **progress)
+{
+	json_t *d = s->projection.definition;
+	enum built_in_state state;
+	enum err e = built_in_read_state(st, s->name, &state);
+
+	json_object_set_new(
+	    d, "enabled", json_boolean(state == BUILT_IN_ENABLED));
+	json_object_set_new(
+	    d, "aborted", json_boolean(state == BUILT_IN_ABORTED));
+	return e == ERR_OK ? read_own_progress(st, progress) : e;
+}
+
+static void
+fill_figures(struct projection_standing *now, const json_t *definition,
+    const json_t *progress)
+{
+	const json_t *epoch = json_object_get(definition, "epoch"),
+		     *reached = json_object_get(progress, "progress");
+
+	now->version = number_in(definition, "version");
+	now->epoch = epoch != NULL ? json_integer_value(epoch) : -1;
+	now->progress = reached != NULL ? json_number_value(reached) : -1;
+	now->handled = number_in(progress, "handled");
+	now->refused = number_in(progress, "refused");
+	if (number_in(progress, "version") != now->version)
+		return;
+	now->handled_since = number_in(progress, "sinceStart");
+	now->busy_ms = number_in(progress, "busyMs");
+	now->cached = number_in(progress, "cached");
+	now->state_size = number_in(progress, "stateSize");
+	if (slice_is(now->status, "Running"))
+		now->buffered = number_in(progress, "buffered");
+}
+
+/* A fault can quote events, so it is guarded like the state. */
+static struct slice
+tell_fault(
+    const struct request *r, const struct projection *p, const json_t *progress)
+{
+	struct slice fault = fault_of(p, progress);
+
+	return fault.n == 0 ||
+		       projection_check_reader(r, p->definition) == ERR_OK
+		   ? fault
+		   : slice_str("The reason is shown to those who can read the "
+			       "projection's sources.");
+}
+
+static enum err
+tell_status(struct request *r, const struct projection_view *s, bool runs,
+    const struct projection_telling *t)
+{
+	const struct projection *p = &s->projection;
+	struct projection_standing now = {.name = s->name,
+	    .is_own = s->is_own,
+	    .mode = projection_text(p->definition, "mode")};
+	json_t *progress;
+	enum err e = s->is_own
+			 ? read_own_status(r->server->store, s, &progress)
+			 : projection_progress(r->server->store, p, &progress);
+
+	if (e != ERR_OK)
+		return e;
+	now.status = slice_str(status_of(p, progress, runs));
+	now.reason = slice_is(now.status, "Stopped (Enabled)")
+			 ? slice_str(PROJECTOR_MISSING)
+			 : tell_fault(r, p, progress);
+	now.position = projection_text(progress, "position");
+	fill_figures(&now, p->definition, progress);
+	t->tell(t->arg, &now);
+	json_decref(progress);
+	return ERR_OK;
+}
+
+enum err
+projection_status(struct request *r, const struct projection_view *s,
+    const struct projection_telling *t)
+{
+	return tell_status(
+	    r, s, s->is_own || projector_is_there(r->server->conf->data), t);
+}
+
+struct adding {
+	const struct projection_telling *telling;
+	struct request *request;
+	const char *mode;
+	bool has_projector;
+	enum err outcome;
+};
+
+/* A projection_each_f. */
+static void
+add_other(void *arg, struct slice name, const struct projection *p)
+{
+	struct adding *a = arg;
+	const struct projection_view s = {.name = name, .projection = *p};
+
+	if (a->outcome != ERR_OK ||
+	    !slice_is(projection_text(p->definition, "mode"), a->mode) ||
+	    !projection_may_see(a->request, p->definition))
+		return;
+	a->outcome = tell_status(a->request, &s, a->has_projector, a->telling);
+}
+
+static enum err
+add_own(struct request *r, const struct projection_telling *t)
+{
+	struct projection_view s;
+	enum err e = ERR_OK;
+	size_t i;
+
+	for (i = 0; i < OWN && e == ERR_OK; i++) {
+		if ((e = make_own(r, &s, own[i])) == ERR_OK)
+			e = projection_status(r, &s, t);
+		projection_fini(&s.projection);
+	}
+	return e;
+}
+
+enum err
+projections_each(struct request *r, enum projections_kind which,
+    const struct projection_telling *t)
+{
+	static const struct {
+		bool has_own;
+		const char *modes[3]; /* of the users' projections */
+	} lists[] = {
+	    [PROJECTIONS_ANY] = {true, {"Continuous", "OneTime", "Transient"}},
+	    [PROJECTIONS_LASTING] = {true, {"Continuous", "OneTime"}},
+	    [PROJECTIONS_CONTINUOUS] = {true, {"Continuous"}},
+	    [PROJECTIONS_ONE_TIME] = {false, {"OneTime"}},
+	    [PROJECTIONS_TRANSIENT] = {false, {"Transient"}},
+	};
+	struct adding a = {.telling = t,
+	    .request = r,
+	    .has_projector = projector_is_there(r->server->conf->data)};
+	enum err e = lists[which].has_own ? add_own(r, t) : ERR_OK;
+	size_t mode;
+
+	for (mode = 0; mode < 3 && e == ERR_OK; mode++) {
+		if ((a.mode = lists[which].modes[mode]) == NULL)
+			break;
+		e = projection_list(r->server->store, add_other, &a);
+		if (e == ERR_OK)
+			e = a.outcome;
+	}
+	return e;
+}
+
+enum err
+projection_find(struct request *r, struct slice name, struct projection_view *s)
+{
+	struct projection *p = &s->projection;
+	enum index_kind kind;
+	enum err e;
+
+	*s = (struct projection_view){.name = name};
+	if (index_rule_kind(name, &kind))
+		e = make_own(r, s, kind);
+	else
+		e = projection_read(r->server->store, name, p);
+	/* A client that may not see it is not told that it exists. */
+	return e == ERR_OK && !projection_may_see(r, p->definition)
+		   ? ERR_NO_STREAM
+		   : e;
+}
+
+enum err
+projection_tell(
+    struct request *r, struct slice name, const struct projection_telling *t)
+{
+	struct projection_view s;
+	enum err e = projection_find(r, name, &s);
+
+	if (e == ERR_OK)
+		e = projection_status(r, &s, t);
+	projection_fini(&s.projection);
+	return e;
+}
+
+void
+projection_note_use(const struct request *r, const struct projection_view *s)
+{
+	if (slice_is(
+		projection_text(s->projection.definition, "mode"), "Transient"))
+		projector_tell(r->server->conf->data,
+		    json_pack("{s:s%}", "used", s->name.p, s->name.n));
+}
+
+static bool
+has_never_run(const json_t *definition)
+{
+	return projection_text(definition, "sourceFault").n > 0 &&
+	       !json_is_object(json_object_get(definition, "definition"));
+}
+
+enum err
+projection_computed(struct request *r, struct slice name,
+    struct projected_query *q, struct buf *json)
+{
+	struct projection_view s;
+	enum err e = projection_find(r, name, &s);
+
+	if (e == ERR_OK)
+		projection_note_use(r, &s);
+	q->run = projection_text(s.projection.definition, "run");
+	q->origin = moved_origin(s.projection.definition);
+	if (e == ERR_OK && !s.is_own)
+		e = projection_check_reader(r, s.projection.definition);
+	if (e == ERR_OK && has_never_run(s.projection.definition))
+		e = ERR_NEVER_RAN;
+	if (e == ERR_OK && !s.is_own)
+		e = projected_state(r->server->store, q, json);
+	projection_fini(&s.projection);
+	return e;
+}

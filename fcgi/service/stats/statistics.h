@@ -1,0 +1,37 @@
+/*
+ * statistics - the node's figures, under Event Store's keys.
+ *
+ * A key such as sys-drive-data-usage is a path of groups, separated by '-'.
+ * Keys for things that Rill does not have are left out.  The drive is called
+ * "data", so that the path of the data folder stays private.
+ */
+#ifndef FCGI_SERVICE_STATS_STATISTICS_H
+#define FCGI_SERVICE_STATS_STATISTICS_H
+
+#include <stdbool.h>
+#include <stddef.h>
+
+struct request;
+struct server;
+
+#define STATISTIC_SIZE 48
+#define STATISTICS_MAX 64
+
+struct statistic {
+	const char *key, *title; /* static */
+	bool is_text;            /* which needs no escapes; else a number */
+	char value[STATISTIC_SIZE];
+};
+
+/* Those of a group follow each other. */
+struct statistics {
+	struct statistic all[STATISTICS_MAX];
+	size_t n;
+};
+
+/* Whether the client may see them.  Fails with ERR_DENIED. */
+bool statistics_may_look(struct request *);
+
+void statistics_read(struct statistics *, struct server *);
+
+#endif

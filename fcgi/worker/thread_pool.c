@@ -1,0 +1,385 @@
+#include "config.h"
+
+#include <errno.h>
+#include <inttypes.h>
+#include <pthread.h>
+#include <signal.h>
+#include <stdlib.h>
+#include <string.h>
+#include <time.h>
+#include <unistd.h>
+
+#include "fcgi/server/fastcgi/connections.h"
+#include "fcgi/server/fastcgi/mux.h"
+#include "fcgi/server/fastcgi/request_body.h"
+#include "fcgi/server/limits/queue.h"
+#include "fcgi/server/limits/turns.h"
+#include "fcgi/server/request.h"
+#include "fcgi/server/server.h"
+#include "fcgi/server/waiting/suspension.h"
+#include "fcgi/service/pending_write.h"
+#include "fcgi/worker/route.h"
+#include "fcgi/worker/thread_pool.h"
+#include "lib/alloc.h"
+#include "lib/clock.h"
+#include "lib/config/conf.h"
+#include "lib/log.h"
+#include "store/process/store.h"
+
+#define LONGEST_IN_LINE_US (CREW_PATIENCE_MS * INT64_C(1000))
+
+/*
+ * How long a web server may be silent within a request.  None waits longer for
+ * its client (Apache: 300 s); but the door has others to look after.
+ */
+#define SILENCE_MS         330000
+#define SILENCE_AT_DOOR_MS CREW_PATIENCE_MS
+
+/* When the worker stops: how long it waits for connections that say nothing. */
+#define LAST_MS CREW_PATIENCE_MS
+
+/*
+ * When the worker stops: how long requests may take to come in.  Then a signal
+ * ends the reads that still wait.
+ */
+#define FINISH_MS    10000
+#define CUT_EVERY_MS 100
+#define CUT_OFF      SIGALRM
+
+/*
+ * A worker has a request in hand for each processor, and so many at least: when
+ * one waits for the disk, another can go on.  With more, each connection wakes
+ * a thread, where one that is awake would soon have taken it.
+ */
+#define LEAST_TURNS 2
+
+/* How often the door looks whether a thread is free to accept. */
+#define LOOK_MS      5 /* while none is */
+#define LOOK_IDLY_MS 20
+
+struct thread {
+	struct crew *crew;
+	pthread_t id;
+	struct turn turn;
+};
+
+struct crew {
+	struct server *server;
+	struct queue *queue;
+	struct turns *turns;
+	struct thread *threads; /* all that were started */
+	unsigned int nthreads;
+};
+
+/* The request that this thread serves, see crew_say_last_word(). */
+static _Thread_local struct request *served;
+
+/* Whether serving the request will wait, for what it needs or a recovery. */
+static bool
+will_wait(struct server *server, const struct resource_method *m)
+{
+	if (!store_is_open(server->store))
+		return true;
+	return m != NULL &&
+	       (m->need == HANDLER_WAITS ||
+		   (m->need == HANDLER_APPENDS && !pending_may_park(server)));
+}
+
+/* Serve a request; returns the one to go on with. */
+static struct request *
+receive(struct thread *t, struct request *r)
+{
+	struct request *other;
+	struct route to = route_begin(r);
+
+	if (will_wait(r->server, to.method))
+		turns_give(t->crew->turns, &t->turn);
+	served = r;
+	route_request(r, &to);
+	if (r->state == REQUEST_WRITING &&
+	    (other = pending_carry_out(r)) != NULL)
+		return other;
+	if (r->state != REQUEST_WAITING)
+		route_end(r);
+	if (r->state != REQUEST_WAITING)
+		return r;
+	parking_park(r);
+	return request_make(t->crew->server);
+}
+
+/* Refuse a request because too many others are queued. */
+static void
+turn_away(struct request *r)
+{
+	const struct file_shares *files = &r->server->files;
+
+	route_begin(r);
+	fail_because(r, ERR_BUSY,
+	    "Too many requests are queued. Nothing was done; it is safe to "
+	    "retry in a moment.");
+	if (file_share_is_reduced(files->queued))
+		buf_printf(&r->failure.sentence,
+		    " The worker's limit of %" PRIu64
+		    " open files allows a queue of %u.",
+		    files->max_files, files->queued.granted);
+	intake_skip_here(r);
+	route_end(r);
+}
+
+/* Serve a request from the queue, unless it has waited for too long. */
+static struct request *
+receive_waiting(struct thread *t, struct request *r)
+{
+	request_limit_silence(r, SILENCE_MS);
+	if (clock_mono_us() - r->came_us <= LONGEST_IN_LINE_US)
+		return receive(t, r);
+	turn_away(r);
+	return r;
+}
+
+static void *
+serve_on(void *arg)
+{
+	struct thread *t = arg;
+	struct crew *c = t->crew;
+	struct request *first, *r = request_make(c->server);
+	struct connection next;
+
+	turns_join(c->turns, &t->turn);
+	for (;;) {
+		turns_take(c->turns, &t->turn);
+		if ((first = queue_next(c->queue, r)) != NULL) {
+			r = receive_waiting(t, first);
+			continue;
+		}
+		if (atomic_load(&c->server->stopping))
+			break;
+		next = connections_take(c->server->connections, -1);
+		queue_leave(c->queue);
+		if (connection_has_request(next) &&
+		    request_receive(r, next, SILENCE_MS))
+			r = receive(t, r);
+	}
+	queue_leave(c->queue);
+	request_free(&r);
+	return NULL;
+}
+
+/* Let a request into the queue, or refuse it; returns the one to go on with. */
+static struct request *
+let_in(struct thread *door, struct request *r)
+{
+	struct queue *queue = door->crew->queue;
+	struct request *spare;
+
+	switch (queue_enter(queue, r)) {
+	case QUEUE_SERVE: /* another thread became free */
+		request_limit_silence(r, SILENCE_MS);
+		r = receive(door, r);
+		break;
+	case QUEUE_WAIT:
+		spare = queue_spare(queue);
+		return spare != NULL ? spare : request_make(door->crew->server);
+	case QUEUE_FULL:
+		turn_away(r);
+		break;
+	}
+	return r;
+}
+
+/*
+ * Refuse the queued requests that came before since_us, in case no thread comes
+ * to them.
+ */
+static void
+turn_away_late(struct queue *queue, int64_t since_us)
+{
+	struct request *r;
+
+	while ((r = queue_late(queue, since_us)) != NULL) {
+		turn_away(r);
+		request_free(&r);
+	}
+}
+
+/* The thread at the door never takes a turn. */
+static void *
+stand_at_door(void *arg)
+{
+	struct thread *door = arg;
+	struct crew *c = door->crew;
+	struct request *r = request_make(c->server);
+	struct connection next;
+
+	while (!atomic_load(&c->server->stopping)) {
+		turn_away_late(c->queue, clock_mono_us() - LONGEST_IN_LINE_US);
+		if (queue_has_free(c->queue)) {
+			clock_sleep_ms(LOOK_IDLY_MS);
+			continue;
+		}
+		next = connections_take(c->server->connections, 0);
+		if (!connection_has_request(next))
+			clock_sleep_ms(LOOK_MS);
+		else if (request_receive(r, next, SILENCE_AT_DOOR_MS))
+			r = let_in(door, r);
+	}
+	request_free(&r);
+	return NULL;
+}
+
+static void
+on_cut_off(int sig)
+{
+	(void)sig; /* it only interrupts a read */
+}
+
+/* Block the signals for the threads that are started from now on. */
+static void
+prepare_signals(void)
+{
+	struct sigaction cut_off = {.sa_handler = on_cut_off};
+	sigset_t blocked;
+
+	sigaction(CUT_OFF, &cut_off, NULL);
+	sigemptyset(&blocked);
+	sigaddset(&blocked, CONNECTIONS_NUDGE);
+	sigaddset(&blocked, SIGUSR1); /* libfcgi has a handler for it */
+	pthread_sigmask(SIG_BLOCK, &blocked, NULL);
+}
+
+static int
+start_thread(struct crew *c, void *(*run)(void *))
+{
+	struct thread *t = &c->threads[c->nthreads];
+	int r;
+
+	t->crew = c;
+	if ((r = pthread_create(&t->id, NULL, run, t)) == 0)
+		c->nthreads++;
+	return r;
+}
+
+static unsigned int
+count_turns(void)
+{
+	long n = sysconf(_SC_NPROCESSORS_ONLN);
+
+	return n > LEAST_TURNS ? (unsigned int)n : LEAST_TURNS;
+}
+
+enum err
+crew_new(struct crew **out, struct server *server, struct queue *queue)
+{
+	struct crew *c = xcalloc(1, sizeof(*c));
+	unsigned int i, n = server->conf->threads;
+	int r = 0;
+
+	*c = (struct crew){.server = server,
+	    .queue = queue,
+	    .turns = turns_new(count_turns(), n),
+	    .threads = xcalloc(n + 1, sizeof(*c->threads))};
+	*out = c;
+	prepare_signals();
+	for (i = 0; r == 0 && i < n; i++)
+		r = start_thread(c, serve_on);
+	if (r == 0)
+		r = start_thread(c, stand_at_door);
+	if (r == 0)
+		return ERR_OK;
+	log_error("worker", "starting thread %u: %s", c->nthreads, strerror(r));
+	return ERR_IO;
+}
+
+void
+crew_note_served(struct request *r)
+{
+	served = r;
+}
+
+void
+crew_say_last_word(void)
+{
+	struct request *r = served;
+
+	if (r == NULL || r->streaming.has_begun)
+		return;
+	fail_with(r, ERR_UNAVAILABLE);
+	route_end(r);
+	pthread_exit(NULL);
+}
+
+bool
+crew_look(struct crew *c)
+{
+	bool busy = connections_wait(c->server->connections) ||
+		    queue_has_waiting(c->queue);
+
+	turns_look(c->turns, busy);
+	/* Threads that took the last calls may be held up by them. */
+	muxes_flush(connections_muxes(c->server->connections));
+	return busy;
+}
+
+static void
+join_thread(pthread_t t, int64_t until_ms)
+{
+	struct timespec until = clock_mono_time(until_ms);
+
+	while (pthread_clockjoin_np(t, NULL, CLOCK_MONOTONIC, &until) ==
+	       ETIMEDOUT) {
+		pthread_kill(t, CUT_OFF);
+		until = clock_mono_time(clock_mono_ms() + CUT_EVERY_MS);
+	}
+}
+
+/*
+ * Serve the requests that were queued while the threads ended, and those of web
+ * servers that had connected and not spoken.  No turns are needed: nobody else
+ * is left.
+ */
+static void
+serve_last(struct crew *c)
+{
+	int64_t until_ms = clock_mono_ms() + LAST_MS;
+	struct thread t = {.crew = c};
+	struct request *first, *r = request_make(c->server);
+	struct connection last;
+
+	for (;;) {
+		first = queue_next(c->queue, r);
+		if (first != NULL) {
+			r = receive_waiting(&t, first);
+			continue;
+		}
+		last = connections_last(c->server->connections, until_ms);
+		queue_leave(c->queue);
+		if (!connection_has_request(last))
+			break;
+		if (request_receive(r, last, SILENCE_AT_DOOR_MS))
+			r = receive(&t, r);
+	}
+	request_free(&r);
+}
+
+void
+crew_free(struct crew **cp)
+{
+	struct crew *c = *cp;
+	int64_t until_ms = clock_mono_ms() + FINISH_MS;
+	unsigned int i;
+
+	if (c == NULL)
+		return;
+	muxes_close(connections_muxes(c->server->connections));
+	turns_close(c->turns);
+	/* All at once, or idle ones take new requests while one is awaited. */
+	for (i = 0; i < c->nthreads; i++)
+		pthread_kill(c->threads[i].id, CONNECTIONS_NUDGE);
+	while (c->nthreads > 0)
+		join_thread(c->threads[--c->nthreads].id, until_ms);
+	serve_last(c);
+	turns_free(&c->turns);
+	free(c->threads);
+	free(c);
+	*cp = NULL;
+}

@@ -1,0 +1,54 @@
+/*
+ * thread_pool - the threads that take requests from web servers and serve them.
+ *
+ * Each serves one request after the other; turns.h says how many work at a
+ * time.  While none is free, one more thread, the door, puts requests into the
+ * queue or turns them away: see queue.h.
+ */
+#ifndef FCGI_WORKER_THREAD_POOL_H
+#define FCGI_WORKER_THREAD_POOL_H
+
+#include <stdbool.h>
+
+#include "lib/err.h"
+
+struct crew;
+struct queue;
+struct request;
+struct server;
+
+/* How long a request may wait for a thread, or for the store. */
+#define CREW_PATIENCE_MS 3000
+
+/*
+ * Start as many as the settings want.  The signals that end them are blocked
+ * in the caller from now on.  ERR_IO: not all could be started, the log says
+ * why.
+ */
+enum err crew_new(struct crew **, struct server *, struct queue *);
+
+/*
+ * For a thread that waits for what its request has written, when the worker is
+ * about to end: it cannot go back to the handler, since the store may still be
+ * using what the request holds.  The client is told 503, unless it has been
+ * answered in part, and the thread ends.
+ */
+void crew_say_last_word(void);
+
+/* For other threads that may come to say it: the request that they serve. */
+void crew_note_served(struct request *);
+
+/*
+ * To be called now and then: take turns from threads that keep them.  Returns
+ * whether requests wait; if so, call it again soon.
+ */
+bool crew_look(struct crew *);
+
+/*
+ * To be called when server->stopping is set: serve all requests that have come,
+ * wait for the threads and free them.  A web server that says nothing more is
+ * cut off.
+ */
+void crew_free(struct crew **);
+
+#endif

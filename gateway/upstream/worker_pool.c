@@ -1,0 +1,515 @@
+#include "config.h"
+
+#include <errno.h>
+#include <stdlib.h>
+#include <sys/socket.h>
+#include <sys/un.h>
+#include <unistd.h>
+
+#include "gateway/connection.h"
+#include "gateway/upstream/fastcgi.h"
+#include "gateway/upstream/mux.h"
+#include "gateway/upstream/worker_pool.h"
+#include "lib/alloc.h"
+#include "protocol/mux.h"
+
+#define AGAIN_MS    20   /* between attempts to reach a worker */
+#define PATIENCE_MS 5000 /* for which a request waits for one */
+#define OFFER_MS    1000 /* between attempts to open a multiplexed connection */
+
+/*
+ * Connections without a request take places in a worker, which has 4096, and
+ * those of a web server need some, too.  Many are idle for a moment only while
+ * there is much to do; closing these at once would halve the speed.
+ */
+#define IDLE_MOST   1024
+#define IDLE_FEW    48   /* may stay for longer */
+#define IDLE_MS     1000 /* without use */
+#define IDLE_FEW_MS 5000
+
+struct worker {
+	const char *path;
+	size_t busy;      /* channels with a request */
+	size_t two_way;   /* of these */
+	int64_t again_ms; /* no new connection before; by uv_now() */
+	/* Without a request; that which was used last comes first. */
+	TAILQ_HEAD(channels_idle, channel) idle;
+	size_t nidle;
+	struct mux *mux;  /* NULL: there is none */
+	int64_t offer_ms; /* offers of one are ignored until then */
+};
+
+/* A connection to a worker. */
+struct channel {
+	uv_pipe_t pipe;
+	struct worker *worker;
+	struct asker *asker; /* NULL: it is idle, or being closed */
+	TAILQ_ENTRY(channel) link;
+	int64_t idle_since_ms;
+	struct output_buffer output;
+	struct fastcgi_reader reader;
+	bool speaks_http;  /* as its pool */
+	bool may_repeat;   /* its request is whole, and short */
+	bool has_answered; /* something has come for this request */
+	bool is_deaf;      /* what was written, the worker has not taken */
+};
+
+void
+worker_pool_init(struct worker_pool *w, struct output_queue *outputs,
+    char *const *paths, size_t n)
+{
+	size_t i;
+
+	*w = (struct worker_pool){.outputs = outputs, .n = n};
+	TAILQ_INIT(&w->waiting);
+	w->all = xcalloc(n, sizeof(*w->all));
+	for (i = 0; i < n; i++) {
+		w->all[i].path = paths[i];
+		TAILQ_INIT(&w->all[i].idle);
+	}
+	uv_timer_init(outputs->before_waiting.loop, &w->again);
+	w->again.data = w;
+}
+
+static void
+on_closed(uv_handle_t *h)
+{
+	struct channel *c = h->data;
+
+	output_buffer_fini(&c->output);
+	free(c);
+}
+
+/* It has no asker any more, and is not among those that are idle. */
+static void
+close_channel(struct channel *c)
+{
+	uv_close((uv_handle_t *)&c->pipe, on_closed);
+}
+
+static void
+take_off_idle(struct channel *c)
+{
+	TAILQ_REMOVE(&c->worker->idle, c, link);
+	c->worker->nidle--;
+}
+
+/* Close the oldest until there are no more than that. */
+static void
+close_idle(struct worker *worker, size_t most)
+{
+	struct channel *c;
+
+	while (worker->nidle > most) {
+		c = TAILQ_LAST(&worker->idle, channels_idle);
+		take_off_idle(c);
+		close_channel(c);
+	}
+}
+
+static void
+keep_idle(struct channel *c)
+{
+	c->idle_since_ms = (int64_t)uv_now(c->pipe.loop);
+	TAILQ_INSERT_HEAD(&c->worker->idle, c, link);
+	c->worker->nidle++;
+	uv_unref((uv_handle_t *)&c->pipe);
+	close_idle(c->worker, IDLE_MOST);
+}
+
+/* Part the channel from its asker, which may be freed then. */
+static struct asker *
+part_from_asker(struct channel *c)
+{
+	struct asker *a = c->asker;
+
+	c->asker = NULL;
+	a->channel = NULL;
+	c->worker->busy--;
+	c->worker->two_way -= a->is_two_way;
+	return a;
+}
+
+static void
+break_off(struct channel *c, enum worker_failure why)
+{
+	struct asker *a;
+
+	if (c->asker == NULL) {
+		take_off_idle(c);
+		close_channel(c);
+		return;
+	}
+	a = part_from_asker(c);
+	close_channel(c);
+	if (why == WORKER_UNREAD) {
+		/* Its other connections may have ended at the same time. */
+		close_idle(c->worker, 0);
+		a->wants_new = true;
+	}
+	a->events->failed(a->owner, why);
+}
+
+static void
+accept_offer(struct worker *worker, struct output_queue *outputs)
+{
+	int64_t now = (int64_t)uv_now(outputs->before_waiting.loop);
+	int fd;
+
+	if (worker->mux != NULL || now < worker->offer_ms)
+		return;
+	worker->offer_ms = now + OFFER_MS;
+	if ((fd = worker_pool_connect(worker->path)) >= 0)
+		mux_open(&worker->mux, outputs, fd);
+}
+
+static void
+end_request(struct channel *c)
+{
+	bool is_done = !c->speaks_http && c->asker->has_said_all &&
+		       output_buffer_left(&c->output) == 0;
+	struct asker *a;
+
+	asker_go_on(
+	    c->asker); /* it may have paused, and another may ask at once */
+	a = part_from_asker(c);
+	if (fastcgi_app_status(&c->reader) == MUX_OFFER)
+		accept_offer(c->worker, c->output.all);
+	if (is_done)
+		keep_idle(c);
+	else
+		close_channel(c);
+	a->events->ended(a->owner);
+}
+
+static void
+read_records(struct channel *c, struct slice rest)
+{
+	struct asker *a = c->asker;
+	enum fastcgi_event event;
+	struct slice content;
+
+	do {
+		event = fastcgi_read(&c->reader, &rest, &content);
+		if (event == FASTCGI_OUTPUT && a != NULL)
+			a->events->output(a->owner, content);
+		else if (event == FASTCGI_END && a != NULL && rest.n == 0)
+			end_request(c);
+		else if (event == FASTCGI_REFUSED)
+			break_off(c, WORKER_STALLED);
+		else if (event != FASTCGI_MORE)
+			break_off(c, WORKER_LOST);
+	} while (event != FASTCGI_MORE && a != NULL && c->asker == a);
+}
+
+/*
+ * A worker may close a connection while a request is on its way there.  Then it
+ * was not written, or the system tells that there were unread bytes; and
+ * whoever reads a short request reads all of it at once.
+ */
+static bool
+is_surely_unread(const struct channel *c, ssize_t error)
+{
+	return c->may_repeat && !c->has_answered &&
+	       (c->is_deaf || output_buffer_left(&c->output) > 0 ||
+		   error == UV_ECONNRESET);
+}
+
+static void
+on_read(uv_stream_t *pipe, ssize_t n, const uv_buf_t *b)
+{
+	struct channel *c = pipe->data;
+
+	if (c->speaks_http && n == UV_EOF) {
+		end_request(c);
+	} else if (c->speaks_http && n > 0) {
+		c->asker->events->output(
+		    c->asker->owner, slice(b->base, (size_t)n));
+	} else if (n < 0) {
+		break_off(
+		    c, is_surely_unread(c, n) ? WORKER_UNREAD : WORKER_LOST);
+	} else if (n > 0) {
+		c->has_answered = true;
+		read_records(c, slice(b->base, (size_t)n));
+	}
+}
+
+static void
+on_written(void *owner)
+{
+	struct channel *c = owner;
+
+	if (c->asker != NULL)
+		c->asker->events->written(c->asker->owner);
+}
+
+/*
+ * There may be an answer to read all the same; that the connection has ended is
+ * read behind it.
+ */
+static void
+on_deaf(void *owner)
+{
+	struct channel *c = owner;
+
+	c->is_deaf = true;
+	if (buf_failed(&c->output.out))
+		break_off(c, WORKER_LOST);
+}
+
+static const struct output_events output_events = {
+    .written = on_written, .broken = on_deaf};
+
+int
+worker_pool_connect(const char *path)
+{
+	struct sockaddr_un a = {.sun_family = AF_UNIX};
+	int fd;
+
+	if (strlen(path) >= sizeof(a.sun_path))
+		return -1;
+	memcpy(a.sun_path, path, strlen(path));
+	fd = socket(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
+	if (fd >= 0 && connect(fd, (struct sockaddr *)&a, sizeof(a)) != 0) {
+		close(fd);
+		fd = -1;
+	}
+	return fd;
+}
+
+static struct channel *
+open_channel(struct worker_pool *w, struct worker *worker)
+{
+	int fd = worker_pool_connect(worker->path);
+	struct channel *c;
+	size_t i;
+
+	w->lacks_files = fd < 0 && (errno == EMFILE || errno == ENFILE);
+	for (i = 0; w->lacks_files && i < w->n; i++)
+		close_idle(&w->all[i], 0);
+	if (fd < 0)
+		return NULL;
+	c = xcalloc(1, sizeof(*c));
+	c->worker = worker;
+	c->speaks_http = w->speaks_http;
+	uv_pipe_init(w->again.loop, &c->pipe, 0);
+	c->pipe.data = c;
+	output_buffer_init(
+	    &c->output, w->outputs, (uv_stream_t *)&c->pipe, &output_events);
+	if (uv_pipe_open(&c->pipe, fd) != 0) {
+		close(fd);
+		close_channel(c);
+		return NULL;
+	}
+	uv_read_start((uv_stream_t *)&c->pipe, connection_read_buffer, on_read);
+	return c;
+}
+
+static size_t
+count_requests(const struct worker *worker)
+{
+	return worker->busy + mux_count_askers(worker->mux);
+}
+
+/* NULL: no worker can be reached now. */
+static struct worker *
+choose_worker(struct worker_pool *w, bool wants_new)
+{
+	int64_t now = (int64_t)uv_now(w->again.loop);
+	struct worker *best = NULL, *next;
+	size_t i;
+
+	for (i = 0; i < w->n; i++) {
+		next = &w->all[(w->first + i) % w->n];
+		if (((next->nidle > 0 && !wants_new) ||
+			now >= next->again_ms) &&
+		    (best == NULL ||
+			count_requests(next) < count_requests(best)))
+			best = next;
+	}
+	w->first = (w->first + 1) % w->n;
+	return best;
+}
+
+static struct channel *
+take_channel(struct worker_pool *w, bool wants_new)
+{
+	struct channel *c = NULL;
+	struct worker *worker;
+
+	while (c == NULL && (worker = choose_worker(w, wants_new)) != NULL) {
+		if (worker->nidle > 0 && !wants_new) {
+			c = TAILQ_FIRST(&worker->idle);
+			take_off_idle(c);
+		} else if ((c = open_channel(w, worker)) == NULL) {
+			worker->again_ms =
+			    (int64_t)uv_now(w->again.loop) + AGAIN_MS;
+		}
+	}
+	return c;
+}
+
+static void
+begin_request(struct channel *c, struct asker *a)
+{
+	uv_ref((uv_handle_t *)&c->pipe);
+	c->worker->busy++;
+	c->worker->two_way += a->is_two_way;
+	c->asker = a;
+	a->channel = c;
+	c->has_answered = false;
+	a->events->ready(a->owner);
+	c->may_repeat =
+	    a->has_said_all && c->output.out.n <= WORKER_READS_AT_ONCE;
+}
+
+static void
+take_off_waiting(struct worker_pool *w, struct asker *a)
+{
+	a->is_waiting = false;
+	TAILQ_REMOVE(&w->waiting, a, link);
+	if (TAILQ_EMPTY(&w->waiting))
+		uv_timer_stop(&w->again);
+}
+
+static void
+try_again(uv_timer_t *again)
+{
+	struct worker_pool *w = again->data;
+	int64_t now = (int64_t)uv_now(again->loop);
+	struct asker *a, *next;
+	struct channel *c;
+
+	for (a = TAILQ_FIRST(&w->waiting); a != NULL; a = next) {
+		next = TAILQ_NEXT(a, link);
+		c = take_channel(w, a->wants_new);
+		if (c == NULL && now < a->until_ms)
+			continue;
+		take_off_waiting(w, a);
+		if (c != NULL)
+			begin_request(c, a);
+		else
+			a->events->failed(a->owner,
+			    w->lacks_files ? WORKER_NO_FILES : WORKER_ABSENT);
+	}
+}
+
+/* False: the worker whose turn it is has no room on a mux, and keeps its turn.
+ */
+static bool
+share_connection(struct worker_pool *w, struct asker *a)
+{
+	size_t first = w->first;
+	struct worker *worker = choose_worker(w, false);
+
+	if (worker == NULL || !mux_has_room(worker->mux)) {
+		w->first = first;
+		return false;
+	}
+	mux_ask(worker->mux, a);
+	return true;
+}
+
+void
+worker_pool_ask(struct worker_pool *w, struct asker *a)
+{
+	struct channel *c;
+
+	if (a->may_share && !a->wants_new && share_connection(w, a))
+		return;
+	if ((c = take_channel(w, a->wants_new)) != NULL) {
+		begin_request(c, a);
+		return;
+	}
+	if (TAILQ_EMPTY(&w->waiting))
+		uv_timer_start(&w->again, try_again, AGAIN_MS, AGAIN_MS);
+	a->is_waiting = true;
+	a->until_ms = (int64_t)uv_now(w->again.loop) + PATIENCE_MS;
+	TAILQ_INSERT_TAIL(&w->waiting, a, link);
+}
+
+void
+worker_pool_leave(struct worker_pool *w, struct asker *a)
+{
+	struct channel *c = a->channel;
+
+	if (a->is_waiting)
+		take_off_waiting(w, a);
+	if (a->mux != NULL)
+		mux_leave(a);
+	if (c != NULL) {
+		if (a->talks)
+			output_buffer_write_last(&c->output);
+		part_from_asker(c);
+		close_channel(c);
+	}
+}
+
+static bool
+is_oldest_unused(const struct worker *worker, int64_t now)
+{
+	const struct channel *c = TAILQ_LAST(&worker->idle, channels_idle);
+
+	return now - c->idle_since_ms >=
+	       (worker->nidle > IDLE_FEW ? IDLE_MS : IDLE_FEW_MS);
+}
+
+void
+worker_pool_check(struct worker_pool *w, int64_t now)
+{
+	struct worker *worker;
+
+	for (worker = w->all; worker < w->all + w->n; worker++)
+		while (worker->nidle > 0 && is_oldest_unused(worker, now))
+			close_idle(worker, worker->nidle - 1);
+}
+
+size_t
+worker_pool_count_busy(const struct worker_pool *w, bool is_two_way)
+{
+	const struct worker *each;
+	size_t n = 0;
+
+	for (each = w->all; each < w->all + w->n; each++)
+		n += is_two_way ? each->two_way : each->busy - each->two_way;
+	return n;
+}
+
+void
+worker_pool_close(struct worker_pool *w)
+{
+	size_t i;
+
+	for (i = 0; i < w->n; i++) {
+		close_idle(&w->all[i], 0);
+		mux_close(w->all[i].mux);
+	}
+}
+
+void
+worker_pool_fini(struct worker_pool *w)
+{
+	free(w->all);
+}
+
+struct buf *
+asker_out(struct asker *a)
+{
+	if (a->mux != NULL)
+		return mux_out(a->mux);
+	output_buffer_flush(&a->channel->output);
+	return &a->channel->output.out;
+}
+
+void
+asker_pause(struct asker *a)
+{
+	uv_read_stop((uv_stream_t *)&a->channel->pipe);
+}
+
+void
+asker_go_on(struct asker *a)
+{
+	uv_read_start(
+	    (uv_stream_t *)&a->channel->pipe, connection_read_buffer, on_read);
+}

@@ -1,0 +1,27 @@
+/*
+ * banner - what rill prints once the node serves.
+ */
+#ifndef LAUNCHER_BANNER_H
+#define LAUNCHER_BANNER_H
+
+#include "store/process/role.h"
+
+struct plan;
+
+/* How to connect, and how open the node is. */
+void greeting_print(const struct plan *);
+
+/* Zeroed at first; it keeps the role file mapped until the process exits. */
+struct announcer {
+	struct role *role;
+	const char *endpoint;
+	enum role_kind announced;
+};
+
+/*
+ * Call this regularly.  From when the node is live, it logs each new role in
+ * the words that test set-ups for KurrentDB wait for.
+ */
+void greeting_announce_role(struct announcer *, const struct plan *);
+
+#endif

@@ -1,0 +1,382 @@
+#include "config.h"
+
+#include <errno.h>
+#include <signal.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <sys/param.h>
+#include <sys/statvfs.h>
+#include <sys/wait.h>
+#include <sysexits.h>
+#include <unistd.h>
+
+#include "launcher/arena.h"
+#include "launcher/child.h"
+#include "launcher/console.h"
+#include "launcher/move/copy.h"
+#include "launcher/move/plan.h"
+#include "launcher/plan.h"
+#include "launcher/temporary_folder.h"
+#include "lib/files/files.h"
+#include "migrate/projections/copy.h"
+#include "store/process/custody.h"
+
+#define MIB             (1 << 20)
+#define MAX_EVENT_BYTES (64 * MIB) /* the most that rill.json allows */
+
+/* What a store takes on the disk. */
+#define BYTES_FACTOR    1.5 /* for pages that are not full */
+#define BYTES_PER_EVENT 400
+#define PAGE_BYTES      4096
+#define OVERFLOW_BYTES  900 /* a larger event gets whole pages of its own */
+#define SPARE_MIB       384 /* for the transaction log and the cache */
+
+#define END ((const char *)NULL) /* for child_add() */
+
+static int
+open_pipe(int *write_end)
+{
+	int ends[2];
+
+	if (pipe2(ends, O_CLOEXEC) != 0 ||
+	    fcntl(ends[0], F_SETFL, O_NONBLOCK) != 0)
+		console_die("cannot create a pipe: %m");
+	*write_end = ends[1];
+	return ends[0];
+}
+
+void
+mover_init(struct mover *m)
+{
+	const struct plan *p = m->plan;
+
+	m->folder = arena_printf("%s/" MOVE_FOLDER, p->store);
+	m->staging = arena_printf("%s/" MOVE_STAGING, p->store);
+	m->config = arena_printf("%s/rill.json", m->folder);
+	m->report = arena_printf("%s/" PLAN_MOVE_REPORT, p->store);
+	m->results = open_pipe(&m->rillctl->output);
+	m->messages = open_pipe(&m->rillctl->errors);
+	child_add(m->agent, p->programs.agent, "--config", m->config, END);
+}
+
+static bool
+check_written(const char *path, int error)
+{
+	if (error != 0)
+		console_warn("cannot write to %s: %s", path, strerror(error));
+	return error == 0;
+}
+
+/*
+ * The node's limits are for new appends, and must not drop old events.  With
+ * sign_in, rillctl does not advise an option that rill's user cannot give.
+ */
+static bool
+write_staging_config(const struct mover *m)
+{
+	json_t *settings = json_pack("{ss si si si sO* ss ss}", "data",
+	    m->staging, "max_event_bytes", MAX_EVENT_BYTES, "max_body_bytes",
+	    MAX_EVENT_BYTES, "scavenge_hours", 0, "cache_mb",
+	    json_object_get(m->plan->settings, "cache_mb"), "sign_in",
+	    "required", "url",
+	    plan_url(m->plan, m->plan->local, m->plan->port));
+	char *text = json_dumps(settings, 0);
+	const int error =
+	    text == NULL ? ENOMEM : files_write(m->folder, "rill.json", text);
+
+	free(text);
+	json_decref(settings);
+	return check_written(m->config, error);
+}
+
+/* Such as "rillctl: 12%, 3456 events". */
+static bool
+is_progress(struct slice line)
+{
+	return slice_starts(line, "rillctl: ") &&
+	       memmem(line.p, MIN(line.n, strlen("rillctl: 100%,")), "%,", 2) !=
+		   NULL;
+}
+
+static bool
+append_to_report(const struct mover *m, struct slice lines)
+{
+	FILE *file = fopen(m->report, "ae");
+	struct slice line;
+	int error = 0;
+
+	if (file == NULL)
+		return check_written(m->report, errno);
+	while (lines.n > 0)
+		if (!is_progress(line = slice_take(&lines, '\n')))
+			fprintf(file, "%.*s\n", (int)line.n, line.p);
+	if (fflush(file) != 0 || ferror(file) || fdatasync(fileno(file)) != 0)
+		error = errno;
+	fclose(file);
+	return check_written(m->report, error);
+}
+
+/* The copy repeats what the dry run says, so that goes only into the report. */
+static void
+log_lines(struct mover *m, struct slice lines)
+{
+	struct slice line;
+
+	while (lines.n > 0) {
+		line = slice_take(&lines, '\n');
+		if (m->step != MOVER_MEASURING || is_progress(line))
+			fprintf(stderr, "%.*s\n", (int)line.n, line.p);
+		if (slice_starts(line, CTL_MOVED_PROJECTIONS_ENABLED))
+			m->has_enabled_projections = true;
+	}
+}
+
+bool
+mover_relay(struct mover *m)
+{
+	const char *last;
+	ssize_t got;
+	size_t n;
+
+	while ((got = read(m->messages, m->unsent + m->nunsent,
+		    sizeof(m->unsent) - m->nunsent)) > 0) {
+		m->nunsent += (size_t)got;
+		last = memrchr(m->unsent, '\n', m->nunsent);
+		if (last == NULL && m->nunsent < sizeof(m->unsent))
+			continue;
+		n = last == NULL ? m->nunsent : (size_t)(last - m->unsent) + 1;
+		log_lines(m, slice(m->unsent, n));
+		if (!append_to_report(m, slice(m->unsent, n)))
+			return false;
+		m->nunsent -= n;
+		memmove(m->unsent, m->unsent + n, m->nunsent);
+	}
+	return true;
+}
+
+static void
+start_rillctl(struct mover *m, enum mover_step step)
+{
+	struct child *c = m->rillctl;
+
+	memset(c->arguments, 0, sizeof(c->arguments));
+	c->narguments = 0;
+	child_add(c, m->plan->programs.rillctl, "--config", m->config,
+	    "migrate", m->plan->move.source, "--json",
+	    step == MOVER_MEASURING ? "--dry-run" : END, END);
+	child_start(c);
+	m->step = step;
+}
+
+/* What rillctl has printed, or NULL.  The caller releases it. */
+static json_t *
+take_result(const struct mover *m)
+{
+	return json_loadfd(m->results, 0, NULL);
+}
+
+static json_int_t
+result_number(const json_t *result, const char *key)
+{
+	return json_integer_value(json_object_get(result, key));
+}
+
+/* rillctl also fails if it has only left out streams that Rill cannot hold. */
+static bool
+check_complete(const struct mover *m, const json_t *result)
+{
+	const int status = m->rillctl->status;
+
+	if (result_number(result, "largestEvent") > MAX_EVENT_BYTES) {
+		console_warn("an event is larger than %d MiB, which is the "
+			     "most that Rill can store",
+		    MAX_EVENT_BYTES / MIB);
+		return false;
+	}
+	if (WIFSIGNALED(status))
+		console_warn("rillctl was killed by SIG%s",
+		    sigabbrev_np(WTERMSIG(status)));
+	return (status == 0 || status == W_EXITCODE(EX_DATAERR, 0)) &&
+	       json_is_true(json_object_get(result, "complete"));
+}
+
+/* Only the events' mean size is known. */
+static double
+estimate_store_bytes(const json_t *result)
+{
+	const double bytes = (double)result_number(result, "bytes");
+	const double events = (double)result_number(result, "written");
+
+	if (bytes > events * OVERFLOW_BYTES)
+		return bytes + events * (PAGE_BYTES + BYTES_PER_EVENT);
+	return bytes * BYTES_FACTOR + events * BYTES_PER_EVENT;
+}
+
+static bool
+check_room(const struct mover *m, const json_t *result)
+{
+	const double needed = estimate_store_bytes(result) / MIB + SPARE_MIB;
+	struct statvfs disk;
+	double available;
+
+	/* Some network file systems report no size. */
+	if (statvfs(m->folder, &disk) != 0 || disk.f_blocks == 0)
+		return true;
+	available = (double)disk.f_bavail * (double)disk.f_frsize / MIB;
+	console_say("the store needs about %.0f MiB, and %.0f MiB are free",
+	    needed, available);
+	if (available < needed)
+		console_warn("there is not enough room; enlarge the volume, or "
+			     "mount another one at %s",
+		    m->plan->store);
+	return available >= needed;
+}
+
+static bool
+open_staging(struct mover *m)
+{
+	if (!check_written(m->staging, files_make_dir(m->staging)))
+		return false;
+	child_start(m->agent);
+	m->step = MOVER_OPENING;
+	return true;
+}
+
+/* A staging store exists only once the log has been measured. */
+static bool
+begin_steps(struct mover *m)
+{
+	const bool is_begun = access(m->staging, F_OK) == 0;
+
+	console_say("%s KurrentDB's data from %s into %s; the node is not "
+		    "ready until that is done",
+	    is_begun ? "resuming the move of" : "moving", m->plan->move.source,
+	    m->plan->store);
+	if (!write_staging_config(m))
+		return false;
+	if (is_begun)
+		return open_staging(m);
+	unlink(m->report);
+	start_rillctl(m, MOVER_MEASURING);
+	return true;
+}
+
+static bool
+is_staging_open(const struct mover *m)
+{
+	struct custody *custody;
+	bool is_open;
+
+	if (custody_open(&custody, m->staging) != ERR_OK)
+		return false;
+	is_open = custody_vouched(custody);
+	custody_close(&custody);
+	return is_open;
+}
+
+static bool
+end_rillctl(struct mover *m)
+{
+	json_t *result = take_result(m);
+	bool is_well = check_complete(m, result);
+
+	if (is_well && m->step == MOVER_MEASURING) {
+		unlink(m->report);
+		is_well = check_room(m, result) && open_staging(m);
+	} else if (m->step == MOVER_MEASURING) {
+		if (access(m->report, R_OK) == 0)
+			fputs(arena_read_file(m->report).p, stderr);
+	} else if (is_well) {
+		child_signal(m->agent, SIGTERM);
+		m->step = MOVER_CLOSING;
+	}
+	json_decref(result);
+	return is_well;
+}
+
+static bool
+end_steps(struct mover *m)
+{
+	m->step = MOVER_IDLE;
+	if (!move_plan_is_current(m->plan)) {
+		console_warn("KurrentDB's log has changed during the move; "
+			     "stop the server that writes to it");
+		return false;
+	}
+	console_say(
+	    "the events are copied; %s lists what was left out", m->report);
+	if (m->has_enabled_projections && !m->plan->wants_projector)
+		console_warn("WARNING: the enabled projections will not run "
+			     "until you start the node %s",
+		    m->plan->as_kurrentdb ? "with --run-projections=All"
+					  : "without --no-projector");
+	return check_written(
+	    m->folder, move_state_set(m->plan->store, MOVE_STAGED, true));
+}
+
+static bool
+is_copy_wanted(const struct plan *p)
+{
+	return move_state_has(p->store, MOVE_PENDING) &&
+	       !move_state_has(p->store, MOVE_STAGED) &&
+	       (!plan_has_cluster(p) || move_state_has(p->store, MOVE_CHOSEN));
+}
+
+static bool
+cancel_steps(struct mover *m)
+{
+	if (m->step != MOVER_CANCELING) {
+		console_say("another node is the source now; this one drops "
+			    "its own move");
+		m->step = MOVER_CANCELING;
+	}
+	if (m->rillctl->is_running || m->agent->is_running) {
+		child_signal(
+		    m->rillctl->is_running ? m->rillctl : m->agent, SIGTERM);
+		return true;
+	}
+	json_decref(take_result(m));
+	unlink(m->report);
+	m->step = MOVER_IDLE;
+	return check_written(m->staging, temporary_folder_remove(m->staging));
+}
+
+static bool
+take_step(struct mover *m)
+{
+	if (m->step == MOVER_CANCELING || !is_copy_wanted(m->plan))
+		return m->step == MOVER_IDLE || cancel_steps(m);
+	if (m->step == MOVER_IDLE)
+		return begin_steps(m);
+	if (m->step != MOVER_MEASURING && !m->agent->is_running) {
+		if (m->step == MOVER_CLOSING && m->agent->status == 0)
+			return end_steps(m);
+		console_warn("%s exited unexpectedly", m->agent->name);
+		return false;
+	}
+	if (m->step == MOVER_OPENING && is_staging_open(m))
+		start_rillctl(m, MOVER_COPYING);
+	else if (m->step == MOVER_MEASURING || m->step == MOVER_COPYING)
+		return m->rillctl->is_running || end_rillctl(m);
+	return true;
+}
+
+bool
+mover_advance(struct mover *m)
+{
+	if (!mover_relay(m) || !take_step(m)) {
+		console_warn("the move has failed. KurrentDB's files are "
+			     "unchanged, and the next start tries again");
+		return false;
+	}
+	if (m->step != MOVER_IDLE ||
+	    move_state_has(m->plan->store, MOVE_UNREADY))
+		return true;
+	return check_written(m->folder, temporary_folder_remove(m->folder));
+}
+
+bool
+mover_is_done(const struct mover *m)
+{
+	return m->step == MOVER_IDLE && access(m->folder, F_OK) != 0;
+}

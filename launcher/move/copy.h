@@ -1,0 +1,55 @@
+/*
+ * copy - fills the staging store of store/process/move_state.h.
+ *
+ * A dry run of `rillctl migrate` measures the log.  If there is room, a lone
+ * agent opens the staging store, and rillctl copies the events.  What rillctl
+ * says goes to the log and to the report file; of a dry run that succeeds, only
+ * the progress is kept.
+ */
+#ifndef LAUNCHER_MOVE_COPY_H
+#define LAUNCHER_MOVE_COPY_H
+
+#include <stdbool.h>
+#include <stddef.h>
+
+struct child;
+struct plan;
+
+enum mover_step {
+	MOVER_IDLE,
+	MOVER_MEASURING,
+	MOVER_OPENING,
+	MOVER_COPYING,
+	MOVER_CLOSING,
+	MOVER_CANCELING
+};
+
+struct mover {
+	/* From the caller, who reaps the children and stops them at the end. */
+	const struct plan *plan;
+	struct child *agent, *rillctl;
+
+	enum mover_step step;
+	const char *folder, *staging, *config, *report;
+	int results, messages; /* pipes from rillctl */
+	char unsent[16384];    /* messages, up to an unfinished line */
+	size_t nunsent;
+	bool has_enabled_projections;
+};
+
+/* Fill in the rest.  Dies if it cannot. */
+void mover_init(struct mover *);
+
+/*
+ * Call this regularly until the node is ready; it does not wait.  False: the
+ * move has failed, and the log says why.
+ */
+bool mover_advance(struct mover *);
+
+/* Only pass on what rillctl has said, so that it can exit.  False: as above. */
+bool mover_relay(struct mover *);
+
+/* Whether it has no programs running, and has cleared away its files. */
+bool mover_is_done(const struct mover *);
+
+#endif

@@ -1,0 +1,144 @@
+#include "config.h"
+
+#include <stdlib.h>
+#include <sys/param.h>
+
+#include "launcher/arena.h"
+#include "launcher/console.h"
+#include "launcher/move/kurrentdb_log.h"
+#include "lib/alloc.h"
+#include "lib/encoding.h"
+#include "migrate/kurrentdb/chunk_cursor.h"
+#include "migrate/kurrentdb/folder.h"
+#include "store/process/move_state.h"
+
+/* An epoch is JSON, between these bytes of its record and the closing length.
+ */
+#define EPOCH_HEAD 36
+#define EPOCH_TAIL 4
+#define EPOCH_MAX  4096
+
+struct epoch_search {
+	struct ctl_folder folder;
+	struct ctl_cursor cursor;
+	struct ctl_fault fault;
+	uint64_t epochs; /* the last number that was read, plus 1 */
+	struct guid id;  /* of that epoch */
+};
+
+static void
+require_readable(const struct epoch_search *s, bool is_read)
+{
+	if (!is_read)
+		console_die("cannot move in: %s", s->fault.why);
+}
+
+/* The server leaves out a number that is 0. */
+static bool
+read_epoch(struct epoch_search *s)
+{
+	const struct ctl_cursor *c = &s->cursor;
+	const uint64_t n = c->next_offset - c->offset - EPOCH_HEAD - EPOCH_TAIL;
+	char bytes[EPOCH_MAX];
+	json_int_t number = 0;
+	const char *id = NULL;
+	json_t *epoch = NULL;
+	struct slice text;
+	bool is_valid;
+
+	if (n <= sizeof(bytes)) {
+		if (!ctl_file_read(&c->file, c->offset + EPOCH_HEAD, bytes, n))
+			return false;
+		text = encoding_without_mark(slice(bytes, n));
+		epoch = json_loadb(text.p, text.n, 0, NULL);
+	}
+	is_valid = json_unpack(epoch, "{s?I s?s}", "epochNumber", &number,
+		       "epochId", &id) == 0 &&
+		   number >= 0 && number <= INT32_MAX &&
+		   (id == NULL || guid_parse(&s->id, slice_str(id)));
+	json_decref(epoch);
+	s->epochs = (uint64_t)number + 1;
+	return is_valid ||
+	       ctl_file_refuse(&c->file, c->offset, "the epoch is damaged");
+}
+
+static bool
+scan_chunk(struct epoch_search *s, uint64_t to)
+{
+	struct ctl_cursor *c = &s->cursor;
+	bool is_found = false;
+
+	while (ctl_cursor_has_next(c) && c->least_position < to) {
+		require_readable(s, ctl_cursor_next(c));
+		if (c->record.type == CTL_LOG_SYSTEM &&
+		    c->record.position < to) {
+			require_readable(s, read_epoch(s));
+			is_found = true;
+		}
+	}
+	return is_found;
+}
+
+/* Read the last epoch that begins in this range.  False: there is none. */
+static bool
+find_last_epoch(struct epoch_search *s, uint64_t from, uint64_t to)
+{
+	const struct ctl_chunk *chunk;
+
+	for (to = MIN(to, s->folder.end); from < to; to = chunk->start) {
+		chunk = &s->folder.chunks[ctl_folder_find(&s->folder, to - 1)];
+		require_readable(s,
+		    ctl_cursor_open(&s->cursor, chunk, &s->fault) &&
+			ctl_cursor_seek(&s->cursor, MAX(from, chunk->start)));
+		if (scan_chunk(s, to))
+			return true;
+	}
+	return false;
+}
+
+/* Negative if the checkpoint has none. */
+static int64_t
+read_position(struct epoch_search *s, const char *name)
+{
+	const char *path = arena_printf("%s/%s", s->folder.path, name);
+	char bytes[sizeof(int64_t)];
+	struct ctl_file file;
+	bool is_read;
+
+	is_read = ctl_file_open(&file, path, &s->fault) &&
+		  ctl_file_read(&file, 0, bytes, sizeof(bytes));
+	ctl_file_close(&file);
+	return is_read ? ctl_log_int64(bytes) : -1;
+}
+
+/* epoch.chk knows only the epochs that the chaser has passed. */
+static void
+find_epochs(struct epoch_search *s, struct move_record *r)
+{
+	const int64_t noted = read_position(s, "epoch.chk");
+	const int64_t chaser = read_position(s, "chaser.chk");
+	const uint64_t chased = (uint64_t)MAX(chaser, 0);
+
+	find_last_epoch(s, 0, 1);
+	r->lineage = s->id;
+	if (!find_last_epoch(s, chased, r->end) &&
+	    (noted < 0 ||
+		!find_last_epoch(s, (uint64_t)noted, (uint64_t)noted + 1)))
+		find_last_epoch(s, 0, chased);
+	r->epochs = MAX(s->epochs, 1);
+}
+
+void
+kurrentdb_log_describe(
+    const char *folder, bool needs_epochs, struct move_record *r)
+{
+	struct epoch_search *s = xcalloc(1, sizeof(*s));
+
+	require_readable(s, ctl_folder_open(&s->folder, folder, &s->fault));
+	*r = (struct move_record){.end = s->folder.end};
+	if (needs_epochs)
+		find_epochs(s, r);
+	ctl_cursor_close(&s->cursor);
+	ctl_folder_close(&s->folder);
+	free(s);
+}

@@ -1,0 +1,474 @@
+#include "config.h"
+
+#include <poll.h>
+#include <signal.h>
+#include <stdlib.h>
+#include <sys/prctl.h>
+#include <sys/signalfd.h>
+#include <sys/wait.h>
+#include <systemd/sd-daemon.h>
+#include <unistd.h>
+
+#include "launcher/arena.h"
+#include "launcher/banner.h"
+#include "launcher/child.h"
+#include "launcher/console.h"
+#include "launcher/health.h"
+#include "launcher/move/copy.h"
+#include "launcher/network.h"
+#include "launcher/plan.h"
+#include "launcher/supervisor.h"
+#include "lib/clock.h"
+#include "lib/files/files.h"
+
+#define TICK_MS       100
+#define QUICK_TICK_MS 5 /* while starting or stopping */
+#define SLOW_START_MS 5000
+#define RESTART_MS    2000  /* between two starts of the projector */
+#define RELOAD_MS     15000 /* for lighttpd to come back with its workers */
+#define DRAIN_MS      1000  /* for requests, before long polls are ended */
+
+#define AGENT_SHUT_DOWN 3 /* its exit status after /admin/shutdown */
+
+#define END ((const char *)NULL) /* for child_add() */
+
+enum { GATEWAY, LIGHTTPD, AGENT, PROJECTOR, RILLCTL, STAGING_AGENT, CHILDREN };
+
+struct supervision {
+	const struct plan *plan;
+	struct child children[CHILDREN];
+	struct mover *mover; /* NULL unless its programs are being stopped */
+	int signals, health[HEALTH_LISTENERS];
+	bool is_serving, is_stopping, has_failed;
+	bool had_workers;
+	int64_t reloading_until; /* 0: lighttpd has all its workers */
+};
+
+static void
+add_options(struct child *c, json_t *options)
+{
+	void *i;
+
+	for (i = json_object_iter(options); i != NULL;
+	     i = json_object_iter_next(options, i))
+		child_add(c, json_object_iter_key(i),
+		    json_string_value(json_object_iter_value(i)), END);
+}
+
+static void
+describe_gateway(struct child *c, const struct plan *p)
+{
+	const struct plan_tcp *tcp = &p->tcp;
+	const char *suffix =
+	    arena_printf("%s%s", tcp->proxies, tcp->is_plain ? ",tls=off" : "");
+	int i;
+
+	child_add(c, p->programs.gateway, "--listen",
+	    arena_printf("%s%s", network_join(p->listen, p->port), p->proxies),
+	    "--http", p->web_socket, END);
+	if (p->gossip_port != 0 && p->gossip_port != p->port)
+		child_add(c, "--listen",
+		    network_join(p->listen, p->gossip_port), END);
+	/* By default it is optional: two nodes may both have found it free. */
+	if (tcp->address == NULL)
+		child_add(c, "--tcp", "off", END);
+	else if (*tcp->option != '\0' || *suffix != '\0')
+		child_add(c, "--tcp",
+		    arena_printf(
+			"%s%s", network_join(tcp->address, tcp->port), suffix),
+		    END);
+	if (plan_has_tls(p))
+		child_add(c, "--config", p->config, END);
+	if (p->is_insecure)
+		child_add(c, "--insecure", END);
+	add_options(c, p->gateway_options);
+	child_add(c, "--workers", END);
+	for (i = 0; i < p->workers; i++)
+		child_add(c, arena_printf("%s-%d", p->worker_socket, i), END);
+}
+
+static void
+describe_projector(struct child *c, const struct plan *p)
+{
+	int fd;
+
+	if (!p->wants_projector || p->programs.projector == NULL)
+		return;
+	if (p->programs.nodejs == NULL) {
+		console_say("JavaScript projections need Node.js; to run them, "
+			    "install nodejs and restart");
+		return;
+	}
+	/* Not the setting url: a public address may not be reachable from here.
+	 */
+	child_add(c, p->programs.nodejs, p->programs.projector, "--config",
+	    p->config, "--url", plan_url(p, p->local, p->port), END);
+	add_options(c, p->projector_options);
+	/* Requests wait for the projector to replace this file by its socket.
+	 */
+	if ((fd = files_open(p->store, "projector.socket")) >= 0)
+		close(fd);
+}
+
+static void
+take_over_signals(struct supervision *s)
+{
+	static const int taken[] = {SIGTERM, SIGINT, SIGHUP, SIGCHLD};
+	sigset_t set;
+	size_t i;
+
+	sigemptyset(&set);
+	for (i = 0; i < sizeof(taken) / sizeof(taken[0]); i++)
+		sigaddset(&set, taken[i]);
+	sigprocmask(SIG_BLOCK, &set, NULL);
+	/* Under nohup(1), SIGHUP stays ignored. */
+	for (i = 0; i < sizeof(taken) / sizeof(taken[0]); i++)
+		if (signal(taken[i], SIG_DFL) == SIG_IGN && taken[i] == SIGHUP)
+			sigdelset(&set, SIGHUP);
+	if ((s->signals = signalfd(-1, &set, SFD_CLOEXEC | SFD_NONBLOCK)) < 0)
+		console_die("cannot receive signals: %m");
+	prctl(PR_SET_CHILD_SUBREAPER, 1);
+}
+
+static void
+reap_children(struct supervision *s)
+{
+	struct child *c;
+	pid_t pid;
+	int status;
+
+	while ((pid = waitpid(-1, &status, WNOHANG)) > 0)
+		for (c = s->children; c < s->children + CHILDREN; c++)
+			if (c->is_running && c->pid == pid) {
+				c->is_running = false;
+				c->status = status;
+			}
+}
+
+/* To KurrentDB, SIGHUP means reload; in a terminal, that the window is gone. */
+static bool
+reloads_on_hangup(const struct plan *p)
+{
+	return (p->as_kurrentdb || plan_has_tls(p)) &&
+	       (getpid() == 1 || !p->is_in_terminal);
+}
+
+/* Sleep for at most ms, and handle what has happened. */
+static void
+await_events(struct supervision *s, int ms)
+{
+	struct pollfd fds[1 + HEALTH_LISTENERS] = {
+	    {.fd = s->signals, .events = POLLIN}};
+	struct signalfd_siginfo info;
+	int i;
+
+	for (i = 0; i < HEALTH_LISTENERS; i++)
+		fds[1 + i] =
+		    (struct pollfd){.fd = s->health[i], .events = POLLIN};
+	poll(fds, 1 + HEALTH_LISTENERS, ms);
+	for (i = 0; i < HEALTH_LISTENERS; i++)
+		if (fds[1 + i].revents != 0)
+			health_answer(s->health[i], s->plan->web_socket);
+	while (read(s->signals, &info, sizeof(info)) == sizeof(info))
+		if (info.ssi_signo == SIGCHLD)
+			reap_children(s);
+		else if (info.ssi_signo != SIGHUP ||
+			 !reloads_on_hangup(s->plan))
+			s->is_stopping = true;
+		else if (s->is_serving && plan_has_tls(s->plan))
+			child_signal(&s->children[GATEWAY], SIGHUP);
+}
+
+/* One that the node cannot do without and that has exited, or NULL. */
+static const struct child *
+find_dead(const struct supervision *s)
+{
+	const struct child *c;
+
+	for (c = s->children; c < s->children + PROJECTOR; c++)
+		if (c->started_ms != 0 && !c->is_running)
+			return c;
+	return NULL;
+}
+
+static bool
+keeps_running(const struct supervision *s)
+{
+	return !s->is_stopping && !s->has_failed && find_dead(s) == NULL;
+}
+
+static bool
+has_orphaned_worker(pid_t lighttpd)
+{
+	pid_t pids[CHILD_LIST_MAX];
+	int n = child_list(getpid(), pids);
+
+	while (n-- > 0)
+		if (pids[n] != lighttpd && getpgid(pids[n]) == lighttpd)
+			return true;
+	return false;
+}
+
+/*
+ * lighttpd replaces a killed worker.sh only if nobody listens on its socket,
+ * and the worker does until it has exited.  After that it takes SIGUSR1, which
+ * would kill a lighttpd that has only just started.
+ */
+static void
+restore_workers(struct supervision *s)
+{
+	const struct child *lighttpd = &s->children[LIGHTTPD];
+	pid_t pids[CHILD_LIST_MAX];
+	int n = child_list(lighttpd->pid, pids);
+	int64_t now = clock_mono_ms();
+
+	if (n < 0 || n >= s->plan->workers) {
+		s->had_workers = true;
+		s->reloading_until = 0;
+	} else if ((s->had_workers ||
+		       now - lighttpd->started_ms > SLOW_START_MS) &&
+		   now >= s->reloading_until &&
+		   !has_orphaned_worker(lighttpd->pid)) {
+		console_warn(
+		    "a worker.sh exited unexpectedly; restarting lighttpd");
+		child_signal(lighttpd, SIGUSR1);
+		s->reloading_until = now + RELOAD_MS;
+	}
+}
+
+static void
+restore_projector(struct child *c)
+{
+	if (c->narguments == 0 || c->is_running)
+		return;
+	if (c->started_ms != 0 && clock_mono_ms() - c->started_ms < RESTART_MS)
+		return;
+	if (c->started_ms != 0)
+		console_warn(
+		    "rill-projector exited unexpectedly; restarting it");
+	child_start(c);
+}
+
+/* A cluster's agents choose the source of a move; a lone one waits for it. */
+static void
+start_agent_when_due(struct supervision *s)
+{
+	const struct plan *p = s->plan;
+
+	if (s->children[AGENT].started_ms == 0 &&
+	    (plan_has_cluster(p) || !move_state_has(p->store, MOVE_PENDING) ||
+		move_state_has(p->store, MOVE_STAGED)))
+		child_start(&s->children[AGENT]);
+}
+
+/* Only the agent can read the store, so it gives the advice, and exits. */
+static int
+refuse_outdated_store(struct supervision *s)
+{
+	child_start(&s->children[AGENT]);
+	while (keeps_running(s))
+		await_events(s, TICK_MS);
+	child_remove_pid_file(&s->children[AGENT]);
+	return EXIT_FAILURE;
+}
+
+/* The gateway comes last: a client that finds the port open must be served. */
+static void
+start_programs(struct supervision *s)
+{
+	const struct plan *p = s->plan;
+	int i;
+
+	unlink(p->web_socket);
+	for (i = 0; i < p->workers; i++)
+		unlink(arena_printf("%s-%d", p->worker_socket, i));
+	start_agent_when_due(s);
+	child_start(&s->children[LIGHTTPD]);
+	while (keeps_running(s) && access(p->web_socket, F_OK) != 0)
+		await_events(s, QUICK_TICK_MS);
+	if (keeps_running(s))
+		child_start(&s->children[GATEWAY]);
+}
+
+static void
+await_first_answer(struct supervision *s)
+{
+	const struct plan *p = s->plan;
+	int64_t slow = clock_mono_ms() + SLOW_START_MS;
+
+	while (keeps_running(s) && !s->is_serving) {
+		s->is_serving = network_is_open(p->listen, p->port) &&
+				health_probe(p->web_socket, "/ping");
+		if (!s->is_serving && slow != 0 && clock_mono_ms() > slow) {
+			console_say("still starting");
+			slow = 0;
+		}
+		restore_workers(s);
+		await_events(s, slow != 0 ? QUICK_TICK_MS : TICK_MS);
+	}
+}
+
+static void
+watch_programs(struct supervision *s)
+{
+	struct announcer announcer = {0};
+
+	health_listen(s->health);
+	greeting_print(s->plan);
+	sd_notify(0, "READY=1");
+	while (keeps_running(s)) {
+		restore_workers(s);
+		restore_projector(&s->children[PROJECTOR]);
+		if (s->plan->as_kurrentdb)
+			greeting_announce_role(&announcer, s->plan);
+		await_events(s, TICK_MS);
+	}
+}
+
+static void
+report_exit(struct supervision *s, const struct child *c)
+{
+	if (c == &s->children[AGENT] &&
+	    c->status == W_EXITCODE(AGENT_SHUT_DOWN, 0)) {
+		console_say("an operator has shut the node down");
+		return;
+	}
+	if (WIFSIGNALED(c->status))
+		console_warn("%s exited unexpectedly (SIG%s); stopping",
+		    c->name, sigabbrev_np(WTERMSIG(c->status)));
+	else
+		console_warn("%s exited unexpectedly (status %d); stopping",
+		    c->name, WEXITSTATUS(c->status));
+	if (c == &s->children[LIGHTTPD] && s->plan->error_log != NULL)
+		console_warn("its log is %s", s->plan->error_log);
+	s->has_failed = true;
+}
+
+static void
+await_exit(struct supervision *s, const struct child *c)
+{
+	int64_t deadline = clock_mono_ms() + CHILD_STOP_MS;
+
+	while (child_has_processes(c) && clock_mono_ms() < deadline) {
+		await_events(s, QUICK_TICK_MS);
+		if (s->mover != NULL)
+			mover_relay(s->mover);
+	}
+	if (child_has_processes(c)) {
+		console_warn("%s did not stop within %d s; killing it", c->name,
+		    CHILD_STOP_MS / 1000);
+		kill(-c->pid, SIGKILL);
+		s->has_failed = true;
+	}
+	child_remove_pid_file(c);
+}
+
+/*
+ * SIGINT has lighttpd finish its requests first, but is lost while it starts.
+ * A long poll can last for minutes; its worker answers it on SIGTERM.
+ */
+static void
+stop_lighttpd(struct supervision *s)
+{
+	const struct child *c = &s->children[LIGHTTPD];
+	int64_t deadline = clock_mono_ms() + DRAIN_MS;
+	bool is_graceful =
+	    c->is_running && s->had_workers && s->reloading_until == 0;
+	pid_t pids[CHILD_LIST_MAX];
+	int n;
+
+	child_signal(c, is_graceful ? SIGINT : SIGTERM);
+	while (c->is_running && clock_mono_ms() < deadline)
+		await_events(s, QUICK_TICK_MS);
+	if (!c->is_running && !is_graceful)
+		child_signal(c, SIGTERM);
+	for (n = c->is_running ? child_list(c->pid, pids) : 0; n > 0; n--)
+		kill(pids[n - 1], SIGTERM);
+}
+
+/* Each is stopped before those that it needs to finish its work. */
+static void
+stop_programs(struct supervision *s)
+{
+	sd_notify(0, "STOPPING=1");
+	child_signal(&s->children[PROJECTOR], SIGTERM);
+	await_exit(s, &s->children[PROJECTOR]);
+	child_signal(&s->children[GATEWAY], SIGTERM);
+	stop_lighttpd(s);
+	await_exit(s, &s->children[GATEWAY]);
+	await_exit(s, &s->children[LIGHTTPD]);
+	child_signal(&s->children[AGENT], SIGTERM);
+	await_exit(s, &s->children[AGENT]);
+}
+
+static void
+stop_if_running(struct supervision *s, const struct child *c)
+{
+	if (c->is_running) {
+		child_signal(c, SIGTERM);
+		await_exit(s, c);
+	}
+	child_remove_pid_file(c);
+}
+
+/* The ports are open meanwhile, for probes, but the workers have no store. */
+static void
+await_move(struct supervision *s)
+{
+	struct mover mover = {.plan = s->plan,
+	    .agent = &s->children[STAGING_AGENT],
+	    .rillctl = &s->children[RILLCTL]};
+
+	mover_init(&mover);
+	while (keeps_running(s) && !mover_is_done(&mover)) {
+		s->has_failed = !mover_advance(&mover);
+		start_agent_when_due(s);
+		restore_workers(s);
+		sd_notify(0, "EXTEND_TIMEOUT_USEC=60000000");
+		await_events(s, TICK_MS);
+	}
+	if (s->is_stopping && mover.step != MOVER_IDLE)
+		console_say("the next start resumes the move");
+	s->mover = &mover;
+	stop_if_running(s, mover.rillctl);
+	s->mover = NULL;
+	stop_if_running(s, mover.agent);
+}
+
+int
+supervision_run(const struct plan *p)
+{
+	struct supervision s = {.plan = p,
+	    .health = {-1, -1},
+	    .children = {[GATEWAY].name = "rill-gateway",
+		[LIGHTTPD].name = "lighttpd",
+		[AGENT].name = "rill-agent",
+		[PROJECTOR].name = "rill-projector",
+		[RILLCTL].name = "rillctl",
+		[STAGING_AGENT].name = "staging-agent"}};
+	const struct child *dead;
+
+	if (chdir(p->run) != 0)
+		console_die("cannot enter %s: %m", p->run);
+	child_add(
+	    &s.children[AGENT], p->programs.agent, "--config", p->config, END);
+	child_add(&s.children[LIGHTTPD], p->programs.lighttpd, "-D", "-f",
+	    p->lighttpd_config, END);
+	describe_gateway(&s.children[GATEWAY], p);
+	describe_projector(&s.children[PROJECTOR], p);
+	take_over_signals(&s);
+	if (p->move.is_outdated)
+		return refuse_outdated_store(&s);
+	start_programs(&s);
+	if (p->move.has_kurrentdbs_data)
+		await_move(&s);
+	await_first_answer(&s);
+	if (keeps_running(&s))
+		watch_programs(&s);
+	if (!s.is_stopping && (dead = find_dead(&s)) != NULL)
+		report_exit(&s, dead);
+	stop_programs(&s);
+	if (!s.has_failed)
+		console_say("stopped");
+	return s.has_failed ? EXIT_FAILURE : EXIT_SUCCESS;
+}

@@ -1,0 +1,546 @@
+#include "config.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/param.h>
+
+#include "lib/alloc.h"
+#include "lib/config/cluster.h"
+#include "lib/config/conf.h"
+#include "lib/config/relocate.h"
+#include "lib/config/text.h"
+#include "lib/config/tls.h"
+#include "lib/encoding.h"
+#include "lib/json/line_column.h"
+#include "lib/json/syntax_error.h"
+
+#define MIB 1048576
+
+/* A worker's budget, in largest appends: one is held twice while it arrives. */
+#define INPUT_TIMES 3
+#define FOLDER \
+	"the path of a folder, of 1 to 1023 bytes without control characters"
+#define ADDRESSES "an array of at most 100 IP addresses, as in [\"127.0.0.1\"]"
+#define PEERS \
+	"an array of at most 100 users or IP addresses, as in [\"www-data\"]"
+#define MEMBERS 47       /* rows of members[] */
+#define A_YEAR  31536000 /* seconds */
+
+/* A file while it is read. */
+struct file {
+	struct conf conf; /* first: members are read into it */
+	const char *path;
+	struct slice text;
+	char *why;
+	struct conf_fault fault;
+	const char *seen[MEMBERS];
+};
+
+static bool
+is_short_array(const struct conf_member *m, struct json_value v)
+{
+	struct json_iter it;
+	struct json_value item;
+	int64_t n = 0;
+
+	for (json_iter_init(&it, v); json_iter_next(&it, &item);)
+		n++;
+	return v.kind == JSON_ARRAY && n <= m->max;
+}
+
+static bool
+read_texts(
+    char ***texts, size_t *n, const struct conf_member *m, struct json_value v)
+{
+	struct json_value item;
+	struct json_iter it;
+
+	if (!is_short_array(m, v))
+		return false;
+	*texts = xcalloc((size_t)m->max, sizeof(**texts));
+	for (json_iter_init(&it, v); json_iter_next(&it, &item); ++*n)
+		if (!conf_read_text(&(*texts)[*n], m, item))
+			return false;
+	return true;
+}
+
+static bool
+read_names(void *field, const struct conf_member *m, struct json_value v)
+{
+	struct conf_names *names = field;
+
+	return read_texts(&names->items, &names->n, m, v);
+}
+
+/* This and the next set two fields, so they get the whole struct. */
+static bool
+read_hosts(void *field, const struct conf_member *m, struct json_value v)
+{
+	struct conf *c = field;
+
+	return read_texts(&c->hosts, &c->nhosts, m, v);
+}
+
+static bool
+read_routes(void *field, const struct conf_member *m, struct json_value v)
+{
+	struct conf *c = field;
+
+	return read_texts(&c->disabled_routes, &c->ndisabled_routes, m, v);
+}
+
+static bool
+is_route_prefix(const char *text)
+{
+	return text[0] == '/' && text[strlen(text) - 1] != '/';
+}
+
+static bool
+read_addresses(void *field, const struct conf_member *m, struct json_value v)
+{
+	struct address_list *list = field;
+	struct json_value item;
+	struct json_iter it;
+	char *text;
+	bool fits = is_short_array(m, v);
+
+	if (fits)
+		list->items = xcalloc((size_t)m->max, sizeof(*list->items));
+	json_iter_init(&it, v);
+	while (fits && json_iter_next(&it, &item)) {
+		text = NULL;
+		fits = conf_read_text(&text, m, item) &&
+		       address_parse(&list->items[list->n++], slice_str(text));
+		free(text);
+	}
+	return fits;
+}
+
+static bool
+read_stats(void *field, const struct conf_member *m, struct json_value v)
+{
+	unsigned int i;
+
+	if (!conf_read_word(&i, m, v))
+		return false;
+	*(bool *)field = i == 0;
+	return true;
+}
+
+/* It says by itself what is wrong, so it gets the whole struct. */
+static bool
+read_cluster(void *file, const struct conf_member *m, struct json_value v)
+{
+	struct file *f = file;
+
+	(void)m;
+	return conf_cluster_read(&f->conf.cluster, v, &f->fault) == ERR_OK;
+}
+
+static bool
+read_tls(void *file, const struct conf_member *m, struct json_value v)
+{
+	struct file *f = file;
+
+	(void)m;
+	return conf_tls_read(&f->conf.tls, v, &f->fault) == ERR_OK;
+}
+
+#define FIELD(key) .name = #key, .field = offsetof(struct conf, key)
+#define NUMBER(n, least, most)                                      \
+	{                                                           \
+		FIELD(n), .read = conf_read_unsigned, .min = least, \
+			  .max = most                               \
+	}
+
+static const struct conf_member members[MEMBERS] = {
+    {FIELD(data), .read = conf_read_text, .must = FOLDER},
+    {FIELD(url), .read = conf_read_text, .fits = conf_is_url,
+	.must = CONF_MUST_URL "\"http://127.0.0.1:2113\""},
+    {.name = "hosts",
+	.read = read_hosts,
+	.fits = conf_is_host,
+	.must = "an array of at most 100 host names without ports, or [\"*\"]",
+	.max = 100},
+    NUMBER(threads, 1, 1024),
+    NUMBER(max_waiting, 0, 65536),
+    NUMBER(max_feeds, 0, 65536),
+    NUMBER(max_queued, 0, 65536),
+    NUMBER(max_unsent_mb, 1, 65536),
+    NUMBER(stall_seconds, 1, 86400),
+    NUMBER(cache_mb, 4, 65536),
+    {FIELD(max_event_bytes), .read = conf_read_size, .min = 1, .max = 64 * MIB},
+    {FIELD(max_body_bytes), .read = conf_read_size, .min = 1,
+	.max = 1024 * MIB},
+    {FIELD(max_append_bytes), .read = conf_read_size, .min = 1,
+	.max = 1024 * MIB},
+    NUMBER(max_input_mb, 1, 65536),
+    {FIELD(durability), .read = conf_read_word, .must = "\"disk\" or \"os\"",
+	.words = {"disk", "os"}},
+    NUMBER(scavenge_hours, 0, 8760),
+    NUMBER(purge_hours, 0, 8760),
+    {FIELD(auto_scavenge), .read = conf_read_bool, .must = "true or false"},
+    {FIELD(log_event_data), .read = conf_read_bool, .must = "true or false"},
+    NUMBER(backup_log_mb, 0, 1048576),
+    {FIELD(backup_folder), .read = conf_read_text, .must = FOLDER},
+    NUMBER(password_cost, 1, 11),
+    {FIELD(trusted_auth), .read = read_addresses, .must = ADDRESSES,
+	.max = 100},
+    {FIELD(trusted_proxies), .read = read_addresses, .must = ADDRESSES,
+	.max = 100},
+    {FIELD(trusted_web_servers), .read = read_names, .must = PEERS, .max = 100},
+    {FIELD(trusted_gateways), .read = read_names, .must = PEERS, .max = 100},
+    {FIELD(sign_in), .read = conf_read_word,
+	.must = "\"optional\", \"required\" or \"off\"",
+	.words = {"optional", "required", "off"}},
+    {FIELD(anonymous_access), .read = conf_read_word,
+	.must = "\"none\", \"streams\", \"endpoints\" or \"both\"",
+	.words = {"none", "streams", "endpoints", "both"}},
+    {FIELD(permissions), .read = conf_read_word,
+	.must = "\"rill\" or \"kurrentdb\"", .words = {"rill", "kurrentdb"}},
+    {.name = "stats",
+	.field = offsetof(struct conf, stats_public),
+	.read = read_stats,
+	.must = "\"all\" or \"ops\"",
+	.words = {"all", "ops"}},
+    {FIELD(strict_leader), .read = conf_read_bool, .must = "true or false"},
+    {FIELD(strict_schemas), .read = conf_read_bool, .must = "true or false"},
+    {FIELD(kurrentdb_accounts), .read = conf_read_bool,
+	.must = "true or false"},
+    {FIELD(strict_url), .read = conf_read_bool, .must = "true or false"},
+    {FIELD(state_names), .read = conf_read_word,
+	.must = "\"master\" or \"leader\"", .words = {"master", "leader"}},
+    NUMBER(http_cache_seconds, 0, A_YEAR),
+    {FIELD(dashboard_metrics), .read = conf_read_word,
+	.must = "\"kurrentdb\", \"eventstore\", \"both\" or \"off\"",
+	.words = {"kurrentdb", "eventstore", "both", "off"}},
+    {.name = "disabled_routes",
+	.read = read_routes,
+	.fits = is_route_prefix,
+	.must = "an array of at most 100 paths without a final slash, as in "
+		"[\"/stats\"]",
+	.max = 100},
+    {FIELD(anonymous_gossip), .read = conf_read_bool, .must = "true or false"},
+    {FIELD(kurrentdb_limits), .read = conf_read_bool, .must = "true or false"},
+    NUMBER(stats_stream_seconds, 0, INT32_MAX),
+    NUMBER(scavenge_history_days, 1, CONF_MAX_HISTORY_DAYS),
+    {FIELD(grpc_compression), .read = conf_read_word,
+	.must = "\"auto\", \"off\", \"fastest\", \"optimal\" or \"smallest\"",
+	.words = {"auto", "off", "fastest", "optimal", "smallest"}},
+    NUMBER(tcp_port, 0, 65535),
+    NUMBER(secure_tcp_port, 0, 65535),
+    {.name = "tls", .read = read_tls},
+    {.name = "cluster", .read = read_cluster},
+};
+
+static const struct conf defaults = {.tcp_port = 1113,
+    .threads = 32,
+    .max_waiting = 1000,
+    .max_feeds = 1000,
+    .max_queued = 1000,
+    .max_unsent_mb = 256,
+    .stall_seconds = 20,
+    .cache_mb = 64,
+    .durability = CONF_DISK,
+    .auto_scavenge = true,
+    .scavenge_hours = 24,
+    .http_cache_seconds = A_YEAR,
+    .scavenge_history_days = 30,
+    .anonymous_gossip = true,
+    .password_cost = 5,
+    .stats_public = true};
+
+/* Where a member stands; NULL: it does not. */
+static const char *
+find_seen(const struct file *f, const char *name)
+{
+	size_t i = 0;
+
+	while (strcmp(members[i].name, name) != 0)
+		i++;
+	return f->seen[i];
+}
+
+/* Fill in the sizes that the file leaves out, to fit those that it has. */
+static void
+complete_sizes(struct conf *c)
+{
+	size_t largest;
+
+	if (c->max_append_bytes == 0)
+		c->max_append_bytes = c->max_body_bytes != 0
+					  ? c->max_body_bytes
+					  : CONF_APPEND_BYTES;
+	if (c->max_body_bytes == 0)
+		c->max_body_bytes = CONF_EVENT_BYTES;
+	if (c->max_event_bytes == 0 && c->kurrentdb_limits)
+		c->max_event_bytes = MIN(CONF_EVENT_BYTES, c->max_body_bytes);
+	if (c->max_event_bytes == 0)
+		c->max_event_bytes = MIN(CONF_EVENT_BYTES,
+		    MIN(c->max_body_bytes, c->max_append_bytes));
+	largest =
+	    MAX(CONF_APPEND_BYTES, MAX(c->max_body_bytes, c->max_append_bytes));
+	if (c->max_input_mb == 0)
+		c->max_input_mb = (unsigned int)(INPUT_TIMES * largest / MIB);
+}
+
+static enum err
+check_holds_event(struct file *f, const char *name, size_t bytes)
+{
+	const char *at = find_seen(f, name);
+
+	if (bytes >= f->conf.max_event_bytes)
+		return ERR_OK;
+	return conf_refuse(&f->fault,
+	    at != NULL ? at : find_seen(f, "max_event_bytes"),
+	    "\"%s\" must be at least \"max_event_bytes\", which is %zu, not "
+	    "%zu",
+	    name, f->conf.max_event_bytes, bytes);
+}
+
+/* The rules that are about more than one member. */
+static enum err
+check_whole(struct file *f, const char *end)
+{
+	const struct conf *c = &f->conf;
+	enum err e;
+
+	if (c->data == NULL)
+		return conf_refuse(
+		    &f->fault, end, "\"data\" is missing; it must be " FOLDER);
+	if (c->cluster != NULL && c->cluster->nseeds > 0 && c->url == NULL)
+		return conf_refuse(&f->fault, find_seen(f, "cluster"),
+		    "with \"seeds\", the file needs a \"url\", at which "
+		    "clients "
+		    "reach this node");
+	if (c->cluster != NULL && c->cluster->use_tls &&
+	    (c->tls == NULL || c->tls->ca_file == NULL))
+		return conf_refuse(&f->fault, find_seen(f, "cluster"),
+		    "\"use_tls\" needs a \"tls\" section with a \"ca_file\"");
+	complete_sizes(&f->conf);
+	e = check_holds_event(f, "max_body_bytes", c->max_body_bytes);
+	return e != ERR_OK || c->kurrentdb_limits
+		   ? e
+		   : check_holds_event(
+			 f, "max_append_bytes", c->max_append_bytes);
+}
+
+static enum err
+read_document(struct file *f)
+{
+	struct json_value document;
+	struct json_fault fault;
+	enum err e;
+
+	f->text = encoding_without_mark(f->text);
+	if (!json_parse(&document, f->text, &fault))
+		return conf_refuse(&f->fault, f->text.p + fault.at,
+		    "column %zu: %s", place_of(f->text, fault.at).column,
+		    json_cause(f->text, &fault));
+	if (document.kind != JSON_OBJECT)
+		return conf_refuse(&f->fault, document.text.p,
+		    "the file must contain one JSON object");
+	e = conf_read_members(&(struct conf_object){.members = members,
+				  .n = MEMBERS,
+				  .out = f,
+				  .seen = f->seen,
+				  .file = f->text},
+	    document, &f->fault);
+	return e == ERR_OK
+		   ? check_whole(f, document.text.p + document.text.n - 1)
+		   : e;
+}
+
+/* Make a relative path one below the folder of the file. */
+static enum err
+place_folder(struct file *f, char **path)
+{
+	const char *slash = strrchr(f->path, '/');
+	char *folder, *full, *given = *path;
+
+	if (given == NULL || *given == '/')
+		return ERR_OK;
+	folder = slash == NULL
+		     ? xstrdup(".")
+		     : xstrndup(f->path, (size_t)(slash - f->path) + 1);
+	full = realpath(folder, NULL);
+	free(folder);
+	if (full == NULL) {
+		snprintf(f->why, CONF_WHY_SIZE,
+		    "resolving the folder of %s: %m", f->path);
+		return ERR_IO;
+	}
+	*path = xasprintf("%s/%s", strcmp(full, "/") == 0 ? "" : full, given);
+	free(given);
+	free(full);
+	return ERR_OK;
+}
+
+static enum err
+place_certificates(struct file *f, struct conf_tls *t)
+{
+	enum err e;
+
+	if ((e = place_folder(f, &t->certificate_file)) != ERR_OK ||
+	    (e = place_folder(f, &t->key_file)) != ERR_OK ||
+	    (e = place_folder(f, &t->password_file)) != ERR_OK)
+		return e;
+	return place_folder(f, &t->ca_file);
+}
+
+/* A backup in the data folder would be lost with it. */
+static enum err
+place_folders(struct file *f)
+{
+	struct conf *c = &f->conf;
+	size_t n;
+	enum err e;
+
+	if ((e = place_folder(f, &c->data)) != ERR_OK ||
+	    (e = place_folder(f, &c->backup_folder)) != ERR_OK)
+		return e;
+	n = strlen(c->data);
+	if (c->backup_folder == NULL ||
+	    strncmp(c->backup_folder, c->data, n) != 0 ||
+	    (c->backup_folder[n] != '/' && c->backup_folder[n] != '\0'))
+		return ERR_OK;
+	return conf_refuse(&f->fault, find_seen(f, "backup_folder"),
+	    "\"backup_folder\" must not be inside the \"data\" folder");
+}
+
+/* bytes has room for one byte more than a file may have. */
+static enum err
+read_file(struct file *f, char *bytes)
+{
+	FILE *stream = fopen(f->path, "re");
+	enum err e = ERR_OK;
+
+	if (stream == NULL) {
+		snprintf(f->why, CONF_WHY_SIZE, "opening %s: %m", f->path);
+		return ERR_IO;
+	}
+	f->text = slice(bytes, fread(bytes, 1, CONF_FILE_MAX + 1, stream));
+	if (ferror(stream)) {
+		snprintf(f->why, CONF_WHY_SIZE, "reading %s: %m", f->path);
+		e = ERR_IO;
+	} else if (f->text.n > CONF_FILE_MAX) {
+		snprintf(f->why, CONF_WHY_SIZE,
+		    "%s: the file must not be larger than %d bytes", f->path,
+		    CONF_FILE_MAX);
+		e = ERR_TOO_LARGE;
+	}
+	fclose(stream);
+	return e;
+}
+
+/* A node of a cluster has the address that the others know it by. */
+static void
+set_url(struct conf *c)
+{
+	if (c->url == NULL && c->cluster != NULL)
+		c->url = xstrdup(c->cluster->nodes[c->cluster->self].url);
+	if (c->url == NULL)
+		c->url = xasprintf(
+		    "%s://127.0.0.1:2113", c->tls != NULL ? "https" : "http");
+	if (c->cluster != NULL && c->cluster->nseeds > 0)
+		c->cluster->nodes[0].url = xstrdup(c->url);
+}
+
+static void
+free_names(struct conf_names names)
+{
+	while (names.n > 0)
+		free(names.items[--names.n]);
+	free(names.items);
+}
+
+static void
+free_members(struct conf *c)
+{
+	free(c->data);
+	free(c->url);
+	free(c->backup_folder);
+	free_names(
+	    (struct conf_names){c->disabled_routes, c->ndisabled_routes});
+	free_names((struct conf_names){c->hosts, c->nhosts});
+	free_names(c->trusted_web_servers);
+	free_names(c->trusted_gateways);
+	free(c->trusted_auth.items);
+	free(c->trusted_proxies.items);
+	conf_tls_free(&c->tls);
+	conf_cluster_free(&c->cluster);
+}
+
+enum err
+conf_read(struct conf **conf, const char *path, char why[CONF_WHY_SIZE])
+{
+	struct file f = {.path = path, .why = why, .conf = defaults};
+	char *bytes = xmalloc(CONF_FILE_MAX + 1);
+	enum err e = read_file(&f, bytes);
+
+	if (e == ERR_OK && (e = read_document(&f)) == ERR_OK)
+		e = place_folders(&f);
+	if (e == ERR_OK && f.conf.tls != NULL)
+		e = place_certificates(&f, f.conf.tls);
+	if (e == ERR_OK) {
+		conf_relocate_generated(&f.conf, path);
+		set_url(&f.conf);
+		*conf = xmalloc(sizeof(**conf));
+		**conf = f.conf;
+	} else {
+		free_members(&f.conf);
+	}
+	if (e == ERR_INVALID)
+		snprintf(why, CONF_WHY_SIZE, "%s:%zu: %s", path,
+		    place_of(f.text, (size_t)(f.fault.at - f.text.p)).line,
+		    f.fault.why);
+	free(bytes);
+	return e;
+}
+
+struct conf *
+conf_default(const char *data)
+{
+	struct conf *c = xmalloc(sizeof(*c));
+
+	*c = defaults;
+	c->data = xstrdup(data);
+	complete_sizes(c);
+	set_url(c);
+	return c;
+}
+
+void
+conf_free(struct conf **conf)
+{
+	if (*conf == NULL)
+		return;
+	free_members(*conf);
+	free(*conf);
+	*conf = NULL;
+}
+
+const char *
+conf_path(const char *option)
+{
+	const char *named = getenv("RILL_CONFIG");
+
+	if (option != NULL)
+		return option;
+	return named != NULL && *named != '\0' ? named : CONF_DEFAULT_PATH;
+}
+
+bool
+conf_disables_route(const struct conf *c, const char *route)
+{
+	size_t i, n;
+
+	for (i = 0; i < c->ndisabled_routes; i++) {
+		n = strlen(c->disabled_routes[i]);
+		if (strncmp(route, c->disabled_routes[i], n) == 0 &&
+		    (route[n] == '\0' || route[n] == '/'))
+			return true;
+	}
+	return false;
+}

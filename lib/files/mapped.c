@@ -1,0 +1,43 @@
+#include "config.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <sys/mman.h>
+#include <unistd.h>
+
+#include "lib/files/files.h"
+#include "lib/files/mapped.h"
+
+void *
+mapped_part(int fd, off_t at, size_t size)
+{
+	void *mapped;
+
+	/*
+	 * Writing to a hole would end the process by SIGBUS when the disk is
+	 * full.
+	 */
+	if ((errno = posix_fallocate(fd, at, (off_t)size)) != 0)
+		return NULL;
+	mapped = mmap(NULL, size, PROT_READ | PROT_WRITE, MAP_SHARED, fd, at);
+	return mapped != MAP_FAILED ? mapped : NULL;
+}
+
+void *
+mapped_open(const char *dir, const char *name, size_t size, int *fdp)
+{
+	int fd = files_open(dir, name), saved;
+	void *at;
+
+	if (fd < 0)
+		return NULL;
+	at = mapped_part(fd, 0, size);
+	if (at != NULL && fdp != NULL) {
+		*fdp = fd;
+		return at;
+	}
+	saved = errno;
+	close(fd);
+	errno = saved;
+	return at;
+}

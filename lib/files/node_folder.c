@@ -1,0 +1,47 @@
+#include "config.h"
+
+#include <libgen.h>
+#include <stdlib.h>
+
+#include "lib/alloc.h"
+#include "lib/files/files.h"
+#include "lib/files/node_folder.h"
+
+bool
+node_folder_has_tables(const char *folder)
+{
+	return files_have(folder, "counters.db") &&
+	       files_have(folder, "events.db");
+}
+
+bool
+node_folder_is_used(const char *folder)
+{
+	char *inner = xasprintf("%s/" NODE_FOLDER_STORE, folder);
+	const bool is_used = node_folder_has_tables(folder) ||
+			     node_folder_has_tables(inner) ||
+			     files_have(folder, NODE_FOLDER_CONFIG);
+
+	free(inner);
+	return is_used;
+}
+
+/* Every release has put a lock and a lighttpd.conf beside its rill.json. */
+char *
+node_folder_of_config(const char *path)
+{
+	char *real = realpath(path, NULL), *found = NULL, *generated;
+	const char *folder;
+
+	if (real == NULL)
+		return NULL;
+	folder = dirname(dirname(real));
+	generated = xasprintf("%s/" NODE_FOLDER_CONFIG, folder);
+	if (files_share_inode(path, generated) &&
+	    files_have(folder, NODE_FOLDER_RUN "/lock") &&
+	    files_have(folder, NODE_FOLDER_RUN "/lighttpd.conf"))
+		found = xstrdup(folder);
+	free(generated);
+	free(real);
+	return found;
+}

@@ -1,0 +1,19 @@
+/*
+ * line_column - where in a text something stands, as an editor shows it.
+ */
+#ifndef LIB_JSON_LINE_COLUMN_H
+#define LIB_JSON_LINE_COLUMN_H
+
+#include <stddef.h>
+
+#include "lib/slice.h"
+
+/* Both count from 1; columns are characters of UTF-8. */
+struct place {
+	size_t line, column;
+};
+
+/* Of the byte at this offset, or of the text's end. */
+struct place place_of(struct slice text, size_t at);
+
+#endif

@@ -1,0 +1,41 @@
+/*
+ * loop - a thread that does something again and again until it is stopped.
+ *
+ * Its function ends when loop_rest() says so.  The mutex also guards what the
+ * thread shares with others, who signal `changed` when it has something to look
+ * at.
+ */
+#ifndef LIB_LOOP_H
+#define LIB_LOOP_H
+
+#include <pthread.h>
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "lib/mutex.h"
+
+struct loop {
+	pthread_t thread;
+	struct mutex mutex;
+	pthread_cond_t changed; /* one of clock_cond_init() */
+	bool stopping;
+};
+
+typedef void *loop_f(void *arg);
+
+/* Begin.  Returns 0, or the errno for which there is no thread. */
+int loop_begin(struct loop *, loop_f *, void *arg);
+
+/* The same, but end the process if there is none; the log says so. */
+void loop_start(struct loop *, loop_f *, void *arg, const char *topic);
+
+/* Sleep until something changes, or for ms.  False: it is time to stop. */
+bool loop_rest(struct loop *, int64_t ms);
+
+/* Have it stop, and wait until it has. */
+void loop_stop(struct loop *);
+
+/* The same for at most ms.  False: it goes on, and the loop must stay. */
+bool loop_stop_within(struct loop *, int64_t ms);
+
+#endif

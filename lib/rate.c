@@ -1,0 +1,39 @@
+#include "config.h"
+
+#include "lib/rate.h"
+
+static void
+advance(struct rate *r, int64_t now)
+{
+	int64_t window = now / RATE_WINDOW_MS;
+
+	if (window == r->window)
+		return;
+	r->previous = window - 1 == r->window ? r->current : 0;
+	r->current = 0;
+	r->window = window;
+}
+
+void
+rate_add(struct rate *r, int64_t now)
+{
+	advance(r, now);
+	r->current++;
+}
+
+struct rate_sample
+rate_read(struct rate r, int64_t began, int64_t now)
+{
+	int64_t ms = RATE_WINDOW_MS + now % RATE_WINDOW_MS;
+
+	advance(&r, now);
+	if (began <= now && now - began < ms)
+		ms = now - began;
+	return (struct rate_sample){r.previous + r.current, ms};
+}
+
+double
+rate_per_second(struct rate_sample s)
+{
+	return 1000 * (double)s.count / (double)(s.ms > 1000 ? s.ms : 1000);
+}

@@ -1,0 +1,568 @@
+#include "config.h"
+
+#include <string.h>
+
+#include "lib/regex/dotnet_syntax.h"
+#include "lib/regex/unicode_blocks.h"
+
+#define MOST_DEPTH 100 /* of groups, and of subtractions */
+#define MOST_CLASS                                                \
+	2048 /* bytes: all of a class is tried for each character \
+	      */
+
+#define STEP "(?C)"
+
+#define DIGITS     "0123456789"
+#define HEX_DIGITS DIGITS "abcdefABCDEF"
+#define LOWER      "abcdefghijklmnopqrstuvwxyz"
+#define NAME       DIGITS LOWER "ABCDEFGHIJKLMNOPQRSTUVWXYZ_"
+
+/* .NET's \w and \W, as members of a class. */
+#define WORD "\\p{L}\\p{Mn}\\p{Nd}\\p{Pc}"
+#define NOT_WORD                                                          \
+	"\\p{Mc}\\p{Me}\\p{Nl}\\p{No}\\p{Pd}\\p{Ps}\\p{Pe}\\p{Pi}\\p{Pf}" \
+	"\\p{Po}\\p{S}\\p{Z}\\p{C}"
+#define BOUNDARY     "(?(?<=[" WORD "])(?![" WORD "])|(?=[" WORD "]))"
+#define NOT_BOUNDARY "(?(?<=[" WORD "])(?=[" WORD "])|(?![" WORD "]))"
+
+/* An option's bit is its letter's place here.  PCRE2 is never told of x. */
+#define OPTION_LETTERS "ximns"
+#define IGNORES_BLANKS 1u
+
+#define FIRST_SURROGATE 0xd800
+#define LAST_SURROGATE  0xdfff
+#define LAST_CHARACTER  0x10ffff
+
+struct reader {
+	struct translation *t;
+	struct slice rest;
+	struct buf *out;
+	unsigned int options, depth;
+};
+
+static void read_alternatives(struct reader *);
+
+static void
+refuse_regex(struct reader *r, const char *why)
+{
+	if (r->t->why == NULL)
+		r->t->why = why;
+}
+
+static bool
+goes_on(const struct reader *r)
+{
+	return r->rest.n > 0 && r->t->why == NULL &&
+	       (r->t->stops_at == 0 || r->t->text.n < r->t->stops_at);
+}
+
+static bool
+is_among(char c, const char *set)
+{
+	return c != '\0' && strchr(set, c) != NULL;
+}
+
+/* How many bytes at the start of a text are of the set. */
+static size_t
+span(struct slice s, const char *set)
+{
+	size_t n = 0;
+
+	while (n < s.n && is_among(s.p[n], set))
+		n++;
+	return n;
+}
+
+static bool
+pass_if(struct reader *r, const char *text)
+{
+	if (!slice_starts(r->rest, text))
+		return false;
+	r->rest = slice_from(r->rest, strlen(text));
+	return true;
+}
+
+/* Copy this many bytes, or all that are left. */
+static void
+copy(struct reader *r, size_t n)
+{
+	if (n > r->rest.n)
+		n = r->rest.n;
+	buf_add(r->out, r->rest.p, n);
+	r->rest = slice_from(r->rest, n);
+}
+
+static bool
+copy_if(struct reader *r, const char *text)
+{
+	if (!pass_if(r, text))
+		return false;
+	buf_add_str(r->out, text);
+	return true;
+}
+
+/* Copy a name, and the sign that closes it. */
+static void
+copy_name(struct reader *r, const char *closing)
+{
+	copy(r, span(r->rest, NAME "+-&^:="));
+	if (!copy_if(r, closing))
+		refuse_regex(r, "a name is malformed");
+}
+
+/* Copy a character so that it stands for itself, within a class or outside. */
+static void
+copy_literal(struct reader *r)
+{
+	if (is_among(*r->rest.p, "\\^$.[]|()?*+{}-:="))
+		buf_add_char(r->out, '\\');
+	copy(r, 1);
+	while (r->rest.n > 0 && (*r->rest.p & 0xc0) == 0x80)
+		copy(r, 1);
+}
+
+/* PCRE2 takes no surrogate for the end of a range. */
+static void
+add_range(struct buf *b, uint32_t first, uint32_t last)
+{
+	buf_printf(b, "\\N{U+%x}-\\N{U+%x}", first,
+	    last == LAST_SURROGATE ? FIRST_SURROGATE - 1 : last);
+}
+
+/* Behind \p or \P: add the members of a category or of a block. */
+static void
+read_property(struct reader *r, bool is_negated)
+{
+	const struct unicode_block *block;
+	struct slice rest;
+
+	if (!slice_starts(r->rest, "{Is")) {
+		buf_add_str(r->out, is_negated ? "\\P" : "\\p");
+		if (copy_if(r, "{"))
+			copy_name(r, "}");
+		else if (span(r->rest, NAME) > 0)
+			copy(r, 1);
+		else
+			refuse_regex(r, "a name is malformed");
+		return;
+	}
+	rest = slice_from(r->rest, 1);
+	block = unicode_block_find(slice_take(&rest, '}'));
+	if (block == NULL || slice_find(r->rest, '}') == r->rest.n) {
+		refuse_regex(r, "unknown block of Unicode");
+		return;
+	}
+	r->rest = rest;
+	if (!is_negated)
+		add_range(r->out, block->first, block->last);
+	if (is_negated && block->first > 0)
+		add_range(r->out, 0, block->first - 1);
+	if (is_negated && block->last < LAST_CHARACTER)
+		add_range(r->out, block->last + 1, LAST_CHARACTER);
+}
+
+static bool
+begins_set(struct slice s)
+{
+	return s.n >= 2 && s.p[0] == '\\' && is_among(s.p[1], "wWdDsSpP");
+}
+
+/* Add the members of an escape that stands for many characters. */
+static void
+read_set(struct reader *r)
+{
+	if (pass_if(r, "\\w"))
+		buf_add_str(r->out, WORD);
+	else if (pass_if(r, "\\W"))
+		buf_add_str(r->out, NOT_WORD);
+	else if (pass_if(r, "\\p"))
+		read_property(r, false);
+	else if (pass_if(r, "\\P"))
+		read_property(r, true);
+	else
+		copy(r, 2);
+}
+
+static void
+copy_digits(struct reader *r, const char *digits, size_t most)
+{
+	size_t n = span(r->rest, digits);
+
+	copy(r, n < most ? n : most);
+}
+
+/* An escape that means the same within a class and outside. */
+static void
+read_escape(struct reader *r)
+{
+	if (pass_if(r, "\\v")) /* for PCRE2, any end of a line */
+		buf_add_str(r->out, "\\x0b");
+	else if (copy_if(r, "\\x"))
+		copy_digits(r, HEX_DIGITS, 2);
+	else if (copy_if(r, "\\u"))
+		copy_digits(r, HEX_DIGITS, 4);
+	else if (copy_if(r, "\\c"))
+		copy(r, 1);
+	else if (pass_if(r, "\\Q") || pass_if(r, "\\E") || pass_if(r, "\\g"))
+		refuse_regex(r, "unknown escape");
+	else
+		copy(r, 2);
+}
+
+/* The length of what PCRE2 has for a set, such as [:alpha:]; 0: it is none. */
+static size_t
+posix_length(struct slice s)
+{
+	size_t n;
+
+	if (!slice_starts(s, "[:"))
+		return 0;
+	n = 2 + span(slice_from(s, 2), LOWER "^");
+	return n > 2 && slice_starts(slice_from(s, n), ":]") ? n + 2 : 0;
+}
+
+static void
+read_character(struct reader *r)
+{
+	if (*r->rest.p == '\\')
+		read_escape(r);
+	else
+		copy_literal(r);
+}
+
+/* A hyphen behind a set stands for itself. */
+static void
+read_member(struct reader *r)
+{
+	if (begins_set(r->rest)) {
+		read_set(r);
+		return;
+	}
+	if (posix_length(r->rest) > 0) {
+		copy(r, posix_length(r->rest));
+		return;
+	}
+	read_character(r);
+	if (r->rest.n < 2 || *r->rest.p != '-' || is_among(r->rest.p[1], "[]"))
+		return;
+	copy(r, 1);
+	if (begins_set(r->rest))
+		refuse_regex(r, "a range ends with a class");
+	else
+		read_character(r);
+}
+
+/* Behind the [.  [a-z-[aeiou]] becomes (?:[a-z](?<![aeiou])). */
+static void
+read_class(struct reader *r)
+{
+	struct buf members = {0}, *out = r->out;
+	bool subtracts;
+
+	r->out = &members;
+	copy_if(r, "^");
+	if (goes_on(r))
+		read_member(r);
+	while (goes_on(r) && *r->rest.p != ']' && !slice_starts(r->rest, "-["))
+		read_member(r);
+	r->out = out;
+	if (members.n > MOST_CLASS)
+		refuse_regex(r, "a class is too long");
+	subtracts = pass_if(r, "-[");
+	buf_add_str(out, subtracts ? "(?:[" : "[");
+	buf_add_slice(out, buf_slice(&members));
+	buf_add_char(out, ']');
+	buf_fini_part(&members, out);
+	if (subtracts && ++r->depth > MOST_DEPTH) {
+		refuse_regex(r, "classes are nested too deeply");
+	} else if (subtracts) {
+		buf_add_str(out, "(?<!");
+		read_class(r);
+		buf_add_str(out, "))");
+		r->depth--;
+	}
+	if (!pass_if(r, "]"))
+		refuse_regex(r, "a class lacks its closing ]");
+}
+
+static void
+add_options(struct buf *b, unsigned int options)
+{
+	size_t i;
+
+	buf_add_str(b, "(?^");
+	for (i = 1; OPTION_LETTERS[i] != '\0'; i++)
+		if ((options >> i & 1) != 0)
+			buf_add_char(b, OPTION_LETTERS[i]);
+}
+
+/* Behind the (? of (?i-x) or (?i-x:, up to the last sign. */
+static void
+read_options(struct reader *r)
+{
+	bool sets = true;
+	unsigned int bit;
+
+	for (; span(r->rest, OPTION_LETTERS "+-") > 0;
+	     r->rest = slice_from(r->rest, 1)) {
+		if (is_among(*r->rest.p, "+-")) {
+			sets = *r->rest.p == '+';
+			continue;
+		}
+		bit = 1u << slice_find(slice_str(OPTION_LETTERS), *r->rest.p);
+		r->options = sets ? r->options | bit : r->options & ~bit;
+	}
+	add_options(r->out, r->options);
+}
+
+/* What a group has behind its head, and its end if it has one. */
+static void
+read_contents(struct reader *r)
+{
+	read_alternatives(r);
+	copy_if(r, ")");
+}
+
+static void
+split_lookbehind(struct reader *r, bool is_negated)
+{
+	struct buf own = {0}, *out = r->out;
+	struct translation *t = r->t;
+
+	r->out = &own;
+	add_options(&own, r->options);
+	buf_add_char(&own, ':');
+	read_contents(r);
+	buf_printf(&own, "(?C%d)", DIALECT_END_CALLOUT);
+	r->out = out;
+	if (t->nlookbehinds == DIALECT_MOST_LOOKBEHINDS) {
+		refuse_regex(r, "there are too many lookbehinds");
+		buf_fini(&own);
+		return;
+	}
+	buf_printf(out, "(?:(?C%zu))", 2 * t->nlookbehinds + 1 + is_negated);
+	buf_fail_with(out, &own);
+	t->lookbehinds[t->nlookbehinds++] = own;
+}
+
+/* Copy the head of a group that has a name.  False: it is none. */
+static bool
+copy_named_head(struct reader *r)
+{
+	if (copy_if(r, "(?<") || copy_if(r, "(?P<"))
+		copy_name(r, ">");
+	else if (copy_if(r, "(?'"))
+		copy_name(r, "'");
+	else
+		return false;
+	return true;
+}
+
+static bool
+copy_plain_head(struct reader *r)
+{
+	static const char *const heads[] = {
+	    "(?:", "(?=", "(?!", "(?>", "(?<=", "(?<!"};
+	size_t i;
+
+	for (i = 0; i < sizeof(heads) / sizeof(heads[0]); i++)
+		if (copy_if(r, heads[i]))
+			return true;
+	return copy_named_head(r) ||
+	       (!slice_starts(r->rest, "(?") && copy_if(r, "("));
+}
+
+static void read_group(struct reader *);
+
+/* Behind the (? of (?(1)yes|no) or (?(?=a)yes|no). */
+static void
+read_condition(struct reader *r)
+{
+	if (slice_starts(r->rest, "(?")) {
+		read_group(r);
+	} else {
+		copy(r, 1);
+		copy_name(r, ")");
+	}
+}
+
+/* False: it is no group, but sets options for the rest of the one around it. */
+static bool
+read_by_head(struct reader *r)
+{
+	if (r->t->splits && pass_if(r, "(?<=")) {
+		split_lookbehind(r, false);
+	} else if (r->t->splits && pass_if(r, "(?<!")) {
+		split_lookbehind(r, true);
+	} else if (copy_plain_head(r)) {
+		read_contents(r);
+	} else if (copy_if(r, "(?P=")) {
+		copy_name(r, ")");
+	} else if (slice_starts(r->rest, "(?(")) {
+		copy(r, 2);
+		read_condition(r);
+		read_contents(r);
+	} else {
+		pass_if(r, "(?");
+		read_options(r);
+		if (copy_if(r, ")"))
+			return false;
+		if (!copy_if(r, ":"))
+			refuse_regex(r, "unknown kind of group");
+		read_contents(r);
+	}
+	return true;
+}
+
+static void
+read_group(struct reader *r)
+{
+	unsigned int options = r->options;
+
+	if (++r->depth > MOST_DEPTH)
+		refuse_regex(r, "groups are nested too deeply");
+	else if (read_by_head(r))
+		r->options = options;
+	r->depth--;
+}
+
+/* Pass comments, and blanks if they are to be ignored. */
+static void
+pass_comments(struct reader *r)
+{
+	bool ignores = (r->options & IGNORES_BLANKS) != 0;
+
+	for (;;) {
+		if (slice_starts(r->rest, "(?#") &&
+		    slice_find(r->rest, ')') < r->rest.n)
+			slice_take(&r->rest, ')');
+		else if (ignores && slice_starts(r->rest, "#"))
+			slice_take(&r->rest, '\n');
+		else if (ignores && span(r->rest, " \t\n\f\r") > 0)
+			r->rest =
+			    slice_from(r->rest, span(r->rest, " \t\n\f\r"));
+		else
+			return;
+	}
+}
+
+/* 0: the text begins with none.  A brace that begins none is a character. */
+static size_t
+quantifier_length(struct slice s)
+{
+	size_t n = 1;
+
+	if (s.n == 0 || !is_among(*s.p, "*+?{"))
+		return 0;
+	if (*s.p == '{') {
+		n += span(slice_from(s, n), DIGITS);
+		if (n > 1 && slice_starts(slice_from(s, n), ","))
+			n += 1 + span(slice_from(s, n + 1), DIGITS);
+		if (n == 1 || !slice_starts(slice_from(s, n), "}"))
+			return 0;
+		n++;
+	}
+	return n + (n < s.n && is_among(s.p[n], "?+"));
+}
+
+/* Behind the \Q that Java's Pattern.quote() writes. */
+static void
+read_quoted(struct reader *r)
+{
+	while (goes_on(r) && !pass_if(r, "\\E"))
+		copy_literal(r);
+}
+
+/* False: the text does not begin with a choice of one character. */
+static bool
+read_choice(struct reader *r)
+{
+	if (pass_if(r, "[")) {
+		read_class(r);
+	} else if (begins_set(r->rest)) {
+		buf_add_char(r->out, '[');
+		read_set(r);
+		buf_add_char(r->out, ']');
+	} else {
+		return copy_if(r, ".");
+	}
+	return true;
+}
+
+static void
+read_item(struct reader *r)
+{
+	if (quantifier_length(r->rest) > 0) {
+		copy(r, quantifier_length(r->rest));
+		buf_add_str(r->out, STEP);
+	} else if (*r->rest.p == '(') {
+		read_group(r);
+	} else if (pass_if(r, "\\b")) {
+		buf_add_str(r->out, BOUNDARY);
+	} else if (pass_if(r, "\\B")) {
+		buf_add_str(r->out, NOT_BOUNDARY);
+	} else if (pass_if(r, "\\Q")) {
+		read_quoted(r);
+	} else if (!copy_if(r, "^") && !copy_if(r, "$") && !read_choice(r)) {
+		read_character(r);
+	}
+}
+
+/*
+ * A match may begin anywhere, so .+Paid matches what .Paid does, and .*Paid
+ * what Paid does.  The long forms would go over the text from each character.
+ */
+static void
+shorten_first_run(struct reader *r)
+{
+	size_t before = r->out->n, n;
+
+	pass_comments(r);
+	if (!read_choice(r))
+		return;
+	n = quantifier_length(r->rest);
+	if (n == 0 || !is_among(*r->rest.p, "*+") ||
+	    (n == 2 && r->rest.p[1] == '+') ||
+	    quantifier_length(slice_from(r->rest, n)) > 0)
+		return;
+	if (*r->rest.p == '*')
+		r->out->n = before;
+	r->rest = slice_from(r->rest, n);
+}
+
+/* Up to a ) or the end. */
+static void
+read_alternatives(struct reader *r)
+{
+	do {
+		buf_add_str(r->out, STEP);
+		if (r->depth == 0)
+			shorten_first_run(r);
+		for (pass_comments(r);
+		     goes_on(r) && !is_among(*r->rest.p, "|)");
+		     pass_comments(r))
+			read_item(r);
+	} while (goes_on(r) && copy_if(r, "|"));
+}
+
+bool
+dialect_translate(struct translation *t, struct slice regex)
+{
+	struct reader r = {.t = t, .rest = regex, .out = &t->text};
+
+	read_alternatives(&r);
+	if (goes_on(&r))
+		refuse_regex(&r, "a ) closes nothing");
+	if (buf_failed(&t->text))
+		refuse_regex(&r, "the server is out of memory");
+	t->at = regex.n - r.rest.n;
+	return t->why == NULL;
+}
+
+void
+translation_fini(struct translation *t)
+{
+	buf_fini(&t->text);
+	while (t->nlookbehinds > 0)
+		buf_fini(&t->lookbehinds[--t->nlookbehinds]);
+}

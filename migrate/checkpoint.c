@@ -1,0 +1,237 @@
+#include "config.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "lib/alloc.h"
+#include "lib/clock.h"
+#include "lib/json/json.h"
+#include "lib/json/string.h"
+#include "lib/log.h"
+#include "migrate/checkpoint.h"
+#include "migrate/context.h"
+#include "migrate/selection.h"
+#include "migrate/sources/source.h"
+#include "rillctl/client/address.h"
+#include "rillctl/options/args.h"
+#include "store/accounts/own_event.h"
+#include "store/bdb/tables/move.h"
+#include "store/bdb/tables/streams.h"
+#include "store/maintenance/export/import_batch.h"
+#include "store/process/transaction.h"
+
+#define MARK_METADATA "{\"$maxCount\":1}" /* scavenging removes older ones */
+
+static enum err
+read_place(struct ctl_mark *m, struct store *st)
+{
+	struct buf data = {0};
+	enum err e = own_event_read(st, slice_str(m->stream), &data, NULL);
+	struct json_value all, place;
+
+	m->is_there = e == ERR_OK;
+	if (e == ERR_OK && json_parse(&all, buf_slice(&data), NULL)) {
+		place = json_member(all, "place");
+		if (place.kind == JSON_STRING &&
+		    place.text.n - 2 < sizeof(m->place))
+			snprintf(m->place, sizeof(m->place), "%.*s",
+			    (int)(place.text.n - 2), place.text.p + 1);
+	}
+	buf_fini(&data);
+	return e == ERR_NO_STREAM ? ERR_OK : e;
+}
+
+/*
+ * The values of --stream, as part of a mark's name.  Version 0.3 missed the
+ * names that had a blank beside them, so its marks for such lists do not count.
+ */
+static char *
+describe_streams(const struct ctl_args *args)
+{
+	char *text = xstrdup(""), *longer;
+	const char *value;
+	size_t i;
+
+	for (i = 0; i < args->nstreams; i++) {
+		value = args->streams[i];
+		longer = xasprintf("%s %s%s", text,
+		    strpbrk(value, " \t\r\n") == NULL ? "" : "list ", value);
+		free(text);
+		text = longer;
+	}
+	return text;
+}
+
+static char *
+name_stream(const char *url, const struct ctl_args *args)
+{
+	const char *since = args->since, *why;
+	char id[GUID_TEXT_LEN + 1], *streams = describe_streams(args);
+	struct guid guid;
+	char *name = xasprintf(CTL_CHOICE_MARKS "%s%s%s%s", url, streams,
+	    since == NULL ? "" : " since ", since == NULL ? "" : since);
+
+	free(streams);
+	if (name_check(slice_str(name), &why))
+		return name;
+	guid_from_name(&guid, slice_str(name));
+	guid_print(id, &guid);
+	free(name);
+	return xasprintf(CTL_CHOICE_MARKS "%s", id);
+}
+
+/* A body for run_read(). */
+static enum err
+read_from_move(struct txn *tx, void *mark)
+{
+	struct ctl_mark *m = mark;
+	struct move move;
+	enum err e = tbl_move_get(tx, &move);
+
+	if (e == ERR_OK && strcmp(move.source, m->stream) == 0) {
+		m->is_there = m->is_in_move = true;
+		memcpy(m->place, move.place, sizeof(m->place));
+	}
+	return e == ERR_NO_EVENT ? ERR_OK : e;
+}
+
+/* Take the mark of this URL if it is the first, or has come farther. */
+static enum err
+take_better(struct ctl_mark *m, struct store *st, const char *url,
+    const struct ctl_args *args)
+{
+	struct ctl_mark found = {.stream = name_stream(url, args)};
+	enum err e = read_place(&found, st);
+
+	if (e == ERR_OK && !found.is_there)
+		e = run_read(st, read_from_move, &found);
+	if (m->stream != NULL &&
+	    ctl_source_way(found.place) <= ctl_source_way(m->place)) {
+		free(found.stream);
+		return e;
+	}
+	free(m->stream);
+	*m = found;
+	return e;
+}
+
+/* By HTTP the URL counts as it was typed, so each way to type it is tried. */
+static enum err
+read_by_address(struct ctl_mark *m, struct store *st,
+    const struct ctl_address *a, const struct ctl_args *args)
+{
+	const char *const schemes[] = {a->has_tls ? "https://" : "http://",
+	    a->has_tls ? "http://" : "https://", ""};
+	const size_t ways = 2 * sizeof(schemes) / sizeof(schemes[0]);
+	enum err e = ERR_OK;
+	char *url;
+	size_t i;
+
+	if (a->url != NULL)
+		return take_better(m, st, a->url, args);
+	for (i = 0; i < a->n * ways && e == ERR_OK; i++) {
+		url = xasprintf("%s%s%s", schemes[i % ways / 2],
+		    a->nodes[i / ways], i % 2 == 0 ? "" : "/");
+		e = take_better(m, st, url, args);
+		free(url);
+	}
+	return e;
+}
+
+/* A tbl_streams_each_f that looks at one stream alone. */
+static enum err
+quote_if_mark(void *quoted, struct slice name, const struct stream_record *r)
+{
+	(void)r;
+	if (!slice_starts(name, CTL_CHOICE_MARKS))
+		return ERR_NO_STREAM;
+	log_quote(quoted, slice_from(name, strlen(CTL_CHOICE_MARKS)));
+	return ERR_TAKEN;
+}
+
+static enum err
+find_earlier(struct txn *tx, void *mark)
+{
+	struct ctl_mark *m = mark;
+	struct tbl_streams_walk walk = {.after = slice_str(CTL_CHOICE_MARKS),
+	    .each = quote_if_mark,
+	    .arg = m->earlier};
+	struct move move;
+	enum err e = tbl_streams_each(tx, &walk);
+
+	m->was_renumbered = e == ERR_TAKEN;
+	if ((e == ERR_OK || e == ERR_NO_STREAM) &&
+	    (e = tbl_move_get(tx, &move)) == ERR_OK) {
+		m->has_same_numbers = move.renumbered == 0;
+		quote_if_mark(m->earlier, slice_str(move.source), NULL);
+	}
+	return e == ERR_TAKEN || e == ERR_NO_EVENT ? ERR_OK : e;
+}
+
+enum err
+ctl_mark_read(struct ctl_mark *m, const struct ctl_context *c,
+    const struct ctl_address *a, const struct ctl_args *args)
+{
+	char *selection = name_stream("", args);
+	enum err e;
+
+	*m = (struct ctl_mark){0};
+	e = c->folder != NULL ? take_better(m, c->store, c->folder, args)
+			      : read_by_address(m, c->store, a, args);
+	guid_from_name(&m->selection, slice_str(selection));
+	free(selection);
+	return e == ERR_OK ? run_read(c->store, find_earlier, m) : e;
+}
+
+void
+ctl_mark_describe(const struct ctl_mark *m, struct move *move)
+{
+	move->end = m->end;
+	move->selection = m->selection;
+	snprintf(move->place, sizeof(move->place), "%s", m->place);
+	snprintf(move->source, sizeof(move->source), "%s", m->stream);
+}
+
+void
+ctl_mark_tell(const struct ctl_mark *m)
+{
+	if (!m->is_there && m->earlier[0] != '\0')
+		printf("an earlier run read %s; this run has a different host, "
+		       "port or selection of events,\n"
+		       "so it reads from the start and skips events that are "
+		       "already here\n",
+		    m->earlier);
+}
+
+/* Have a batch write an event behind the stream's last one. */
+static enum err
+add_event(struct import_batch *b, const char *stream, const char *type,
+    const char *data)
+{
+	struct event_line l = {.stream = slice_str(stream),
+	    .event = {.number = EVENT_NUMBER_NONE,
+		.created = clock_now_ticks(),
+		.flags = EVENT_DATA_IS_JSON,
+		.type = slice_str(type),
+		.data = slice_str(data)}};
+
+	guid_random(&l.event.id);
+	return import_batch_add(b, &l, 0, false);
+}
+
+enum err
+ctl_mark_add(struct ctl_mark *m, struct import_batch *b)
+{
+	char *meta = xasprintf("$$%s", m->stream);
+	char *data = xasprintf("{\"place\":\"%s\"}", m->place);
+	enum err e = ERR_OK;
+
+	if (!m->is_there || !m->was_renumbered)
+		e = add_event(b, meta, "$metadata", MARK_METADATA);
+	m->is_there = m->was_renumbered = true;
+	if (e == ERR_OK)
+		e = add_event(b, m->stream, "$moved", data);
+	free(data);
+	free(meta);
+	return e;
+}

@@ -1,0 +1,60 @@
+/*
+ * checkpoint - up to where another server has been read.
+ *
+ * That is the newest event of a stream of its own for each server, and is
+ * written in the transaction that writes the last events before that place.  It
+ * may lag: what comes twice is passed over.
+ *
+ * A move that preserves numbers keeps it in its row instead
+ * (store/bdb/tables/move.h).
+ *
+ * The stream is named after the server's URL, also by gRPC, so that a move may
+ * begin by one protocol and go on by the other.  What was chosen is part of the
+ * name: the mark holds for nothing else.
+ */
+#ifndef MIGRATE_CHECKPOINT_H
+#define MIGRATE_CHECKPOINT_H
+
+#include <stdbool.h>
+
+#include "lib/err.h"
+#include "lib/log.h"
+#include "migrate/kurrentdb/event_page.h"
+
+struct ctl_address;
+struct ctl_args;
+struct ctl_context;
+struct import_batch;
+struct move;
+
+struct ctl_mark {
+	char *stream;               /* where it stands; the caller frees it */
+	char place[CTL_PART_PLACE]; /* "": nothing has been read */
+	bool is_there;              /* there is one in the store */
+	bool is_in_move;            /* it is kept in the move's row */
+	uint64_t end; /* the commit position of the last event read */
+	struct guid selection;
+
+	/* Of all earlier runs, whatever their source. */
+	bool was_renumbered;   /* one has left its mark in a stream */
+	bool has_same_numbers; /* there was one, and all have preserved */
+	char earlier[LOG_QUOTE_SIZE]; /* the source of one, or "" */
+};
+
+/*
+ * Read it; of the nodes of a cluster, that which has come farthest.  Returns
+ * what run_read() does.
+ */
+enum err ctl_mark_read(struct ctl_mark *, const struct ctl_context *,
+    const struct ctl_address *, const struct ctl_args *);
+
+/* If it is not there, and others are, print why they do not count. */
+void ctl_mark_tell(const struct ctl_mark *);
+
+/* Put it into the row of a move. */
+void ctl_mark_describe(const struct ctl_mark *, struct move *);
+
+/* Have a batch write it as an event.  ERR_NO_MEMORY. */
+enum err ctl_mark_add(struct ctl_mark *, struct import_batch *);
+
+#endif

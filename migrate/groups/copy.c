@@ -1,0 +1,360 @@
+#include "config.h"
+
+#include <inttypes.h>
+#include <jansson.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "migrate/context.h"
+#include "migrate/groups/copy.h"
+#include "migrate/groups/group.h"
+#include "migrate/groups/list.h"
+#include "migrate/groups/parked.h"
+#include "migrate/groups/resume.h"
+#include "migrate/groups/streams.h"
+#include "migrate/kurrentdb/event_page.h"
+#include "migrate/sources/requests.h"
+#include "rillctl/terminal/text.h"
+#include "store/groups/parked/parked.h"
+
+#define BAD_NAME                                                       \
+	"its name or its stream's is empty, too long, or has control " \
+	"characters"
+
+/* One pass over the source's groups, to write them or to compare them. */
+struct pass {
+	const struct ctl_context *context;
+	bool is_comparing, expects_all;
+	uint64_t compared, faults;
+
+	struct ctl_group group; /* the current one */
+	/* From a Rill: its line of an export, and that of its copy. */
+	struct buf line, line_here;
+	bool has_same_place;
+};
+
+static bool
+parse_stream(struct slice stream, struct subscription_key *k)
+{
+	if (name_is_meta(stream))
+		stream = name_base(stream);
+	return parked_parse(stream, k) ||
+	       parked_parse_sibling(stream, "-checkpoint", k);
+}
+
+bool
+ctl_moved_groups_wants(struct slice stream)
+{
+	struct subscription_key unused;
+
+	return slice_is(stream, CTL_GROUP_CONFIG) ||
+	       slice_is(stream, "$$" CTL_GROUP_CONFIG) ||
+	       parse_stream(stream, &unused);
+}
+
+enum err
+ctl_moved_groups_sift(
+    const struct ctl_context *c, struct ctl_part *page, uint64_t *skipped)
+{
+	struct ctl_group g = {.context = c};
+	struct ctl_part_event *ev;
+	enum err e = ERR_OK;
+	size_t i;
+
+	for (i = 0; i < page->n && e == ERR_OK && c->store != NULL; i++) {
+		ev = &page->events[i];
+		if (!parse_stream(ev->line.stream, &g.wanted.key))
+			continue;
+		if ((e = ctl_group_look_up(&g)) != ERR_OK)
+			return ctl_text_fail(
+			    e, "the store cannot be read: %s", err_text(e));
+		if (g.is_in_use)
+			ctl_part_take_out(ev);
+		else
+			e = ctl_group_parked_relink(
+			    c, &ev->line.event, &ev->fetched);
+		*skipped += g.is_in_use;
+	}
+	return e;
+}
+
+/* These return why the group was not written, or how it differs; or NULL. */
+
+static const char *
+reason_for(enum err e)
+{
+	if (e == ERR_NO_EVENT)
+		return "an event that it refers to is not in this store";
+	return e == ERR_OK ? NULL : err_text(e);
+}
+
+static enum err
+write_group(struct txn *tx, void *arg)
+{
+	const struct pass *p = arg;
+
+	return p->line.n > 0 ? moving_migrate_line(tx, buf_slice(&p->line))
+			     : moving_migrate(tx, &p->group.wanted);
+}
+
+static void
+print_group(const struct ctl_group *g, uint64_t parked)
+{
+	const char *here =
+	    subscription_strategy_name(g->wanted.settings.strategy);
+	const char *there = ctl_text_of(
+	    json_object_get(g->info, "config"), "namedConsumerStrategy");
+	char quoted[LOG_QUOTE_SIZE];
+
+	printf("%s resumes at %s %" PRId64 "\n", g->title,
+	    g->is_on_all ? "position" : "event", g->place);
+	if (parked > 0)
+		printf("  with %" PRIu64 " parked message%s\n", parked,
+		    parked == 1 ? "" : "s");
+	if (there[0] != '\0' && strcmp(there, here) != 0)
+		printf(
+		    "  with the strategy %s, because Rill does not have %s\n",
+		    here, log_quote(quoted, slice_str(there)));
+}
+
+/* A Rill hides no parked messages, and leaves no room between its events. */
+static const char *
+make_group(struct pass *p)
+{
+	struct ctl_group *g = &p->group;
+	enum err e = p->line.n > 0 && p->context->is_preserving
+			 ? ERR_OK
+			 : ctl_group_parked_fetch(g);
+	uint64_t parked = 0;
+
+	if (e == ERR_OK)
+		e = g->exists && g->has_same_settings && p->has_same_place
+			? ERR_TAKEN
+			: ctl_group_write(g, write_group, p);
+	if (e == ERR_OK && (e = ctl_group_look_up(g)) == ERR_OK)
+		e = ctl_group_parked_count(g, &parked);
+	if (e == ERR_OK)
+		print_group(g, parked);
+	else if (e == ERR_TAKEN)
+		printf("%s already exists here\n", g->title);
+	else
+		return reason_for(e);
+	if (g->note[0] != '\0')
+		printf("  %s\n", g->note);
+	return NULL;
+}
+
+static const char *
+compare_group(struct pass *p)
+{
+	struct ctl_group *g = &p->group;
+	bool differ;
+	enum err e;
+
+	if (!g->exists)
+		return "it is missing here";
+	if (g->is_in_use && p->context->http == NULL)
+		return "it has been used or changed here";
+	if (!p->has_same_place && p->line.n > 0)
+		return "other messages are unacknowledged here";
+	if (!p->has_same_place) {
+		snprintf(g->note, sizeof(g->note),
+		    "it resumes at %" PRId64 " here, and at %" PRId64
+		    " according to the source",
+		    g->place, g->wanted.next);
+		return g->note;
+	}
+	if (!g->has_same_settings)
+		return "it has other settings here";
+	if ((e = ctl_group_parked_compare(g, &differ)) != ERR_OK)
+		return reason_for(e);
+	return differ ? "other messages are parked here" : NULL;
+}
+
+/* Write or compare the current group, unless why says what prevents that. */
+static void
+finish_group(struct pass *p, const char *why)
+{
+	if (why == NULL)
+		why = p->is_comparing ? compare_group(p) : make_group(p);
+	p->compared++;
+	p->faults += why != NULL;
+	if (why != NULL && p->is_comparing)
+		printf("%s differs: %s\n", p->group.title, why);
+	else if (why != NULL)
+		ctl_text_fail(0, "%s was not created: %s", p->group.title, why);
+}
+
+/* False: there is no more to do for this one. */
+static bool
+begin_group(struct pass *p, const char *stream, const char *name)
+{
+	struct ctl_group *g = &p->group;
+	const char *why = BAD_NAME;
+
+	*g = (struct ctl_group){.context = p->context};
+	if (ctl_group_name(g, stream, name))
+		why = reason_for(ctl_group_look_up(g));
+	if (p->is_comparing && !p->expects_all && !g->exists)
+		return false;
+	if (why != NULL)
+		finish_group(p, why);
+	else if (g->is_in_use && !p->is_comparing)
+		printf("%s already exists here and is in use, so it stays as "
+		       "it is\n",
+		    g->title);
+	else
+		return true;
+	return false;
+}
+
+static void
+take_listed(struct pass *p, const struct ctl_group_list *list, json_t *listed)
+{
+	struct ctl_group *g = &p->group;
+	const char *why;
+
+	if (!begin_group(p, ctl_text_of(listed, "eventStreamId"),
+		ctl_text_of(listed, "groupName")))
+		return;
+	why = ctl_group_list_describe(list, listed, g);
+	if (why == NULL && ctl_group_place_find(g) != ERR_OK)
+		why = "its position cannot be found in this store";
+	if (why == NULL)
+		why = reason_for(ctl_group_look_up(g));
+	p->has_same_place = g->place == g->wanted.next;
+	finish_group(p, why);
+	json_decref(g->info);
+}
+
+static enum err
+take_list(struct pass *p)
+{
+	struct ctl_group_list list;
+	enum err e = ctl_group_list_read(p->context, &list);
+	size_t i;
+
+	for (i = 0; e == ERR_OK && i < json_array_size(list.groups); i++)
+		take_listed(p, &list, json_array_get(list.groups, i));
+	ctl_group_list_fini(&list);
+	return e;
+}
+
+static enum err
+print_line_here(struct txn *tx, void *arg)
+{
+	struct pass *p = arg;
+
+	buf_reset(&p->line_here);
+	return moving_print_one(tx, &p->group.wanted.key, &p->line_here);
+}
+
+static bool
+agree_on(const json_t *a, const json_t *b, const char *member)
+{
+	a = json_object_get(a, member);
+	b = json_object_get(b, member);
+	return a == b || json_equal(a, b);
+}
+
+static enum err
+compare_lines(struct pass *p, const json_t *there)
+{
+	enum err e = ctl_group_read(&p->group, print_line_here, p);
+	json_t *here;
+
+	if (e != ERR_OK)
+		return e == ERR_NO_EVENT ? ERR_OK : e;
+	here = json_loadb(p->line_here.p, p->line_here.n, JSON_ALLOW_NUL, NULL);
+	p->has_same_place = agree_on(here, there, "next") &&
+			    agree_on(here, there, "unanswered");
+	p->group.has_same_settings = agree_on(here, there, "settings") &&
+				     agree_on(here, there, "paused");
+	json_decref(here);
+	return ERR_OK;
+}
+
+/* A ctl_http_line_f, for a line of an export. */
+static bool
+take_line(void *arg, struct slice line)
+{
+	struct pass *p = arg;
+	json_t *there;
+
+	if (line.n == 0 || !moving_add_line(&p->line, line))
+		return true;
+	there = json_loadb(p->line.p, p->line.n, JSON_ALLOW_NUL, NULL);
+	if (begin_group(
+		p, ctl_text_of(there, "stream"), ctl_text_of(there, "group")))
+		finish_group(p, reason_for(compare_lines(p, there)));
+	json_decref(there);
+	buf_reset(&p->line);
+	return true;
+}
+
+static enum err
+run_pass(struct pass *p)
+{
+	enum err e = ERR_NO_STREAM;
+
+	if (p->context->http != NULL)
+		e = ctl_asking_exported_groups(p->context->http, take_line, p);
+	buf_reset(&p->line);
+	if (e == ERR_NO_STREAM)
+		e = take_list(p);
+	buf_fini(&p->line);
+	buf_fini(&p->line_here);
+	return e;
+}
+
+enum err
+ctl_moved_groups_make(const struct ctl_context *c, uint64_t *left)
+{
+	struct pass p = {.context = c};
+	enum err e = run_pass(&p);
+
+	*left += p.faults;
+	return e;
+}
+
+static enum err
+find_any_group(struct txn *tx, void *arg)
+{
+	struct subscription_key key = {.n = 0};
+	struct subscription unused;
+
+	(void)arg;
+	return tbl_subscriptions_next(tx, slice("", 0), &key, &unused);
+}
+
+/* Only the leader lists groups, and without --groups it need not be the source.
+ */
+enum err
+ctl_moved_groups_compare(
+    const struct ctl_context *c, bool expects_all, uint64_t *differ)
+{
+	struct pass p = {
+	    .context = c, .is_comparing = true, .expects_all = expects_all};
+	enum err e;
+
+	if (!expects_all &&
+	    run_read(c->store, find_any_group, NULL) == ERR_NO_EVENT)
+		return ERR_OK;
+	e = run_pass(&p);
+	if (p.compared > 0)
+		printf("%" PRIu64 " groups compared, %" PRIu64 " differ\n",
+		    p.compared, p.faults);
+	*differ += p.faults;
+	return expects_all ? e : ERR_OK;
+}
+
+void
+ctl_moved_groups_count(const struct ctl_context *c)
+{
+	size_t n = ctl_group_list_count(c);
+
+	if (n > 0)
+		printf("the source has %zu consumer groups: use --groups to "
+		       "create them here\n",
+		    n);
+}

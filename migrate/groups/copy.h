@@ -1,0 +1,47 @@
+/*
+ * copy - the source's consumer groups resume here where they were.
+ *
+ * Their configuration, checkpoints and parked messages are copied as events.
+ * Each group is then written in one transaction, after its parked messages.  A
+ * later run replaces a group that nobody has used here, and leaves the others
+ * alone.  The user has been told why a function failed.
+ */
+#ifndef MIGRATE_GROUPS_COPY_H
+#define MIGRATE_GROUPS_COPY_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "lib/err.h"
+#include "lib/slice.h"
+
+struct ctl_context;
+struct ctl_part;
+
+/* Whether it is one of those streams, or the metadata of one. */
+bool ctl_moved_groups_wants(struct slice stream);
+
+/*
+ * Prepare a filled page for writing.  Events of groups that are in use here are
+ * taken out, and counted in *skipped: a $tb could hide what was parked here.
+ */
+enum err ctl_moved_groups_sift(
+    const struct ctl_context *, struct ctl_part *, uint64_t *skipped);
+
+/*
+ * Write the groups, and print where each resumes.  *left goes up for each that
+ * could not be written.
+ */
+enum err ctl_moved_groups_make(const struct ctl_context *, uint64_t *left);
+
+/*
+ * Print the groups whose place, settings or parked messages differ, and add
+ * them to *differ.  A missing group counts only if all are expected.
+ */
+enum err ctl_moved_groups_compare(
+    const struct ctl_context *, bool expects_all, uint64_t *differ);
+
+/* Only print how many there are, if any, and the source tells. */
+void ctl_moved_groups_count(const struct ctl_context *);
+
+#endif

@@ -1,0 +1,44 @@
+/*
+ * group - a consumer group of Event Store or KurrentDB, while it is migrated.
+ */
+#ifndef MIGRATE_GROUPS_GROUP_H
+#define MIGRATE_GROUPS_GROUP_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "lib/log.h"
+#include "store/groups/export.h"
+#include "store/process/transaction.h"
+
+struct ctl_context;
+struct json_t;
+
+struct ctl_group {
+	const struct ctl_context *context;
+	const char *stream, *name;
+	char title[2 * LOG_QUOTE_SIZE + 20]; /* "group NAME of STREAM" */
+	bool is_on_all;
+
+	struct json_t *info;        /* see list.h */
+	struct moving_group wanted; /* what it is to be here */
+	char note[400];             /* why messages may come again; or empty */
+
+	/* The group of that name in this store. */
+	bool exists;
+	bool is_in_use;         /* used, changed or created here */
+	int64_t place;          /* the first that is not done */
+	bool has_same_settings; /* as the wanted one */
+};
+
+/* Give it its names, which it borrows.  False: no group here can have them. */
+bool ctl_group_name(struct ctl_group *, const char *stream, const char *name);
+
+/* Fill in what this store has. */
+enum err ctl_group_look_up(struct ctl_group *);
+
+/* run_read(), or run_write(), that waits for the index which a group reads. */
+enum err ctl_group_read(const struct ctl_group *, run_body_f *, void *arg);
+enum err ctl_group_write(const struct ctl_group *, run_body_f *, void *arg);
+
+#endif

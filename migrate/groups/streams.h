@@ -1,0 +1,43 @@
+/*
+ * streams - reading the streams in which a server keeps its groups.
+ */
+#ifndef MIGRATE_GROUPS_STREAMS_H
+#define MIGRATE_GROUPS_STREAMS_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "lib/err.h"
+#include "lib/slice.h"
+
+/* Each of its events lists all groups that existed when it was written. */
+#define CTL_GROUP_CONFIG "$persistentSubscriptionConfig"
+
+struct ctl_context;
+struct event;
+struct json_t;
+
+/* each runs outside of transactions.  It ends the walk by ERR_TAKEN. */
+struct ctl_group_walk {
+	struct slice stream;
+	bool is_forward; /* only on a server; else the newest comes first */
+	enum err (*each)(void *arg, const struct event *);
+	void *arg;
+	uint64_t visited; /* out */
+};
+
+/* Walk its copy here, down to $tb, including what $maxCount hides. */
+enum err ctl_group_streams_walk_copy(
+    const struct ctl_context *, struct ctl_group_walk *);
+
+/*
+ * Walk it on the server.  ERR_NO_STREAM: this source cannot be read by name.
+ * The user has been told of the server's other failures.
+ */
+enum err ctl_group_streams_walk_server(
+    const struct ctl_context *, struct ctl_group_walk *);
+
+/* An event's data, which the caller drops; NULL: it is not JSON. */
+struct json_t *ctl_group_streams_parse(const struct event *);
+
+#endif

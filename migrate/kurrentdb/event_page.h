@@ -1,0 +1,114 @@
+/*
+ * event_page - some events of another server, as they came in one answer.
+ *
+ * That is messages of gRPC, see migrate/sources/grpc_read.h, lines of an
+ * export, or a page of $all as AtomPub gives it: Event Store, KurrentDB and
+ * Rill print the same document, in which embed=body has the text of events that
+ * are JSON.
+ *
+ * Up to version 3 numbers of events had 32 bits, and the greatest one marked
+ * deletions, as 2^63 - 1 does now.  Later versions still show it in what is
+ * that old; here it is read as what it means.  Only a data folder says how old
+ * a record is.
+ */
+#ifndef MIGRATE_KURRENTDB_EVENT_PAGE_H
+#define MIGRATE_KURRENTDB_EVENT_PAGE_H
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include "lib/buf.h"
+#include "lib/slice.h"
+#include "store/maintenance/export/event_line.h"
+
+#define CTL_PART_PLACE 64 /* with a NUL; places have up to 32 digits */
+
+/* What stands here in place of an event from there. */
+enum ctl_verdict {
+	CTL_SAME,
+	CTL_MISSING,
+	CTL_ANOTHER,
+	CTL_RENUMBERED, /* it has another position; a link, another number */
+	CTL_DAMAGED     /* the same, without bytes that AtomPub does not have */
+};
+
+/* In $all, as gRPC has it.  The events of a transaction share their commit. */
+struct ctl_position {
+	uint64_t commit, prepare;
+};
+
+static inline bool
+ctl_position_is_before(struct ctl_position a, struct ctl_position b)
+{
+	return a.commit < b.commit ||
+	       (a.commit == b.commit && a.prepare < b.prepare);
+}
+
+/* The bits that event numbers had when a record was written. */
+enum ctl_number_width { CTL_WIDTH_UNKNOWN, CTL_WIDTH_32, CTL_WIDTH_64 };
+
+struct ctl_part_event {
+	struct event_line line;
+	struct ctl_position at; /* zero: AtomPub does not tell */
+	struct slice
+	    omitted; /* its stream, if migrate/selection.h has taken it out */
+	enum ctl_number_width number_width;
+	bool lacks_data; /* not all of it came along: it must be asked for */
+	bool is_changed; /* it has other data here, on purpose */
+	enum ctl_verdict verdict;   /* of ctl_moved_compare() */
+	struct buf memory, fetched; /* what the line may point to */
+	struct buf rewritten;       /* likewise */
+	const char
+	    *note; /* for the user: see
+		      store/maintenance/export/lenient_metadata.h; or NULL */
+};
+
+struct ctl_part {
+	struct ctl_part_event *events; /* the oldest first */
+	size_t n;
+	bool is_rills;             /* with all that a Rill knows of them */
+	bool is_before_20;         /* a folder's server, at this point */
+	char from[CTL_PART_PLACE]; /* its place in $all */
+	char next[CTL_PART_PLACE]; /* where $all goes on; "": it does not say */
+	struct buf memory;         /* what the events may point to */
+};
+
+/* An event that is not to come: it has no stream's name, and lacks nothing. */
+static inline void
+ctl_part_take_out(struct ctl_part_event *ev)
+{
+	ev->line.stream.n = 0;
+	ev->lacks_data = false;
+}
+
+/* Its stream, even if migrate/selection.h has taken it out. */
+static inline struct slice
+ctl_part_stream(const struct ctl_part_event *ev)
+{
+	return ev->omitted.n > 0 ? ev->omitted : ev->line.stream;
+}
+
+/* Set next to the place after the last event, of which there must be one. */
+void ctl_part_set_next(struct ctl_part *);
+
+/* The position for a place of 32 digits; zero for any other. */
+struct ctl_position ctl_part_position(const char *place);
+
+/* Read lines of an export, and take over their text.  False: they are none. */
+bool ctl_part_read_lines(struct ctl_part *, struct buf *text);
+void ctl_part_fini(struct ctl_part *);
+
+/* Read a page, whose text may go then.  Returns why it is none, or NULL. */
+const char *ctl_part_read_page(struct ctl_part *, struct slice text);
+
+/*
+ * Give an event of Event Store, which calls it JSON or not, the flags and the
+ * marks of deletion that it has in a Rill.
+ */
+void ctl_part_adapt(struct ctl_part_event *, bool is_called_json);
+
+/* Whether text has characters in place of bytes that are no UTF-8. */
+bool ctl_part_is_damaged(struct slice text);
+
+#endif

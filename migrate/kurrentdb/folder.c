@@ -1,0 +1,347 @@
+#include "config.h"
+
+#include <errno.h>
+#include <inttypes.h>
+#include <stdlib.h>
+#include <sys/file.h>
+#include <sys/param.h>
+#include <unistd.h>
+
+#include "lib/alloc.h"
+#include "lib/buf.h"
+#include "lib/clock.h"
+#include "lib/files/files.h"
+#include "migrate/kurrentdb/chunk_cursor.h"
+#include "migrate/kurrentdb/folder.h"
+#include "migrate/kurrentdb/log_record.h"
+
+#define WRITER   "writer.chk"
+#define CHASER   "chaser.chk"
+#define TRUNCATE "truncate.chk"
+
+#define PREFIX      "chunk-"
+#define NAME_DIGITS 6
+
+/* Another reader of the folder may hold the lock for an instant. */
+#define LOCK_TRIES   10
+#define LOCK_WAIT_MS 20
+
+struct chunk_name {
+	unsigned int number, version;
+};
+
+static bool
+parse_digits(const char *text, char end, unsigned int *n)
+{
+	if (strspn(text, "0123456789") != NAME_DIGITS ||
+	    text[NAME_DIGITS] != end)
+		return false;
+	*n = (unsigned int)strtoul(text, NULL, 10);
+	return true;
+}
+
+static bool
+add_chunk_name(void *names, const char *file)
+{
+	const size_t n = strlen(PREFIX);
+	struct chunk_name name;
+
+	if (strncmp(file, PREFIX, n) == 0 &&
+	    parse_digits(file + n, '.', &name.number) &&
+	    parse_digits(file + n + NAME_DIGITS + 1, '\0', &name.version))
+		buf_add(names, &name, sizeof(name));
+	return true;
+}
+
+/* By number, and the highest version first. */
+static int
+compare_chunk_names(const void *left, const void *right)
+{
+	const struct chunk_name *a = left, *b = right;
+
+	if (a->number != b->number)
+		return a->number < b->number ? -1 : 1;
+	return (a->version < b->version) - (a->version > b->version);
+}
+
+static bool
+refuse_folder(const char *path, struct ctl_fault *fault)
+{
+	static const char *const usual[] = {"db", "data"};
+	char *inner;
+	size_t i;
+
+	ctl_fault_set(fault, ERR_INVALID,
+	    "%s is not a KurrentDB data folder: it has no " WRITER
+	    " and no chunk files",
+	    path);
+	for (i = 0; i < sizeof(usual) / sizeof(usual[0]); i++) {
+		inner = xasprintf("%s/%s", path, usual[i]);
+		if (files_have(inner, WRITER))
+			ctl_fault_set(fault, ERR_INVALID,
+			    "%s is not a KurrentDB data folder; try %s", path,
+			    inner);
+		free(inner);
+	}
+	return false;
+}
+
+static bool
+list_chunks(const char *path, struct buf *names, struct ctl_fault *fault)
+{
+	int error = files_each(path, add_chunk_name, names);
+
+	if (error != 0)
+		return ctl_fault_set(fault, ERR_IO,
+		    "cannot read the folder %s: %s", path, strerror(error));
+	if (names->n == 0)
+		return files_have(path, WRITER) || refuse_folder(path, fault);
+	qsort(names->p, names->n / sizeof(struct chunk_name),
+	    sizeof(struct chunk_name), compare_chunk_names);
+	return true;
+}
+
+/* .NET holds a shared flock on each file that it has open; Mono does not. */
+static bool
+check_unlocked(const struct ctl_file *file)
+{
+	int i;
+
+	for (i = 0; i < LOCK_TRIES; i++) {
+		if (flock(file->fd, LOCK_EX | LOCK_NB) == 0 ||
+		    errno != EWOULDBLOCK)
+			return true;
+		clock_sleep_ms(LOCK_WAIT_MS);
+	}
+	return ctl_fault_set(file->fault, ERR_UNAVAILABLE,
+	    "%s is locked, so its server is still running; stop it, or migrate "
+	    "from its address",
+	    file->path);
+}
+
+/*
+ * Only writer.chk must exist, and have a position; -1 stands for none.  The
+ * server also starts with an empty chaser.chk.
+ */
+static bool
+read_checkpoint(const struct ctl_folder *f, const char *name, int64_t *position,
+    struct ctl_fault *fault)
+{
+	bool ok, is_writer = strcmp(name, WRITER) == 0;
+	char *path, bytes[sizeof(int64_t)];
+	struct ctl_file file;
+
+	*position = -1;
+	if (!is_writer && !files_have(f->path, name))
+		return true;
+	path = xasprintf("%s/%s", f->path, name);
+	ok = ctl_file_open(&file, path, fault);
+	if (ok && (file.size > 0 || strcmp(name, CHASER) != 0)) {
+		ok = ctl_file_read(&file, 0, bytes, sizeof(bytes)) &&
+		     (!is_writer || check_unlocked(&file));
+		if (ok)
+			*position = ctl_log_int64(bytes);
+	}
+	if (ok && *position < (is_writer ? 0 : -1))
+		ok = ctl_file_refuse(&file, 0, "the checkpoint is negative");
+	ctl_file_close(&file);
+	free(path);
+	return ok;
+}
+
+static bool
+find_log_end(struct ctl_folder *f, struct ctl_fault *fault)
+{
+	int64_t cut;
+
+	if (!read_checkpoint(f, CHASER, &f->chaser, fault) ||
+	    !read_checkpoint(f, WRITER, &f->writer, fault) ||
+	    !read_checkpoint(f, TRUNCATE, &cut, fault))
+		return false;
+	f->is_truncated = cut >= 0 && cut <= f->writer;
+	f->end = (uint64_t)(f->is_truncated ? cut : f->writer);
+	if (f->chaser > f->writer && !f->is_truncated)
+		return ctl_fault_set(fault, ERR_INVALID,
+		    "%s/" WRITER " is damaged or out of date: it ends the log "
+		    "at %" PRId64 ", but " CHASER " has reached %" PRId64,
+		    f->path, f->writer, f->chaser);
+	return true;
+}
+
+static uint64_t
+next_chunk_number(const struct ctl_folder *f)
+{
+	return f->n == 0 ? 0 : f->chunks[f->n - 1].last + 1;
+}
+
+static uint64_t
+covered_end(const struct ctl_folder *f)
+{
+	return f->n == 0 ? 0 : f->chunks[f->n - 1].end;
+}
+
+static bool
+refuse_missing(const struct ctl_folder *f, struct ctl_fault *fault)
+{
+	return ctl_fault_set(fault, ERR_INVALID,
+	    "%s/" PREFIX "%06" PRIu64 ".* is missing; restore it, or, if it "
+	    "was archived, migrate from the running server instead",
+	    f->path, next_chunk_number(f));
+}
+
+static bool
+refuse_excess(
+    const struct ctl_folder *f, struct chunk_name name, struct ctl_fault *fault)
+{
+	return ctl_fault_set(fault, ERR_INVALID,
+	    "%s/" WRITER " is damaged or out of date: it ends the log at "
+	    "%" PRId64 ", but " PREFIX "%06u.%06u goes further",
+	    f->path, f->writer, name.number, name.version);
+}
+
+static bool
+add_chunk(struct ctl_folder *f, struct chunk_name name, struct ctl_fault *fault)
+{
+	uint64_t start = covered_end(f);
+	struct ctl_chunk *c;
+
+	if (name.number != next_chunk_number(f))
+		return refuse_missing(f, fault);
+	c = &f->chunks[f->n++];
+	c->first = name.number;
+	c->path = xasprintf(
+	    "%s/" PREFIX "%06u.%06u", f->path, name.number, name.version);
+	if (!ctl_chunk_load(c, f->end, fault))
+		return false;
+	if (c->start != start)
+		return ctl_fault_set(fault, ERR_INVALID,
+		    "%s has a different chunk size than the chunks before it",
+		    c->path);
+	if (!c->is_scavenged || c->end <= f->end || f->is_truncated)
+		return true;
+	if (c->start != f->end)
+		return refuse_excess(f, name, fault);
+	/* A follower gets such a chunk whole, and then moves its checkpoint. */
+	f->end = c->end;
+	return true;
+}
+
+/* A server creates the next chunk before it moves its checkpoint there. */
+static bool
+is_spare(const struct ctl_folder *f, struct chunk_name name)
+{
+	return name.number == next_chunk_number(f) && name.version == 0;
+}
+
+static bool
+fail_listing(const struct ctl_folder *f, struct ctl_fault *fault)
+{
+	return ctl_fault_set(fault, ERR_NO_MEMORY,
+	    "not enough memory to list the chunks of %s", f->path);
+}
+
+static bool
+load_chunks(struct ctl_folder *f, struct slice names, struct ctl_fault *fault)
+{
+	struct chunk_name name;
+
+	f->chunks = calloc(names.n / sizeof(name) + 1, sizeof(*f->chunks));
+	if (f->chunks == NULL)
+		return fail_listing(f, fault);
+	for (; names.n > 0; names = slice_from(names, sizeof(name))) {
+		memcpy(&name, names.p, sizeof(name));
+		if (name.number < next_chunk_number(f))
+			continue;
+		if (f->is_truncated && covered_end(f) >= f->end)
+			break;
+		if (covered_end(f) > f->end && !is_spare(f, name))
+			return refuse_excess(f, name, fault);
+		if (covered_end(f) <= f->end && !add_chunk(f, name, fault))
+			return false;
+	}
+	return covered_end(f) >= f->end || refuse_missing(f, fault);
+}
+
+static bool
+drop_torn_end(struct ctl_folder *f, struct ctl_fault *fault)
+{
+	struct ctl_chunk *last;
+	struct ctl_cursor *c;
+	bool ok;
+
+	if (f->chaser < 0 || (uint64_t)f->chaser >= f->end)
+		return true;
+	last = &f->chunks[f->n - 1];
+	if (last->has_checksum)
+		return true;
+	c = xcalloc(1, sizeof(*c));
+	ok = ctl_cursor_open(c, last, fault) &&
+	     ctl_cursor_seek(c, MAX((uint64_t)f->chaser, last->start)) &&
+	     ctl_cursor_seek_written_end(c);
+	if (ok) {
+		f->torn_bytes = f->end - ctl_cursor_position(c);
+		f->end -= f->torn_bytes;
+		ctl_chunk_set_end(last, f->end);
+	}
+	ctl_cursor_close(c);
+	free(c);
+	return ok;
+}
+
+bool
+ctl_folder_open(struct ctl_folder *f, const char *path, struct ctl_fault *fault)
+{
+	size_t n = strlen(path);
+	struct buf names = {0};
+	bool ok;
+
+	while (n > 1 && path[n - 1] == '/')
+		n--;
+	*f = (struct ctl_folder){.path = xstrndup(path, n)};
+	ok = list_chunks(f->path, &names, fault) &&
+	     (!buf_failed(&names) || fail_listing(f, fault)) &&
+	     find_log_end(f, fault) &&
+	     load_chunks(f, buf_slice(&names), fault) &&
+	     drop_torn_end(f, fault);
+	buf_fini(&names);
+	return ok;
+}
+
+void
+ctl_folder_close(struct ctl_folder *f)
+{
+	while (f->n > 0)
+		free(f->chunks[--f->n].path);
+	free(f->chunks);
+	free(f->path);
+	*f = (struct ctl_folder){0};
+}
+
+size_t
+ctl_folder_find(const struct ctl_folder *f, uint64_t position)
+{
+	size_t low = 0, high = f->n, i;
+
+	while (low < high) {
+		i = low + (high - low) / 2;
+		if (f->chunks[i].end <= position)
+			low = i + 1;
+		else
+			high = i;
+	}
+	return low;
+}
+
+bool
+ctl_folder_check_unchanged(const struct ctl_folder *f, struct ctl_fault *fault)
+{
+	int64_t writer;
+
+	if (!read_checkpoint(f, WRITER, &writer, fault))
+		return false;
+	return writer == f->writer ||
+	       ctl_fault_set(fault, ERR_UNAVAILABLE,
+		   "%s/" WRITER " has changed, so its server is still running; "
+		   "stop it, or migrate from its address",
+		   f->path);
+}

@@ -1,0 +1,41 @@
+/*
+ * folder_reader - the events of a KurrentDB data folder, in the order and with
+ * the positions of its $all, including those that $all hides.
+ *
+ * Most prepares are committed as they are written.  Those of an explicit
+ * transaction become events at its commit record: a second cursor then goes
+ * back for them, so open transactions take no memory.
+ */
+#ifndef MIGRATE_KURRENTDB_FOLDER_READER_H
+#define MIGRATE_KURRENTDB_FOLDER_READER_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "migrate/kurrentdb/event_page.h"
+#include "migrate/kurrentdb/folder.h"
+
+struct ctl_folder_reader;
+
+/*
+ * Start with the first event that is not before a position.  With checks_sums,
+ * reading enters a chunk only once its checksum has matched.  The folder and
+ * the fault must outlive the reader.
+ */
+struct ctl_folder_reader *ctl_folder_reader_new(const struct ctl_folder *,
+    struct ctl_position from, bool checks_sums, struct ctl_fault *);
+void ctl_folder_reader_free(struct ctl_folder_reader **);
+
+/*
+ * The next page, which the caller frees; an empty one is the end.  After a
+ * failure the page is empty, and the reader can only be freed.
+ */
+bool ctl_folder_reader_next(struct ctl_folder_reader *, struct ctl_part *);
+
+/* Make that call fail soon.  Any thread may call this. */
+void ctl_folder_reader_cancel(struct ctl_folder_reader *);
+
+/* How many events were left out because the log ends within their append. */
+uint64_t ctl_folder_reader_incomplete(const struct ctl_folder_reader *);
+
+#endif

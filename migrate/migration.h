@@ -1,0 +1,90 @@
+/*
+ * migration - one run of rillctl migrate, and its steps.
+ *
+ * Each step tells the user why it fails.
+ */
+#ifndef MIGRATE_MIGRATION_H
+#define MIGRATE_MIGRATION_H
+
+#include <limits.h>
+#include <pthread.h>
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "migrate/checkpoint.h"
+#include "migrate/context.h"
+#include "migrate/event_counts.h"
+#include "migrate/numbering/links.h"
+#include "migrate/numbering/rill_indexes.h"
+#include "migrate/numbering/rule_history.h"
+#include "migrate/preflight.h"
+#include "migrate/selection.h"
+#include "rillctl/client/address.h"
+#include "rillctl/terminal/progress.h"
+#include "store/maintenance/export/import.h"
+
+/* A batch that a thread writes, and counts, while the next one is filled. */
+struct batch_in_flight {
+	struct import_batch *batch; /* NULL: none */
+	pthread_t thread;
+	bool has_thread;
+	enum err outcome;
+	char why[IMPORT_WHY_SIZE];
+};
+
+struct migration {
+	const struct ctl_args *args;
+	struct ctl_address address;
+	char folder[PATH_MAX];
+	struct ctl_choice choice;
+	struct ctl_context context;
+	struct ctl_source *source;
+	struct ctl_moved *moved; /* NULL: nothing is compared */
+	struct ctl_mark mark;
+	struct ctl_preflight preflight;
+	struct ctl_links links;
+	struct ctl_rule_history rules;
+	struct ctl_rill_indexes indexes;
+	struct import_batch *batch; /* waits to be written */
+	struct batch_in_flight flight;
+
+	struct ctl_progress progress;
+	char rate[60]; /* in the bar */
+	int64_t begun_ms;
+	uint64_t read;
+	struct import_counts counts;
+	uint64_t left;    /* the other server's own */
+	uint64_t hidden;  /* came without data */
+	uint64_t refused; /* did not come */
+	uint64_t differ;  /* streams, found by --verify */
+	int64_t number;   /* found by --reader */
+	struct ctl_ledger omitted, misfits, lookalikes;
+	uint64_t told;
+	bool is_open_told;
+	bool closes_lists; /* that name everybody: there they had accounts */
+	uint64_t end;      /* of its way; 0: where events end */
+	bool is_stopping;  /* it has followed, and goes to that end */
+	bool has_old_page; /* the next was fetched before it was told to stop */
+	bool defers_ids;
+	bool is_complete;
+	bool has_unwritten; /* the batch, or the mark */
+	bool is_cut;        /* it was interrupted before the end */
+};
+
+/*
+ * After the preflight: decide whether this run preserves numbers, and tell the
+ * user what it will renumber.  Returns what run_read() does.
+ */
+enum err ctl_migration_plan(struct migration *);
+
+/*
+ * Copy the events after the mark, or count them in a dry run.  ERR_INVALID: one
+ * is too large.  Else as ctl_source_next() and import_write().
+ */
+enum err ctl_migration_copy(struct migration *);
+
+/* Write the ids that this run or an earlier one has deferred.  As run_write().
+ */
+enum err ctl_migration_backfill(struct migration *);
+
+#endif

@@ -1,0 +1,43 @@
+/*
+ * index_feeds - the index numbers of a Rill before 0.4, from its HTTP feeds.
+ *
+ * A feed shows its last number and the entries whose events can be read.  The
+ * names come from the copied events and streams, so a type or correlation id
+ * that has no event left is not found.
+ */
+#ifndef MIGRATE_NUMBERING_INDEX_FEEDS_H
+#define MIGRATE_NUMBERING_INDEX_FEEDS_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "lib/err.h"
+
+struct ctl_choice;
+struct ctl_context;
+struct index_link;
+
+/* Where a source's index entries go. */
+struct ctl_index_sink {
+	const struct ctl_context *context;
+	const struct ctl_choice *choice;
+	int64_t patience_ms; /* see ctl_http_again() */
+	uint64_t end;        /* of the events that have been copied */
+	bool wants_all;      /* also entries that counting gets right */
+	enum err (*take)(void *arg, const struct index_link *);
+	void *arg;
+};
+
+/* Pass one on; as a hole if its stream is not selected. */
+enum err ctl_index_feeds_pass(const struct ctl_index_sink *, struct index_link);
+
+/* Tell the user if a read of this store has failed; returns e. */
+enum err ctl_index_feeds_report(enum err e);
+
+/*
+ * Pass on the entries of all indexes, below the end.  Returns the error of
+ * take(), ctl_http_call() or run_read(); the user has been told why.
+ */
+enum err ctl_index_feeds_read(struct ctl_index_sink *);
+
+#endif

@@ -1,0 +1,28 @@
+/*
+ * positions - where somebody goes on here who has a position in the $all of
+ * another server.  Only gRPC tells which event stands at one.
+ */
+#ifndef MIGRATE_NUMBERING_POSITIONS_H
+#define MIGRATE_NUMBERING_POSITIONS_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "lib/err.h"
+#include "migrate/kurrentdb/event_page.h"
+
+struct ctl_readers;
+
+/* Read C:123/P:120, or a commit alone.  False: it is neither. */
+bool ctl_positions_read(struct ctl_position *, const char *text);
+
+/*
+ * Find the position here behind the newest event that stands before a position
+ * there, or at it if that is seen; 0: none of them is here.  Events of system
+ * streams do not count.  Returns what ctl_reading_get() and run_read() do; the
+ * user has been told why.
+ */
+enum err ctl_positions_find(const struct ctl_readers *, struct ctl_position,
+    bool is_seen, int64_t *next);
+
+#endif

@@ -1,0 +1,57 @@
+/*
+ * preflight - a first pass over the source, before anything is written.
+ *
+ * An event cannot be inserted later, so what will not fit must be known first.
+ * The pass also finds a folder's damage, and whether numbers can be preserved.
+ */
+#ifndef MIGRATE_PREFLIGHT_H
+#define MIGRATE_PREFLIGHT_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "migrate/event_counts.h"
+#include "migrate/kurrentdb/event_page.h"
+#include "migrate/numbering/rule_history.h"
+#include "migrate/unsupported.h"
+#include "store/events/name.h"
+
+struct ctl_choice;
+struct ctl_progress;
+struct ctl_source;
+
+/* All zero at first.  It describes the events that are yet to be copied. */
+struct ctl_preflight {
+	struct ctl_ledger misfits;
+	struct ctl_unsupported unsupported;
+	struct ctl_rule_history rules;
+	uint64_t oversized; /* misfits that a higher limit would admit */
+	uint64_t bytes, largest;
+	uint64_t first_commit; /* 0: unknown */
+	bool is_before_20;     /* the server that last wrote a folder */
+
+	/* The first event of an application; stream is "" if there is none. */
+	struct {
+		char stream[STREAM_MAX_META_NAME + 1];
+		int64_t number;
+		struct guid id;
+		uint64_t commit;
+	} sample;
+};
+void ctl_preflight_fini(struct ctl_preflight *);
+
+/* Count a page, after ctl_choice_take_out(). */
+void ctl_preflight_note(
+    struct ctl_preflight *, const struct ctl_choice *, const struct ctl_part *);
+
+/*
+ * Count all pages up to where the source ended when it was opened, or until the
+ * user interrupts.  Fails as ctl_source_next().
+ */
+enum err ctl_preflight_run(struct ctl_preflight *, const struct ctl_choice *,
+    struct ctl_source *, struct ctl_progress *);
+
+/* Tell the user what to do about an event of this many bytes. */
+void ctl_preflight_advise(uint64_t bytes);
+
+#endif

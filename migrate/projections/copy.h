@@ -1,0 +1,39 @@
+/*
+ * copy - the projections of the source, once its events are here.
+ *
+ * Their checkpoints and results are copied like other events, and
+ * rill-projector resumes from those: see store/projections/migrated.h.
+ */
+#ifndef MIGRATE_PROJECTIONS_COPY_H
+#define MIGRATE_PROJECTIONS_COPY_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "lib/err.h"
+#include "lib/slice.h"
+
+/* The line that lists them begins so; rill looks for it. */
+#define CTL_MOVED_PROJECTIONS_ENABLED "projections that resume where they were"
+
+struct ctl_context;
+struct event;
+
+/* Whether this internal event of the source is copied. */
+bool ctl_moved_projections_wants(struct slice stream, const struct event *);
+
+/*
+ * Translate checkpoints if the move renumbers, enable the projections that ran
+ * in a folder, and print what there is to do.  It can be repeated.  Returns
+ * what projection_change() does; the user has been told why.
+ */
+enum err ctl_moved_projections_end(const struct ctl_context *);
+
+/*
+ * Print the projections that do not resume with the source's state and place,
+ * and add their number to *differ.  Returns what run_read() does, likewise.
+ */
+enum err ctl_moved_projections_compare(
+    const struct ctl_context *, uint64_t *differ);
+
+#endif

@@ -1,0 +1,395 @@
+#include "config.h"
+
+#include <inttypes.h>
+#include <jansson.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "lib/alloc.h"
+#include "migrate/sources/grpc_call.h"
+#include "migrate/sources/grpc_read.h"
+#include "migrate/sources/requests.h"
+#include "protocol/export.pb-c.h"
+#include "protocol/groups.pb-c.h"
+#include "protocol/projections.pb-c.h"
+#include "rillctl/terminal/text.h"
+#include "store/settings/group.h"
+
+#define GROUPS                                          \
+	"/event_store.client.persistent_subscriptions." \
+	"PersistentSubscriptions/List"
+#define PROJECTIONS     "/event_store.client.projections.Projections/Statistics"
+#define EXPORTED_GROUPS "/rill.Export/Groups"
+
+#define FIRST_WITH_GRPC 20 /* the version of Event Store */
+
+/* NULL: there is none to be had. */
+static json_t *
+get_document(struct ctl_http *h, const char *path, int64_t patience_ms)
+{
+	struct ctl_call call = {.path = path,
+	    .type = "application/json",
+	    .headers = {"ES-ResolveLinkTos: False"}};
+	json_t *found;
+
+	ctl_http_document(h, &call, patience_ms, &found);
+	return found;
+}
+
+bool
+ctl_asking_is_shut(const struct ctl_http *h)
+{
+	struct ctl_http *anybody = ctl_http_copy_as_anybody(h);
+	struct ctl_reading r = {.stream = slice_str(CTL_ASKING_PROBE),
+	    .count = 1,
+	    .patience_ms = CTL_ASKING_PATIENCE_MS};
+	struct ctl_call call = {0};
+	struct ctl_part part = {0};
+	enum err e;
+
+	if (ctl_http_is_grpc(h)) {
+		e = ctl_reading_get(anybody, &r, &call, &part);
+	} else {
+		call.path = "/streams/" CTL_ASKING_PROBE;
+		call.type = CTL_HTTP_ATOM;
+		do
+			e = ctl_http_call(anybody, &call);
+		while (e != ERR_OK &&
+		       ctl_http_again(anybody, &call, r.patience_ms));
+	}
+	ctl_part_fini(&part);
+	ctl_http_close(&anybody);
+	return e != ERR_OK && e != ERR_NO_STREAM && e != ERR_DELETED;
+}
+
+static void
+ignore_message(void *arg, const void *message)
+{
+	(void)arg;
+	(void)message;
+}
+
+/* By gRPC it is, unless it has a service that only Rill has. */
+bool
+ctl_asking_is_kurrentdb(struct ctl_http *h)
+{
+	const Pb__Nothing nothing = PB__NOTHING__INIT;
+	struct ctl_grpc_question q = {.call.path = EXPORTED_GROUPS,
+	    .request = &nothing.base,
+	    .kind = &pb__export_lines__descriptor,
+	    .each = ignore_message};
+	json_t *info;
+	bool is;
+
+	if (ctl_http_is_grpc(h))
+		return ctl_grpc_ask(h, &q, CTL_ASKING_PATIENCE_MS) != ERR_OK;
+	info = get_document(h, "/info", CTL_ASKING_PATIENCE_MS);
+	is =
+	    json_object_get(info, "rillVersion") == NULL &&
+	    strtol(ctl_text_of(info, "esVersion"), NULL, 10) >= FIRST_WITH_GRPC;
+	json_decref(info);
+	return is;
+}
+
+json_t *
+ctl_asking_newest(struct ctl_http *h, const char *stream)
+{
+	struct ctl_reading r = {.stream = slice_str(stream),
+	    .is_back = true,
+	    .at_end = true,
+	    .count = 1,
+	    .patience_ms = CTL_ASKING_PATIENCE_MS};
+	struct ctl_call call = {0};
+	struct ctl_part part;
+	json_t *found = NULL;
+	char *path;
+
+	if (!ctl_http_is_grpc(h)) {
+		path = ctl_http_stream(r.stream, "/head");
+		found = get_document(h, path, r.patience_ms);
+		free(path);
+	} else if (ctl_reading_get(h, &r, &call, &part) == ERR_OK &&
+		   part.n > 0) {
+		found = json_loadb(part.events[0].line.event.data.p,
+		    part.events[0].line.event.data.n,
+		    JSON_ALLOW_NUL | JSON_DECODE_ANY, NULL);
+		ctl_part_fini(&part);
+	}
+	return found;
+}
+
+/*
+ * Every version shows a link as what it leads to if it is asked to; only old
+ * ones show the link itself.  An entry's title is NUMBER@STREAM.
+ */
+static enum err
+follow_by_http(struct ctl_http *h, const struct ctl_reading *r,
+    struct ctl_call *call, struct buf *target)
+{
+	char *path = ctl_http_stream(r->stream, "/%" PRId64, r->number);
+	json_t *entry;
+	enum err e;
+
+	call->path = path;
+	call->type = CTL_HTTP_ATOM;
+	call->headers[0] = "ES-ResolveLinkTos: True";
+	e = ctl_http_document(h, call, r->patience_ms, &entry);
+	buf_add_str(target, ctl_text_of(entry, "title"));
+	json_decref(entry);
+	free(path);
+	return e;
+}
+
+/* Going back, the link before stands in for one that is gone. */
+static enum err
+follow_by_grpc(struct ctl_http *h, const struct ctl_reading *r,
+    struct ctl_call *call, struct buf *target)
+{
+	struct ctl_part part;
+	enum err e = ctl_reading_get(h, r, call, &part);
+
+	if (part.n > 0) {
+		buf_printf(
+		    target, "%" PRId64 "@", part.events[0].line.event.number);
+		buf_add_slice(target, part.events[0].line.stream);
+	}
+	ctl_part_fini(&part);
+	return e;
+}
+
+enum err
+ctl_asking_link(
+    struct ctl_http *h, struct slice stream, int64_t number, struct buf *target)
+{
+	struct ctl_reading r = {.stream = stream,
+	    .is_back = true,
+	    .number = number,
+	    .count = 1,
+	    .follows_links = true,
+	    .patience_ms = CTL_ASKING_PATIENCE_MS};
+	struct ctl_call call = {0};
+	enum err e;
+
+	buf_reset(target);
+	e = (ctl_http_is_grpc(h) ? follow_by_grpc : follow_by_http)(
+	    h, &r, &call, target);
+	if (e == ERR_NO_STREAM || e == ERR_DELETED ||
+	    (e == ERR_OK && target->n == 0))
+		return ERR_NO_EVENT;
+	if (e != ERR_OK)
+		ctl_http_complain(&call);
+	return e == ERR_OK ? buf_error(target) : e;
+}
+
+/* Of bytes that are no UTF-8 it is NULL. */
+static json_t *
+make_string(ProtobufCBinaryData bytes)
+{
+	return json_stringn(bytes.len > 0 ? (char *)bytes.data : "", bytes.len);
+}
+
+static void
+add_projection(void *list, const void *message)
+{
+	const Pb__Standing *p =
+	    ((const Pb__StandingResponse *)message)->standing;
+
+	if (p != NULL && !slice_is(message_text(p->mode), "Transient"))
+		json_array_append_new(
+		    list, json_pack("{s:o}", "name", make_string(p->name)));
+}
+
+json_t *
+ctl_asking_projections(struct ctl_http *h)
+{
+	Pb__StandingRequest m = PB__STANDING_REQUEST__INIT;
+	Pb__StandingOptions options = PB__STANDING_OPTIONS__INIT;
+	Pb__Nothing nothing = PB__NOTHING__INIT;
+	struct ctl_grpc_question q = {.call.path = PROJECTIONS,
+	    .request = &m.base,
+	    .kind = &pb__standing_response__descriptor,
+	    .each = add_projection};
+	json_t *all, *list;
+
+	if (!ctl_http_is_grpc(h)) {
+		all = get_document(h, "/projections/all-non-transient", 0);
+		list = json_incref(json_object_get(all, "projections"));
+		json_decref(all);
+		return list;
+	}
+	m.options = &options;
+	options.which_case = PB__STANDING_OPTIONS__WHICH_ALL;
+	options.all = &nothing;
+	q.arg = list = json_array();
+	ctl_grpc_ask(h, &q, 0);
+	return list;
+}
+
+/* Where a group of $all starts is a position, which "config" has no room for.
+ */
+static json_t *
+make_config(const Pb__GroupInfo *g)
+{
+	const int64_t numbers[SUBSCRIPTION_FIRST_OWN] = {
+	    [SUBSCRIPTION_RESOLVES_LINKS] = g->resolve_links,
+	    [SUBSCRIPTION_START] = strtoll(g->start, NULL, 10),
+	    [SUBSCRIPTION_TIMEOUT] = g->timeout_ms,
+	    [SUBSCRIPTION_STATISTICS] = g->extra_statistics,
+	    [SUBSCRIPTION_RETRIES] = g->retries,
+	    [SUBSCRIPTION_LIVE_BUFFER] = g->live_buffer,
+	    [SUBSCRIPTION_BUFFER] = g->buffer,
+	    [SUBSCRIPTION_BATCH] = g->batch,
+	    [SUBSCRIPTION_ROUND_ROBIN] = strcmp(g->strategy, "RoundRobin") == 0,
+	    [SUBSCRIPTION_STORED_AFTER] = g->stored_after_ms,
+	    [SUBSCRIPTION_STORED_LEAST] = g->stored_least,
+	    [SUBSCRIPTION_STORED_MOST] = g->stored_most,
+	    [SUBSCRIPTION_CONSUMERS] = g->most_consumers};
+	json_t *config = json_object();
+	const struct subscription_member *m;
+	enum subscription_setting i;
+
+	for (i = 0; i < SUBSCRIPTION_FIRST_OWN; i++) {
+		m = subscription_member(i);
+		json_object_set_new(config, m->name,
+		    m->is_flag ? json_boolean(numbers[i] != 0)
+			       : json_integer(numbers[i]));
+	}
+	json_object_set_new(
+	    config, "namedConsumerStrategy", json_string(g->strategy));
+	return config;
+}
+
+static bool
+is_caught_up(const Pb__GroupInfo *g)
+{
+	return strcmp(g->status, "Live") == 0 && g->behind == 0 &&
+	       g->behind_live == 0 && g->waiting == 0 && g->out == 0 &&
+	       g->unanswered == 0;
+}
+
+static void
+add_groups(void *list, const void *message)
+{
+	const Pb__GroupsAnswer *m = message;
+	const Pb__GroupInfo *g;
+	size_t i;
+
+	for (i = 0; i < m->n_groups; i++) {
+		g = m->groups[i];
+		json_array_append_new(list,
+		    json_pack("{s:o?, s:o?, s:o, s:o?, s:o?, s:b}",
+			"eventStreamId", make_string(g->stream), "groupName",
+			make_string(g->group), "config", make_config(g),
+			"startPosition", json_string(g->start),
+			"lastCheckpointedEventPosition",
+			json_string(g->processed), "isCaughtUp",
+			is_caught_up(g)));
+	}
+}
+
+static enum err
+list_by_grpc(struct ctl_http *h, struct ctl_call *call, json_t **list,
+    int64_t patience_ms)
+{
+	Pb__GroupList m = PB__GROUP_LIST__INIT;
+	Pb__GroupListOptions options = PB__GROUP_LIST_OPTIONS__INIT;
+	Pb__Nothing nothing = PB__NOTHING__INIT;
+	struct ctl_grpc_question q = {.call.path = GROUPS,
+	    .request = &m.base,
+	    .kind = &pb__groups_answer__descriptor,
+	    .each = add_groups,
+	    .arg = *list = json_array()};
+	enum err e;
+
+	m.options = &options;
+	options.extent_case = PB__GROUP_LIST_OPTIONS__EXTENT_EVERYTHING;
+	options.everything = &nothing;
+	e = ctl_grpc_ask(h, &q, patience_ms);
+	*call = q.call;
+	return e;
+}
+
+/* Before 21.10.1 gRPC has no list; HTTP has, with or without AtomPub. */
+enum err
+ctl_asking_groups(struct ctl_http *h, struct ctl_call *call, json_t **list,
+    int64_t patience_ms)
+{
+	enum err e;
+
+	if (ctl_http_is_grpc(h)) {
+		e = list_by_grpc(h, call, list, patience_ms);
+		if (call->grpc_status != CTL_GRPC_UNIMPLEMENTED)
+			return e;
+		json_decref(*list);
+	}
+	*call = (struct ctl_call){
+	    .path = "/subscriptions", .type = "application/json"};
+	if (!ctl_http_is_grpc(h))
+		return ctl_http_document(h, call, patience_ms, list);
+	return ctl_http_document(h, call, 0, list) == ERR_OK ? ERR_OK
+							     : ERR_NO_STREAM;
+}
+
+json_t *
+ctl_asking_group(struct ctl_http *h, json_t *listed)
+{
+	char *stream, *name, *path;
+	json_t *info;
+
+	if (json_object_get(listed, "config") != NULL)
+		return json_incref(listed);
+	stream =
+	    ctl_http_escape(slice_str(ctl_text_of(listed, "eventStreamId")));
+	name = ctl_http_escape(slice_str(ctl_text_of(listed, "groupName")));
+	path = xasprintf("/subscriptions/%s/%s/info", stream, name);
+	info = get_document(h, path, CTL_ASKING_PATIENCE_MS);
+	free(path);
+	free(name);
+	free(stream);
+	return info;
+}
+
+struct passing {
+	ctl_http_line_f *on_line;
+	void *arg;
+	bool is_stopped;
+};
+
+static void
+pass_lines(void *arg, const void *message)
+{
+	struct slice rest =
+	    message_text(((const Pb__ExportLines *)message)->lines);
+	struct passing *p = arg;
+
+	while (rest.n > 0 && !p->is_stopped)
+		p->is_stopped = !p->on_line(p->arg, slice_take(&rest, '\n'));
+}
+
+enum err
+ctl_asking_exported_groups(
+    struct ctl_http *h, ctl_http_line_f *on_line, void *arg)
+{
+	const Pb__Nothing nothing = PB__NOTHING__INIT;
+	struct passing p = {.on_line = on_line, .arg = arg};
+	struct ctl_grpc_question q = {.call.path = EXPORTED_GROUPS,
+	    .request = &nothing.base,
+	    .kind = &pb__export_lines__descriptor,
+	    .each = pass_lines,
+	    .arg = &p};
+	struct ctl_call call = {.path = "/admin/export/groups",
+	    .type = CTL_HTTP_LINES,
+	    .on_line = on_line,
+	    .arg = arg};
+	enum err e;
+
+	if (!ctl_http_is_grpc(h)) {
+		e = ctl_http_call(h, &call);
+		return e == ERR_OK || e == ERR_IO ? e : ERR_NO_STREAM;
+	}
+	e = ctl_grpc_ask(h, &q, CTL_ASKING_PATIENCE_MS);
+	if (q.call.grpc_status == CTL_GRPC_UNIMPLEMENTED)
+		return ERR_NO_STREAM;
+	ctl_http_complain(&q.call);
+	return p.is_stopped ? ERR_IO : e;
+}

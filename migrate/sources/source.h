@@ -1,0 +1,83 @@
+/*
+ * source - the events of another server, in the order of its $all.
+ *
+ * They come by gRPC or by HTTP, as the connection's address says, or from its
+ * data folder.  While the caller is busy with a page the next one is fetched.
+ * Whatever passes is waited for: a restart, a server that is not ready or too
+ * slow.
+ *
+ * A place is the same for all of them: the least position that has not been
+ * read.  Of a Rill that is a decimal number; of others 16 hexadecimal digits
+ * for the commit, and 16 for the prepare.
+ */
+#ifndef MIGRATE_SOURCES_SOURCE_H
+#define MIGRATE_SOURCES_SOURCE_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "lib/err.h"
+#include "migrate/kurrentdb/event_page.h"
+
+struct ctl_http;
+struct ctl_source;
+
+/*
+ * Begin at a place that an earlier page said; "": at the beginning.  With
+ * waits, a page without events comes only after a while, and a server that
+ * does not answer is waited for as long as it takes.  It makes a connection of
+ * its own like this one.
+ */
+struct ctl_source *ctl_source_open(
+    const struct ctl_http *, const char *place, bool waits);
+
+/*
+ * The same for the data folder of a stopped KurrentDB, which is only read.  It
+ * gives the pages and places that gRPC would, and also the events that $all
+ * hides.  ctl_source_all() is the end of its log.
+ *
+ * Failures come from ctl_source_next(), as ctl_folder_open() describes them.
+ * With checks_sums it checks each chunk from the place on, and tells the user
+ * what it skips at the end of the log.
+ */
+struct ctl_source *ctl_source_open_folder(
+    const char *path, const char *place, bool checks_sums);
+void ctl_source_close(struct ctl_source **);
+
+/*
+ * The next page, borrowed until the next call.  One without events is the end,
+ * for now: page->next may be "" there, and the next call looks again.
+ * Otherwise as ctl_http_call(); the user has been told why.
+ */
+enum err ctl_source_next(struct ctl_source *, struct ctl_part **page);
+
+/*
+ * Fill in the data of this page's events that lack it; the page keeps it.  What
+ * the server hides, or no longer has, stays without, and lacks_data.  Otherwise
+ * likewise.
+ */
+enum err ctl_source_fill(struct ctl_source *);
+
+bool ctl_source_is_rill(const struct ctl_source *);
+
+/* With waits: whether a page without events is to come late, as at first. */
+void ctl_source_poll(struct ctl_source *, bool polls);
+
+/*
+ * To be called at the end: lines that say which number comes next in streams
+ * whose events are all gone, which only a Rill knows to tell.  Without any:
+ * that was all.
+ */
+enum err ctl_source_emptied(struct ctl_source *, struct ctl_part **);
+
+/*
+ * How long the way to a place is, in bytes or events, and how long it was to
+ * the end when the source was opened; 0: nobody knows.
+ */
+uint64_t ctl_source_way(const char *place);
+uint64_t ctl_source_all(const struct ctl_source *);
+
+/* The same by now, asked for over a connection that is free. */
+uint64_t ctl_source_find_end(const struct ctl_source *, struct ctl_http *);
+
+#endif

@@ -1,0 +1,23 @@
+/*
+ * filters - the options that select events, as the node's filters.
+ */
+#ifndef RILLCTL_CLIENT_FILTERS_H
+#define RILLCTL_CLIENT_FILTERS_H
+
+#include <stdint.h>
+
+struct ctl_args;
+
+struct ctl_selection {
+	char *query;   /* "?type=a&since=...", percent-encoded; or NULL */
+	int64_t until; /* in ticks; -1: not given */
+};
+
+/*
+ * A time such as "2h" is fixed now, so that all pages have the same one.
+ * Returns an exit status, and has reported a failure.  The caller frees the
+ * query either way.
+ */
+int ctl_selection_read(struct ctl_selection *, const struct ctl_args *);
+
+#endif

@@ -1,0 +1,693 @@
+#include "config.h"
+
+#include <curl/curl.h>
+#include <jansson.h>
+#include <stdarg.h>
+#include <stdatomic.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <strings.h>
+#include <sysexits.h>
+
+#include "lib/alloc.h"
+#include "lib/buf.h"
+#include "lib/clock.h"
+#include "lib/config/conf.h"
+#include "rillctl/client/address.h"
+#include "rillctl/client/http.h"
+#include "rillctl/client/http_perform.h"
+#include "rillctl/client/refusal.h"
+#include "rillctl/client/tls.h"
+#include "rillctl/terminal/progress.h"
+#include "rillctl/terminal/text.h"
+
+#define CONNECT_MS      5000L
+#define SILENCE_SECONDS 60L /* a live feed says something every 15 */
+#define REDIRECTS       5L
+#define FIRST_WAIT_MS   100
+#define LONGEST_WAIT_MS 5000
+#define LONG_SILENCE_MS 7000 /* longer than a poll takes */
+#define LAST_CHANCE_MS  8000 /* of silence, when it is to stop */
+
+#define NO_CURL "cannot initialize libcurl"
+
+/* Data and metadata have up to 64 MiB, and six times as much when escaped. */
+#define LONGEST_LINE     ((size_t)1 << 30)
+#define LONGEST_DOCUMENT ((size_t)64 << 20)
+
+struct ctl_http {
+	CURL *easy;
+	CURLM *connections;
+	char *urls[CTL_ADDRESS_NODES]; /* without a slash at their ends */
+	size_t n, at;                  /* which of them is asked */
+	size_t untried;                /* since the last wait */
+	bool is_grpc, has_tls, has_login, is_guess;
+	struct ctl_progress progress;
+	int64_t failing_since; /* clock_mono_ms(); 0: the last call went well */
+	int64_t wait_ms;       /* before the next try */
+	int64_t heard_ms;      /* when a byte of the answer last came */
+	bool has_given_up; /* it was silent when told to stop: no more calls */
+	atomic_bool is_over; /* see ctl_http_end() */
+};
+
+/* A call while it is made. */
+struct exchange {
+	struct ctl_http *http;
+	struct ctl_call *call;
+	struct buf rest; /* the beginning of a line */
+	size_t nwhy;     /* bytes of a refusal in call->why */
+	bool is_alien;   /* the answer is of another type than was asked for */
+	char fault[CURL_ERROR_SIZE];
+};
+
+/*
+ * A CURLOPT_XFERINFOFUNCTION: 1 ends the call.  When it is to stop, an answer
+ * that is on its way is still taken.
+ */
+static int
+on_progress(void *arg, curl_off_t all, curl_off_t now, curl_off_t up_all,
+    curl_off_t up_now)
+{
+	struct ctl_http *h = arg;
+	char sentence[CTL_HTTP_WHY_SIZE];
+	int64_t silent_ms;
+
+	(void)all, (void)now, (void)up_all, (void)up_now;
+	if (atomic_load(&h->is_over))
+		return 1;
+	silent_ms = clock_mono_ms() - h->heard_ms;
+	if (silent_ms > LONG_SILENCE_MS && ctl_progress_takes_long()) {
+		snprintf(sentence, sizeof(sentence),
+		    "%s has not responded for %d s", ctl_http_node(h),
+		    (int)(silent_ms / 1000));
+		ctl_progress_say(&h->progress, sentence);
+	}
+	if (!ctl_progress_is_to_stop())
+		return 0;
+	h->has_given_up = h->has_given_up || silent_ms > LAST_CHANCE_MS;
+	return h->has_given_up;
+}
+
+static void
+watch_progress(struct ctl_http *h)
+{
+	curl_easy_setopt(h->easy, CURLOPT_NOPROGRESS, 0L);
+	curl_easy_setopt(h->easy, CURLOPT_XFERINFOFUNCTION, on_progress);
+	curl_easy_setopt(h->easy, CURLOPT_XFERINFODATA, h);
+}
+
+static void
+set_nodes(struct ctl_http *h, const struct ctl_address *a)
+{
+	size_t n = a->url == NULL ? 0 : strlen(a->url);
+
+	h->is_grpc = a->url == NULL;
+	h->has_tls = a->has_tls;
+	h->is_guess = a->is_guess;
+	while (n > 0 && a->url[n - 1] == '/')
+		n--;
+	if (!h->is_grpc)
+		h->urls[h->n++] = xstrndup(a->url, n);
+	for (; h->is_grpc && h->n < a->n; h->n++)
+		h->urls[h->n] = xasprintf(
+		    "http%s://%s", a->has_tls ? "s" : "", a->nodes[h->n]);
+}
+
+struct ctl_http *
+ctl_http_open(const struct ctl_address *a)
+{
+	struct ctl_http *h = xcalloc(1, sizeof(*h));
+
+	set_nodes(h, a);
+	if (curl_global_init(CURL_GLOBAL_DEFAULT) != CURLE_OK ||
+	    (h->easy = curl_easy_init()) == NULL)
+		exit(ctl_text_fail(EX_OSERR, NO_CURL));
+	/*
+	 * Without it libcurl ignores SIGPIPE during a call, and whoever reads
+	 * what we print could not end us by going.
+	 */
+	curl_easy_setopt(h->easy, CURLOPT_NOSIGNAL, 1L);
+	curl_easy_setopt(h->easy, CURLOPT_PROTOCOLS_STR, "http,https");
+	curl_easy_setopt(h->easy, CURLOPT_REDIR_PROTOCOLS_STR, "http,https");
+	curl_easy_setopt(h->easy, CURLOPT_DEFAULT_PROTOCOL, "http");
+	curl_easy_setopt(h->easy, CURLOPT_PROXY, "");
+	curl_easy_setopt(h->easy, CURLOPT_FOLLOWLOCATION, 1L);
+	curl_easy_setopt(h->easy, CURLOPT_MAXREDIRS, REDIRECTS);
+	curl_easy_setopt(h->easy, CURLOPT_POSTREDIR, (long)CURL_REDIR_POST_ALL);
+	curl_easy_setopt(h->easy, CURLOPT_PATH_AS_IS, 1L);
+	curl_easy_setopt(h->easy, CURLOPT_CONNECTTIMEOUT_MS, CONNECT_MS);
+	curl_easy_setopt(h->easy, CURLOPT_LOW_SPEED_LIMIT, 1L);
+	curl_easy_setopt(h->easy, CURLOPT_LOW_SPEED_TIME, SILENCE_SECONDS);
+	curl_easy_setopt(
+	    h->easy, CURLOPT_USERAGENT, "rillctl/" PACKAGE_VERSION);
+	h->has_login = a->login != NULL;
+	ctl_trust_set(h->easy, a);
+	watch_progress(h);
+	return h;
+}
+
+struct ctl_http *
+ctl_http_copy(const struct ctl_http *h)
+{
+	struct ctl_http *copy = xcalloc(1, sizeof(*copy));
+
+	for (; copy->n < h->n; copy->n++)
+		copy->urls[copy->n] = xstrdup(h->urls[copy->n]);
+	copy->at = h->at;
+	copy->is_grpc = h->is_grpc;
+	copy->has_tls = h->has_tls;
+	copy->has_login = h->has_login;
+	if ((copy->easy = curl_easy_duphandle(h->easy)) == NULL)
+		exit(ctl_text_fail(EX_OSERR, NO_CURL));
+	watch_progress(copy);
+	return copy;
+}
+
+struct ctl_http *
+ctl_http_copy_as_anybody(const struct ctl_http *h)
+{
+	struct ctl_http *copy = ctl_http_copy(h);
+
+	copy->has_login = false;
+	curl_easy_setopt(copy->easy, CURLOPT_USERNAME, NULL);
+	curl_easy_setopt(copy->easy, CURLOPT_PASSWORD, NULL);
+	curl_easy_setopt(copy->easy, CURLOPT_SSLCERT, NULL);
+	curl_easy_setopt(copy->easy, CURLOPT_SSLKEY, NULL);
+	return copy;
+}
+
+void
+ctl_http_end(struct ctl_http *h)
+{
+	atomic_store(&h->is_over, true);
+}
+
+void
+ctl_http_close(struct ctl_http **h)
+{
+	if (*h == NULL)
+		return;
+	ctl_progress_end(&(*h)->progress);
+	curl_easy_cleanup((*h)->easy);
+	curl_multi_cleanup((*h)->connections);
+	while ((*h)->n > 0)
+		free((*h)->urls[--(*h)->n]);
+	free(*h);
+	*h = NULL;
+}
+
+bool
+ctl_http_is_grpc(const struct ctl_http *h)
+{
+	return h->is_grpc;
+}
+
+bool
+ctl_http_has_several(const struct ctl_http *h)
+{
+	return h->n > 1;
+}
+
+const char *
+ctl_http_node(const struct ctl_http *h)
+{
+	return h->is_grpc ? strrchr(h->urls[h->at], '/') + 1 : h->urls[h->at];
+}
+
+static long
+status_of(struct ctl_http *h)
+{
+	long status = 0;
+
+	curl_easy_getinfo(h->easy, CURLINFO_RESPONSE_CODE, &status);
+	return status;
+}
+
+/* Whether the answer is of this type, whatever parameters it has. */
+static bool
+is_of_type(struct ctl_http *h, const char *wanted)
+{
+	const char *type = NULL;
+	size_t n = strlen(wanted);
+
+	curl_easy_getinfo(h->easy, CURLINFO_CONTENT_TYPE, &type);
+	return type != NULL && strncasecmp(type, wanted, n) == 0 &&
+	       (type[n] == '\0' || type[n] == ';' || type[n] == ' ');
+}
+
+/* Keep the beginning of what a refusal says. */
+static void
+keep_why(struct exchange *x, struct slice bytes)
+{
+	size_t room = sizeof(x->call->why) - 1 - x->nwhy;
+	size_t n = bytes.n < room ? bytes.n : room;
+
+	memcpy(x->call->why + x->nwhy, bytes.p, n);
+	x->nwhy += n;
+	x->call->why[x->nwhy] = '\0';
+}
+
+/* Pass on the lines that have come to their end, and keep the rest. */
+static bool
+add_lines(struct exchange *x, struct slice bytes)
+{
+	const struct ctl_call *call = x->call;
+	struct slice rest;
+
+	x->rest.limit = LONGEST_LINE;
+	buf_add_slice(&x->rest, bytes);
+	if (buf_failed(&x->rest))
+		return ctl_text_fail(
+		    false, "out of memory: a line of the response is too long");
+	if (slice_find(bytes, '\n') == bytes.n)
+		return true;
+	rest = buf_slice(&x->rest);
+	while (slice_find(rest, '\n') < rest.n)
+		if (!call->on_line(call->arg, slice_take(&rest, '\n')))
+			return false;
+	if (rest.n > 0)
+		memmove(x->rest.p, rest.p, rest.n);
+	x->rest.n = rest.n;
+	return true;
+}
+
+static bool
+add_to_body(struct exchange *x, struct slice bytes)
+{
+	if (x->call->on_line != NULL)
+		return add_lines(x, bytes);
+	if (x->call->text == NULL)
+		return true;
+	buf_add_slice(x->call->text, bytes);
+	return !buf_failed(x->call->text);
+}
+
+/* A CURLOPT_WRITEFUNCTION, whose parameters are the library's to choose. */
+static size_t
+on_bytes(char *p, size_t size, size_t n, void *arg)
+{
+	struct exchange *x = arg;
+	struct ctl_call *call = x->call;
+	struct slice bytes = slice(p, size * n);
+
+	x->http->heard_ms = clock_mono_ms();
+	if (status_of(x->http) / 100 != 2) {
+		keep_why(x, bytes);
+		return bytes.n;
+	}
+	if (call->type != NULL && !is_of_type(x->http, call->type)) {
+		x->is_alien = true;
+		return 0;
+	}
+	ctl_progress_end(&x->http->progress);
+	x->http->wait_ms = FIRST_WAIT_MS;
+	return add_to_body(x, bytes) ? bytes.n : 0;
+}
+
+/* The headers of a call; the caller frees them. */
+static struct curl_slist *
+make_headers(const struct ctl_call *call)
+{
+	struct curl_slist *all = curl_slist_append(NULL, "Expect:");
+	char *accept;
+	size_t i;
+
+	if (call->type != NULL) {
+		accept = xasprintf("Accept: %s", call->type);
+		all = curl_slist_append(all, accept);
+		free(accept);
+	}
+	for (i = 0; i < CTL_HTTP_HEADERS && call->headers[i] != NULL; i++)
+		all = curl_slist_append(all, call->headers[i]);
+	return all;
+}
+
+/*
+ * Without TLS gRPC begins with HTTP/2 at once.  libcurl 7.88 fails the second
+ * request on such a connection, so each call has its own.
+ */
+static void
+choose_version(struct ctl_http *h, const struct ctl_call *call)
+{
+	long is_bare = call->judge != NULL && !h->has_tls;
+
+	curl_easy_setopt(h->easy, CURLOPT_HTTP_VERSION,
+	    is_bare ? (long)CURL_HTTP_VERSION_2_PRIOR_KNOWLEDGE
+		    : (long)CURL_HTTP_VERSION_2TLS);
+	curl_easy_setopt(h->easy, CURLOPT_FRESH_CONNECT, is_bare);
+	curl_easy_setopt(h->easy, CURLOPT_FORBID_REUSE, is_bare);
+}
+
+static CURLcode
+perform(struct ctl_http *h, struct exchange *x)
+{
+	const struct ctl_call *call = x->call;
+	char *url = xasprintf("%s%s", h->urls[h->at], call->path);
+	struct curl_slist *headers = make_headers(call);
+	CURLcode code;
+
+	if (call->body.p != NULL) {
+		curl_easy_setopt(h->easy, CURLOPT_POST, 1L);
+		curl_easy_setopt(h->easy, CURLOPT_POSTFIELDS, call->body.p);
+		curl_easy_setopt(h->easy, CURLOPT_POSTFIELDSIZE_LARGE,
+		    (curl_off_t)call->body.n);
+	} else {
+		curl_easy_setopt(h->easy, CURLOPT_HTTPGET, 1L);
+	}
+	choose_version(h, call);
+	curl_easy_setopt(h->easy, CURLOPT_TIMEOUT, call->seconds);
+	curl_easy_setopt(h->easy, CURLOPT_CUSTOMREQUEST, call->method);
+	curl_easy_setopt(h->easy, CURLOPT_URL, url);
+	curl_easy_setopt(h->easy, CURLOPT_HTTPHEADER, headers);
+	curl_easy_setopt(h->easy, CURLOPT_WRITEFUNCTION, on_bytes);
+	curl_easy_setopt(h->easy, CURLOPT_WRITEDATA, x);
+	curl_easy_setopt(h->easy, CURLOPT_ERRORBUFFER, x->fault);
+	h->heard_ms = clock_mono_ms();
+	code = ctl_transfer_run(&h->connections, h->easy);
+	curl_easy_setopt(h->easy, CURLOPT_ERRORBUFFER, NULL);
+	curl_easy_setopt(h->easy, CURLOPT_HTTPHEADER, NULL);
+	curl_slist_free_all(headers);
+	free(url);
+	return code;
+}
+
+static enum ctl_http_cause
+cause_of(struct ctl_http *h, CURLcode code)
+{
+	curl_off_t connected_us = 0;
+
+	curl_easy_getinfo(h->easy, CURLINFO_CONNECT_TIME_T, &connected_us);
+	if (code == CURLE_COULDNT_RESOLVE_HOST)
+		return CTL_HTTP_NO_HOST;
+	if (code == CURLE_COULDNT_CONNECT ||
+	    (code == CURLE_OPERATION_TIMEDOUT && connected_us == 0))
+		return CTL_HTTP_NO_PORT;
+	if (code == CURLE_PEER_FAILED_VERIFICATION)
+		return CTL_HTTP_UNTRUSTED;
+	return code == CURLE_SSL_CACERT_BADFILE || code == CURLE_SSL_CERTPROBLEM
+		   ? CTL_HTTP_BAD_FILE
+		   : CTL_HTTP_OTHER;
+}
+
+/*
+ * A node that goes down breaks off a handshake as well, and its name may be
+ * gone meanwhile.  A cluster may tell of its nodes by addresses that their
+ * certificates do not have: then those that the user has named are left.
+ */
+static bool
+may_pass(const struct ctl_http *h, CURLcode code)
+{
+	return code == CURLE_COULDNT_CONNECT || code == CURLE_GOT_NOTHING ||
+	       code == CURLE_PARTIAL_FILE || code == CURLE_RECV_ERROR ||
+	       code == CURLE_SEND_ERROR || code == CURLE_OPERATION_TIMEDOUT ||
+	       code == CURLE_HTTP2 || code == CURLE_HTTP2_STREAM ||
+	       (h->is_grpc && (code == CURLE_SSL_CONNECT_ERROR ||
+				  code == CURLE_COULDNT_RESOLVE_HOST)) ||
+	       (h->n > 1 && code == CURLE_PEER_FAILED_VERIFICATION);
+}
+
+static const char *
+advice_on(const struct ctl_http *h, enum ctl_http_cause cause)
+{
+	if (cause == CTL_HTTP_NO_PORT && h->is_guess)
+		return "; start a node with \"rill DIR\", or name one with "
+		       "--url http://HOST:PORT";
+	return cause == CTL_HTTP_UNTRUSTED && !h->is_grpc
+		   ? "; use --cacert to trust its certificate authority"
+		   : "";
+}
+
+/* There was no whole answer. */
+static enum err
+explain_failure(struct exchange *x, CURLcode code)
+{
+	struct ctl_call *call = x->call;
+
+	if (x->is_alien) {
+		snprintf(call->why, sizeof(call->why),
+		    "%s responds, but it is not a Rill node",
+		    ctl_http_node(x->http));
+		return ERR_UNAVAILABLE;
+	}
+	if (code == CURLE_WRITE_ERROR)
+		return ERR_IO;
+	if (code == CURLE_ABORTED_BY_CALLBACK)
+		return ERR_UNAVAILABLE; /* whoever ended it knows why */
+	call->may_pass = may_pass(x->http, code);
+	call->cause = cause_of(x->http, code);
+	snprintf(call->why, sizeof(call->why), "%s: %s%s",
+	    ctl_http_node(x->http),
+	    x->fault[0] != '\0' ? x->fault : curl_easy_strerror(code),
+	    advice_on(x->http, call->cause));
+	return ERR_UNAVAILABLE;
+}
+
+static enum err
+err_of_status(struct ctl_http *h, long status)
+{
+	if (status == 401)
+		return ERR_DENIED;
+	if (status == 404)
+		return ERR_NO_STREAM;
+	if (status == 410)
+		return ERR_DELETED;
+	if (status == 413)
+		return ERR_TOO_LARGE;
+	if (status == 400 && ctl_http_header(h, "ES-CurrentVersion") != NULL)
+		return ERR_WRONG_VERSION;
+	return status / 100 == 4 ? ERR_INVALID : ERR_UNAVAILABLE;
+}
+
+/* What is wrong with a consumer group stands in a document. */
+static bool
+take_reason(struct ctl_call *call)
+{
+	json_t *document = json_loads(call->why, 0, NULL);
+	const char *reason =
+	    json_string_value(json_object_get(document, "reason"));
+	bool has_reason = reason != NULL && reason[0] != '\0';
+
+	if (has_reason)
+		snprintf(call->why, sizeof(call->why), "%s", reason);
+	json_decref(document);
+	return has_reason;
+}
+
+/* A node says what is wrong in text/plain; others have pages for browsers. */
+static void
+shorten_why(struct exchange *x)
+{
+	struct ctl_call *call = x->call;
+	char *end;
+
+	if (is_of_type(x->http, "application/json") && take_reason(call))
+		return;
+	while (x->nwhy > 0 && strchr("\r\n ", call->why[x->nwhy - 1]) != NULL)
+		call->why[--x->nwhy] = '\0';
+	if ((end = strpbrk(call->why, "\r\n")) != NULL)
+		*end = '\0';
+	if (call->why[0] == '\0' || !is_of_type(x->http, "text/plain"))
+		snprintf(call->why, sizeof(call->why), "%s returned %ld: %s",
+		    ctl_http_node(x->http), call->status,
+		    ctl_refusal_meaning(call->status));
+}
+
+/* Where the last answer came from, if that is another server; else NULL. */
+static const char *
+sent_to(struct ctl_http *h)
+{
+	const char *url = NULL;
+
+	curl_easy_getinfo(h->easy, CURLINFO_EFFECTIVE_URL, &url);
+	return url != NULL && !slice_starts(slice_str(url), h->urls[h->at])
+		   ? url
+		   : NULL;
+}
+
+static enum err
+explain_refusal(struct exchange *x)
+{
+	struct ctl_call *call = x->call;
+	const char *elsewhere;
+	size_t n;
+
+	call->may_pass = call->status / 100 == 5 || call->status == 408;
+	shorten_why(x);
+	if (call->status == 404 &&
+	    strstr(call->why, CONF_ROUTE_IS_OFF ": /") != NULL)
+		return ERR_NO_ROUTE;
+	n = strlen(call->why);
+	if (call->status == 401 && !x->http->has_login)
+		snprintf(call->why + n, sizeof(call->why) - n,
+		    "%s Sign in with --user.",
+		    call->why[n - 1] == '.' ? "" : ".");
+	else if (call->status == 401 && (elsewhere = sent_to(x->http)) != NULL)
+		snprintf(call->why, sizeof(call->why),
+		    "%s redirects to %s, and the password is not sent there; "
+		    "use that address.",
+		    ctl_http_node(x->http), elsewhere);
+	return err_of_status(x->http, call->status);
+}
+
+enum err
+ctl_http_call(struct ctl_http *h, struct ctl_call *call)
+{
+	struct exchange x = {.http = h, .call = call};
+	CURLcode code;
+	enum err e = ERR_OK;
+
+	call->cause = CTL_HTTP_OTHER;
+	call->may_pass = false;
+	call->why[0] = '\0';
+	call->status = 0;
+	if (call->text != NULL)
+		buf_reset(call->text);
+	if (h->has_given_up)
+		return ERR_UNAVAILABLE;
+	code = perform(h, &x);
+	buf_fini(&x.rest);
+	call->status = status_of(h);
+	if (code != CURLE_OK)
+		e = explain_failure(&x, code);
+	else if (call->status / 100 != 2)
+		e = explain_refusal(&x);
+	if (call->judge != NULL)
+		e = call->judge(h, call, e);
+	if (e == ERR_OK)
+		ctl_http_note_success(h);
+	return e;
+}
+
+void
+ctl_http_note_success(struct ctl_http *h)
+{
+	h->failing_since = 0;
+	ctl_progress_end(&h->progress);
+}
+
+void
+ctl_http_say(struct ctl_http *h, const struct ctl_call *call)
+{
+	char *sentence = xasprintf("%s; trying again", call->why);
+
+	ctl_progress_say(&h->progress, sentence);
+	free(sentence);
+}
+
+bool
+ctl_http_again(
+    struct ctl_http *h, const struct ctl_call *call, int64_t patience_ms)
+{
+	int64_t now = clock_mono_ms();
+
+	if (patience_ms == CTL_HTTP_ONCE)
+		return false;
+	if (h->failing_since == 0) {
+		h->failing_since = now;
+		h->wait_ms = FIRST_WAIT_MS;
+		h->untried = h->n - 1;
+	}
+	if (call->may_pass && h->untried > 0 && !atomic_load(&h->is_over)) {
+		h->at = (h->at + 1) % h->n;
+		h->untried--;
+		return true;
+	}
+	if (!call->may_pass || atomic_load(&h->is_over) ||
+	    (patience_ms >= 0 &&
+		now + h->wait_ms - h->failing_since > patience_ms)) {
+		ctl_progress_end(&h->progress);
+		h->untried = h->n - 1; /* for the next question */
+		return false;
+	}
+	ctl_http_say(h, call);
+	if (!ctl_progress_sleep(h->wait_ms))
+		return false;
+	if ((h->wait_ms *= 2) > LONGEST_WAIT_MS)
+		h->wait_ms = LONGEST_WAIT_MS;
+	h->at = (h->at + 1) % h->n;
+	h->untried = h->n - 1;
+	return true;
+}
+
+enum err
+ctl_http_document(struct ctl_http *h, struct ctl_call *call,
+    int64_t patience_ms, json_t **document)
+{
+	struct buf text = {.limit = LONGEST_DOCUMENT};
+	enum err e;
+
+	call->text = &text;
+	do
+		e = ctl_http_call(h, call);
+	while (e != ERR_OK && ctl_http_again(h, call, patience_ms));
+	*document =
+	    json_loadb(text.p, text.n, JSON_ALLOW_NUL | JSON_DECODE_ANY, NULL);
+	if (e == ERR_OK && *document == NULL &&
+	    (text.n > 0 || buf_failed(&text)))
+		e = ERR_IO;
+	buf_fini(&text);
+	call->text = NULL;
+	return e;
+}
+
+const char *
+ctl_http_header(struct ctl_http *h, const char *name)
+{
+	struct curl_header *found;
+
+	if (curl_easy_header(h->easy, name, 0, CURLH_HEADER | CURLH_TRAILER, -1,
+		&found) != CURLHE_OK)
+		return NULL;
+	return found->value;
+}
+
+char *
+ctl_http_escape(struct slice name)
+{
+	char *escaped =
+	    name.n == 0 ? NULL : curl_easy_escape(NULL, name.p, (int)name.n);
+	char *copy = xstrdup(escaped == NULL ? "" : escaped);
+
+	curl_free(escaped);
+	return copy;
+}
+
+char *
+ctl_http_stream(struct slice name, const char *fmt, ...)
+{
+	char *escaped = ctl_http_escape(name), *below, *path;
+	va_list ap;
+
+	va_start(ap, fmt);
+	if (vasprintf(&below, fmt, ap) < 0)
+		abort(); /* as xasprintf() would */
+	va_end(ap);
+	path = xasprintf("/streams/%s%s", escaped, below);
+	free(below);
+	free(escaped);
+	return path;
+}
+
+void
+ctl_http_complain(const struct ctl_call *call)
+{
+	if (call->why[0] != '\0')
+		ctl_text_complain(call->why);
+}
+
+int
+ctl_http_exit(enum err e)
+{
+	if (e == ERR_OK)
+		return EX_OK;
+	if (e == ERR_NO_STREAM || e == ERR_DELETED)
+		return EX_NOINPUT;
+	if (e == ERR_WRONG_VERSION)
+		return EX_CANTCREAT;
+	if (e == ERR_DENIED)
+		return EX_NOPERM;
+	if (e == ERR_INVALID || e == ERR_TOO_LARGE)
+		return EX_DATAERR;
+	return e == ERR_IO ? EX_IOERR : EX_UNAVAILABLE;
+}

@@ -1,0 +1,425 @@
+#include "config.h"
+
+#include <errno.h>
+#include <libgen.h>
+#include <netinet/in.h>
+#include <stdlib.h>
+#include <string.h>
+#include <strings.h>
+#include <sys/socket.h>
+#include <sys/time.h>
+#include <sysexits.h>
+#include <unistd.h>
+
+#include "lib/alloc.h"
+#include "lib/config/conf.h"
+#include "lib/files/files.h"
+#include "lib/files/owner.h"
+#include "rillctl/client/data_folder.h"
+#include "rillctl/client/local_node.h"
+#include "rillctl/client/running_nodes.h"
+#include "rillctl/client/store.h"
+#include "rillctl/options/args.h"
+#include "rillctl/options/quoting.h"
+#include "rillctl/terminal/text.h"
+
+#define USUAL_PORT 2113
+
+static bool
+is_named(const struct ctl_args *args)
+{
+	return args->data != NULL || args->config != NULL ||
+	       ctl_args_or_variable(NULL, "RILL_CONFIG") != NULL;
+}
+
+bool
+ctl_local_node_is_configured(const struct ctl_args *args)
+{
+	return is_named(args) || files_may_exist(CONF_DEFAULT_PATH);
+}
+
+/* The caller frees it.  NULL: there is no such file. */
+static char *
+find_file(const char *folder, const char *name)
+{
+	char *path = xasprintf("%s/%s", folder, name);
+
+	if (files_may_exist(path))
+		return path;
+	free(path);
+	return NULL;
+}
+
+/*
+ * What `make run` wrote in the build folder that this program is in.  The
+ * working folder is not searched: anybody may have put a file there.
+ */
+static char *
+find_make_run(void)
+{
+	char *self = realpath("/proc/self/exe", NULL), *folder, *path = NULL;
+
+	if (self == NULL)
+		return NULL;
+	folder = dirname(self);
+	if (strcmp(strrchr(folder, '/'), "/store") == 0)
+		path = find_file(dirname(folder), "var/run/rill.json");
+	free(self);
+	return path;
+}
+
+/* `make install` leaves a rill.json also where no service is ever started. */
+static bool
+is_installed_in_use(void)
+{
+	char why[CONF_WHY_SIZE], *table;
+	struct conf *conf = NULL;
+	bool is;
+
+	if (conf_read(&conf, CONF_DEFAULT_PATH, why) != ERR_OK)
+		return files_may_exist(CONF_DEFAULT_PATH);
+	table = find_file(conf->data, "events.db");
+	is = table != NULL;
+	free(table);
+	conf_free(&conf);
+	return is;
+}
+
+/* Without looking at what runs.  NULL: none; with --data, that is reported. */
+static char *
+find_config(const struct ctl_args *args)
+{
+	if (args->data != NULL)
+		return ctl_data_folder_config(args->data);
+	if (ctl_local_node_is_configured(args))
+		return xstrdup(conf_path(args->config));
+	return find_make_run();
+}
+
+static bool
+is_usual_port_open(void)
+{
+	const struct sockaddr_in a = {.sin_family = AF_INET,
+	    .sin_port = htons(USUAL_PORT),
+	    .sin_addr.s_addr = htonl(INADDR_LOOPBACK)};
+	const struct timeval timeout = {.tv_sec = 1};
+	int fd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
+	bool is;
+
+	if (fd < 0)
+		return false;
+	setsockopt(fd, SOL_SOCKET, SO_SNDTIMEO, &timeout, sizeof(timeout));
+	is = connect(fd, (const struct sockaddr *)&a, sizeof(a)) == 0 ||
+	     errno == EINPROGRESS;
+	close(fd);
+	return is;
+}
+
+static bool
+is_at_usual_port(const struct ctl_running_node *node)
+{
+	const char *address = strchr(node->url, ':');
+
+	return address != NULL &&
+	       (strcmp(address, strchr(CTL_LOCAL_NODE_URL, ':')) == 0 ||
+		   strcmp(address, "://localhost:2113") == 0);
+}
+
+/* chosen: the one of them that is used, or NULL. */
+static void
+mention_others(const struct ctl_running *r,
+    const struct ctl_running_node *chosen, const char *used)
+{
+	if (r->nown <= (chosen != NULL && chosen->is_own ? 1 : 0))
+		return;
+	ctl_text_fail(
+	    0, "using %s; for another node that is running, add:", used);
+	ctl_running_print(r, chosen);
+}
+
+static int
+refuse_choice(const struct ctl_running *r)
+{
+	ctl_text_fail(0, "%s; add one of these:",
+	    r->nown > 1 ? "several nodes are running"
+			: "no node of yours is running");
+	ctl_running_print(r, NULL);
+	return EX_CONFIG;
+}
+
+/* A command that works on a stopped node is not drawn to a running one. */
+static bool
+is_default_in_use(const struct ctl_running *r, const char *config,
+    const struct ctl_args *args)
+{
+	if (config == NULL || r->nown == 0)
+		return config != NULL;
+	if (strcmp(config, CONF_DEFAULT_PATH) == 0)
+		return is_installed_in_use();
+	return args->works_offline || ctl_running_find(r, config) != NULL;
+}
+
+static char *
+choose_config(const struct ctl_running *r)
+{
+	if (r->nown == 1) {
+		if (!is_at_usual_port(&r->nodes[0]) && is_usual_port_open())
+			ctl_text_fail(0,
+			    "using the node in %s, not the one at port %d",
+			    r->nodes[0].data, USUAL_PORT);
+		return xstrdup(r->nodes[0].config);
+	}
+	if (r->n > 0)
+		refuse_choice(r);
+	else
+		ctl_text_fail(0,
+		    "no node is running or configured here (" CONF_DEFAULT_PATH
+		    " does not exist); add --data DIR with the folder that you "
+		    "gave to rill, or --config FILE with the node's rill.json");
+	return NULL;
+}
+
+/* rill without a folder runs the node of the installed rill.json. */
+static const struct ctl_running_node *
+find_node_of(const struct ctl_running *r, const char *config)
+{
+	size_t i;
+
+	if (strcmp(config, CONF_DEFAULT_PATH) != 0)
+		return ctl_running_find(r, config);
+	for (i = 0; i < r->n; i++)
+		if (ctl_data_folder_is_installed(r->nodes[i].data))
+			return &r->nodes[i];
+	return NULL;
+}
+
+/* The caller frees it.  NULL: none, and the user has been told what to type. */
+static char *
+find_local_config(const struct ctl_args *args)
+{
+	char *config = find_config(args);
+	struct ctl_running r;
+
+	if (is_named(args))
+		return config;
+	ctl_running_init(&r);
+	if (is_default_in_use(&r, config, args)) {
+		mention_others(&r, find_node_of(&r, config), config);
+	} else {
+		free(config);
+		config = choose_config(&r);
+	}
+	ctl_running_fini(&r);
+	return config;
+}
+
+enum err
+ctl_local_node_read(
+    struct conf **out, const struct ctl_args *args, enum ctl_data_need need)
+{
+	char why[CONF_WHY_SIZE], *path;
+	enum err e;
+
+	if (args->data != NULL) {
+		*out = ctl_data_folder_read(args->data, need);
+		return *out != NULL ? ERR_OK : ERR_INVALID;
+	}
+	if (args->to != NULL && args->config == NULL) {
+		/* A restore needs no node, but a larger cache speeds it up. */
+		if (conf_read(out, conf_path(NULL), why) != ERR_OK)
+			*out = conf_default(args->to);
+		return ERR_OK;
+	}
+	if ((path = find_local_config(args)) == NULL)
+		return ERR_UNAVAILABLE;
+	if ((e = conf_read(out, path, why)) != ERR_OK)
+		ctl_text_fail(0, "%s", why);
+	free(path);
+	return e == ERR_OK ? ERR_OK : ERR_INVALID;
+}
+
+/* Where a client might connect. */
+struct search {
+	const struct ctl_args *args;
+	struct ctl_running running;
+	char *config;                        /* of find_config() */
+	const struct ctl_running_node *node; /* NULL: none of those running */
+};
+
+/*
+ * Replace out->conf.  A client needs no rill.json, so only one that it was
+ * given must be read.
+ */
+static int
+read_conf(struct ctl_local_node *out, const char *path, bool is_needed)
+{
+	char why[CONF_WHY_SIZE];
+
+	conf_free(&out->conf);
+	if (path != NULL && conf_read(&out->conf, path, why) != ERR_OK &&
+	    is_needed)
+		return ctl_text_fail(EX_CONFIG, "%s", why);
+	return EX_OK;
+}
+
+static bool
+is_https(const char *url)
+{
+	return strncasecmp(url, "https://", 8) == 0;
+}
+
+static const char *
+default_url(const struct conf *conf)
+{
+	return conf != NULL && conf->tls != NULL && is_https(conf->url)
+		   ? conf->url
+		   : CTL_LOCAL_NODE_URL;
+}
+
+static int
+find_by_data(struct search *s)
+{
+	const struct ctl_args *args = s->args;
+	char *word;
+
+	s->node = find_node_of(&s->running, s->config);
+	if (s->node == NULL && strcmp(s->config, CONF_DEFAULT_PATH) == 0)
+		return EX_OK;
+	if (s->node == NULL) {
+		word = ctl_quoting_word(args->data);
+		ctl_text_fail(0,
+		    "no node is running in %s; start it with \"rill %s\", or "
+		    "if it runs in a container, give its address with --url",
+		    args->data, word);
+		free(word);
+		return EX_UNAVAILABLE;
+	}
+	if (s->node->is_own ||
+	    ctl_args_or_variable(args->user, "RILL_USER") == NULL)
+		return EX_OK;
+	return ctl_text_fail(EX_NOPERM,
+	    "another user controls the files in %s, so they do not decide "
+	    "where your password goes; if you trust that node, use --url %s",
+	    s->node->data, s->node->url);
+}
+
+/* A service that is restarting must not lose its clients to another node. */
+static int
+keep_default(struct search *s, const char *url)
+{
+	const struct ctl_running *r = &s->running;
+	const struct ctl_running_node *node = find_node_of(r, s->config);
+	bool is_clear = node != NULL && node->is_own &&
+			(is_https(url) || !is_usual_port_open());
+
+	s->node = is_clear ? node : NULL;
+	mention_others(r, s->node, s->node != NULL ? s->node->url : url);
+	return EX_OK;
+}
+
+static int
+find_unnamed(struct search *s, const struct conf *conf)
+{
+	const struct ctl_running *r = &s->running;
+	const char *url = default_url(conf);
+	size_t i;
+
+	if (r->n == 0)
+		return EX_OK;
+	for (i = 0; i < r->nown; i++)
+		if (is_at_usual_port(&r->nodes[i]))
+			s->node = &r->nodes[i];
+	if (is_default_in_use(r, s->config, s->args) &&
+	    (s->node == NULL || is_https(url)))
+		return keep_default(s, url);
+	if (s->node != NULL)
+		mention_others(r, s->node, s->node->url);
+	else if (is_usual_port_open())
+		mention_others(r, NULL, url);
+	else if (r->nown != 1)
+		return refuse_choice(r);
+	else
+		s->node = &r->nodes[0];
+	return EX_OK;
+}
+
+/* Its rill.json tells which certificate to trust at that address. */
+static void
+find_by_url(struct search *s, const char *url)
+{
+	size_t i;
+
+	for (i = 0; i < s->running.nown; i++)
+		if (strcmp(s->running.nodes[i].url, url) == 0)
+			s->node = &s->running.nodes[i];
+}
+
+/* url: the one that the user has named, or NULL. */
+static int
+find_running(struct search *s, const char *url, const struct conf *conf)
+{
+	if (s->args->config != NULL ||
+	    (url != NULL && (!is_https(url) || is_named(s->args))))
+		return EX_OK;
+	ctl_running_init(&s->running);
+	if (url != NULL) {
+		find_by_url(s, url);
+		return EX_OK;
+	}
+	if (s->args->data != NULL)
+		return find_by_data(s);
+	if (!is_named(s->args))
+		return find_unnamed(s, conf);
+	s->node = ctl_running_find(&s->running, s->config);
+	if (s->node != NULL && !s->node->is_own)
+		s->node = NULL;
+	return EX_OK;
+}
+
+/*
+ * The address in a copy's settings is the original's.  A volume that is mounted
+ * a second time differs from a copy in that its agent is running.
+ */
+static bool
+is_idle_copy(const struct conf *conf)
+{
+	if (conf == NULL || !conf->is_relocated)
+		return false;
+	file_owner_adopt(conf->data);
+	return !ctl_store_has_agent(conf);
+}
+
+int
+ctl_local_node_locate(struct ctl_local_node *out, const struct ctl_args *args)
+{
+	const bool has_option = args->config != NULL || args->data != NULL;
+	const char *url = has_option && args->url == NULL
+			      ? NULL
+			      : ctl_args_or_variable(args->url, "RILL_URL");
+	struct search s = {.args = args, .config = find_config(args)};
+	int status = args->data != NULL && s.config == NULL ? EX_CONFIG : EX_OK;
+
+	*out = (struct ctl_local_node){0};
+	if (status == EX_OK)
+		status = read_conf(out, s.config, has_option);
+	if (status == EX_OK)
+		status = find_running(&s, url, out->conf);
+	if (status == EX_OK && s.node != NULL)
+		status = read_conf(out, s.node->config, true);
+	if (status == EX_OK && url == NULL && s.node == NULL &&
+	    is_named(args) && is_idle_copy(out->conf))
+		status = EX_UNAVAILABLE;
+	if (status == EX_OK) {
+		out->is_guess = url == NULL && s.node == NULL && !has_option;
+		if (url == NULL && s.node != NULL)
+			url = s.node->url;
+		else if (url == NULL)
+			url = has_option && out->conf != NULL
+				  ? out->conf->url
+				  : default_url(out->conf);
+		out->url = xstrdup(url);
+	}
+	ctl_running_fini(&s.running);
+	free(s.config);
+	return status;
+}

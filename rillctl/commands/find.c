@@ -1,0 +1,465 @@
+/*
+ * find - rillctl find: the events that a word names, or that a filter takes.
+ *
+ * The word is looked up in each place where it can mean something.  The node
+ * does all filtering.
+ */
+#include "config.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <sysexits.h>
+#include <unistd.h>
+
+#include "lib/alloc.h"
+#include "lib/guid.h"
+#include "lib/json/string.h"
+#include "rillctl/client/filters.h"
+#include "rillctl/client/login.h"
+#include "rillctl/client/paging.h"
+#include "rillctl/client/refusal.h"
+#include "rillctl/commands/commands.h"
+#include "rillctl/commands/find_everywhere.h"
+#include "rillctl/options/args.h"
+#include "rillctl/options/quoting.h"
+#include "rillctl/terminal/event.h"
+#include "rillctl/terminal/progress.h"
+#include "rillctl/terminal/text.h"
+#include "store/events/name.h"
+
+#define PATIENCE_MS 10000
+
+struct search {
+	const struct ctl_args *args;
+	struct ctl_http *http;
+	const char *what;
+	char *filter;      /* as a walk takes it; NULL: there is none */
+	bool is_only_feed; /* what names a stream, an index or $all */
+
+	struct ctl_walk walk; /* of the place at hand */
+	int64_t wanted;       /* the number of a single event */
+	int64_t start, last;  /* for the bar; last -1: not known */
+	struct ctl_progress progress;
+
+	int64_t found;
+	int64_t *positions; /* of the events found, unless is_only_feed */
+	size_t room;        /* for so many */
+	size_t earlier;     /* so many are from earlier places, and sorted */
+	bool has_place;     /* one of the places exists */
+	enum err refusal;   /* of the first that was denied, or is deleted */
+	int status;         /* other than EX_OK: the search has ended */
+};
+
+static bool
+is_over(const struct search *s)
+{
+	return s->status != EX_OK || s->found == s->args->count;
+}
+
+static int
+compare_positions(const void *a, const void *b)
+{
+	int64_t x = *(const int64_t *)a, y = *(const int64_t *)b;
+
+	return (x > y) - (x < y);
+}
+
+static bool
+was_printed(const struct search *s, const struct ctl_event *e)
+{
+	return s->earlier > 0 &&
+	       bsearch(&e->position, s->positions, s->earlier,
+		   sizeof(*s->positions), compare_positions) != NULL;
+}
+
+static void
+remember(struct search *s, int64_t position)
+{
+	if ((size_t)s->found == s->room) {
+		s->room = s->room * 2 + 1;
+		s->positions =
+		    xrealloc(s->positions, s->room * sizeof(*s->positions));
+	}
+	s->positions[s->found] = position;
+}
+
+static bool
+print_event(struct search *s, const struct ctl_event *e)
+{
+	if (!s->is_only_feed)
+		remember(s, e->position);
+	s->found++;
+	ctl_progress_end(&s->progress);
+	return ctl_event_print(e, s->args->json);
+}
+
+/* A place that is missing, deleted or denied leaves the others to search. */
+static void
+note_outcome(
+    struct search *s, enum err e, const struct ctl_call *call, const char *name)
+{
+	char *subject;
+
+	ctl_progress_end(&s->progress);
+	if (e == ERR_OK || e == ERR_NO_STREAM)
+		return;
+	if (e != ERR_DENIED && e != ERR_DELETED)
+		s->status = ctl_http_exit(e);
+	else if (s->refusal == ERR_OK)
+		s->refusal = e;
+	else
+		return;
+	subject = e == ERR_INVALID ? NULL : xasprintf("\"%s\"", name);
+	fflush(stdout);
+	ctl_refusal_report(call, subject);
+	free(subject);
+}
+
+/* A ctl_walk_take_f.  If the wanted event is left out, a later one comes. */
+static bool
+take_wanted(void *arg, const struct ctl_event *e)
+{
+	struct search *s = arg;
+
+	return e->number != s->wanted || print_event(s, e);
+}
+
+/* A ctl_walk_goes_on_f. */
+static bool
+stay(void *arg, int64_t number)
+{
+	(void)arg;
+	(void)number;
+	return false;
+}
+
+static void
+find_numbered(struct search *s, const char *stream, int64_t number)
+{
+	s->wanted = number;
+	s->walk = (struct ctl_walk){.http = s->http,
+	    .stream = stream,
+	    .filter = s->filter,
+	    .from = number,
+	    .left = 1,
+	    .take = take_wanted,
+	    .goes_on = stay,
+	    .arg = s};
+	note_outcome(s, ctl_walk_read(&s->walk), &s->walk.call, stream);
+}
+
+/* As 7@order-17. */
+static void
+find_by_number(struct search *s)
+{
+	struct slice stream = slice_str(s->what);
+	int64_t number;
+
+	if (json_int(slice_take(&stream, '@'), &number) && number >= 0 &&
+	    stream.n > 0)
+		find_numbered(s, stream.p, number);
+}
+
+/* The search by id has no filter, so the event is read again through it. */
+static void
+take_by_id(struct search *s, struct slice line)
+{
+	struct buf stream = {0};
+	struct ctl_event e;
+
+	s->has_place = true;
+	if (!ctl_event_parse(&e, line) ||
+	    (s->filter == NULL && !print_event(s, &e))) {
+		s->status = EX_IOERR;
+		return;
+	}
+	if (s->filter == NULL)
+		return;
+	json_unescape(&stream, e.stream.text);
+	buf_add_char(&stream, '\0');
+	if (buf_failed(&stream))
+		s->status = ctl_text_fail(EX_OSERR, "out of memory");
+	else
+		find_numbered(s, stream.p, e.event_number);
+	buf_fini(&stream);
+}
+
+static int64_t
+int_member(struct json_value object, const char *name)
+{
+	int64_t n;
+
+	return json_int(json_member(object, name).text, &n) ? n : 0;
+}
+
+/* Returns the "from" of the next request; 0: there is none. */
+static int64_t
+take_id_response(struct search *s, const struct buf *text)
+{
+	struct json_value response, event;
+	struct json_iter events;
+
+	if (!json_parse(&response, buf_slice(text), NULL)) {
+		s->status = ctl_text_fail(
+		    EX_IOERR, "the node sent something that is not JSON");
+		return 0;
+	}
+	json_iter_init(&events, json_member(response, "events"));
+	while (!is_over(s) && json_iter_next(&events, &event))
+		take_by_id(s, event.text);
+	fflush(stdout);
+	ctl_progress_show(&s->progress,
+	    (uint64_t)int_member(response, "searched"),
+	    (uint64_t)int_member(response, "streams"), (uint64_t)s->found);
+	return int_member(response, "from");
+}
+
+static int64_t
+ask_for_id(struct search *s, const char *id, int64_t from)
+{
+	char *path = from == 0
+			 ? xasprintf("/events/%s", id)
+			 : xasprintf("/events/%s?from=%" PRId64, id, from);
+	struct buf text = {0};
+	struct ctl_call call = {
+	    .path = path, .type = "application/json", .text = &text};
+	enum err e;
+
+	do
+		e = ctl_http_call(s->http, &call);
+	while (e != ERR_OK && ctl_http_again(s->http, &call, PATIENCE_MS));
+	if (buf_failed(&text))
+		s->status = ctl_text_fail(EX_OSERR, "out of memory");
+	from = e == ERR_OK && !is_over(s) ? take_id_response(s, &text) : 0;
+	if (from == 0)
+		note_outcome(s, e, &call, id);
+	buf_fini(&text);
+	free(path);
+	return from;
+}
+
+static void
+find_by_id(struct search *s)
+{
+	char text[GUID_TEXT_LEN + 1];
+	struct guid id;
+	int64_t from = 0;
+
+	if (is_over(s) || !guid_parse(&id, slice_str(s->what)))
+		return;
+	guid_print(text, &id);
+	do
+		from = ask_for_id(s, text, from);
+	while (from > 0 && !is_over(s) && !ctl_progress_is_to_stop());
+	ctl_progress_end(&s->progress);
+	if (from > 0 && !is_over(s))
+		s->status = ctl_text_fail(
+		    EX_TEMPFAIL, "stopped before all streams were searched");
+}
+
+/* A ctl_walk_take_f. */
+static bool
+take_unless_printed(void *arg, const struct ctl_event *e)
+{
+	struct search *s = arg;
+
+	if (!was_printed(s, e))
+		return print_event(s, e);
+	/* It does not count. */
+	if (s->walk.left > 0)
+		s->walk.left++;
+	return true;
+}
+
+/* A ctl_walk_take_f. */
+static bool
+note_last(void *arg, const struct ctl_event *e)
+{
+	struct search *s = arg;
+
+	s->last = e->number;
+	return true;
+}
+
+/* If this fails, so will the scan, which then says why. */
+static void
+measure_feed(struct search *s)
+{
+	struct ctl_walk walk = {.http = s->http,
+	    .stream = s->walk.stream,
+	    .from = -1,
+	    .left = 1,
+	    .backwards = true,
+	    .take = note_last,
+	    .goes_on = stay,
+	    .arg = s};
+
+	s->last = 0;
+	ctl_walk_read(&walk);
+}
+
+static void
+show_progress(struct search *s, int64_t number)
+{
+	int64_t done, all;
+
+	if (s->last < 0)
+		measure_feed(s);
+	if (s->args->backwards) {
+		all = s->start < 0 || s->start > s->last ? s->last : s->start;
+		done = all - number;
+	} else {
+		all = s->last - s->start;
+		done = number - s->start;
+	}
+	ctl_progress_show(&s->progress, done < 0 ? 0 : (uint64_t)done,
+	    all < 0 ? 0 : (uint64_t)all, (uint64_t)s->found);
+}
+
+/* A ctl_walk_goes_on_f. */
+static bool
+go_on(void *arg, int64_t number)
+{
+	struct search *s = arg;
+
+	if (fflush(stdout) != 0) {
+		s->status = EX_IOERR;
+		return false;
+	}
+	if (isatty(STDERR_FILENO) == 1)
+		show_progress(s, number);
+	if (ctl_progress_is_to_stop())
+		s->status = EX_TEMPFAIL;
+	return s->status == EX_OK;
+}
+
+static void
+say_how_to_go_on(const struct ctl_walk *walk)
+{
+	char *name = ctl_quoting_always(walk->stream);
+
+	fflush(stdout);
+	ctl_text_fail(0,
+	    "stopped; to continue, run find %s --from %" PRId64
+	    " with the same options",
+	    name, walk->from);
+	free(name);
+}
+
+static void
+scan_feed(struct search *s, const char *name)
+{
+	const struct ctl_args *args = s->args;
+	enum err e;
+
+	s->walk = (struct ctl_walk){.http = s->http,
+	    .stream = name,
+	    .filter = s->filter,
+	    .from = args->from,
+	    .left = args->count < 0 ? -1 : args->count - s->found,
+	    .backwards = args->backwards,
+	    .take = take_unless_printed,
+	    .goes_on = go_on,
+	    .arg = s};
+	s->start = args->from < 0 && !args->backwards ? 0 : args->from;
+	s->last = -1;
+	e = ctl_walk_read(&s->walk);
+	s->has_place = s->has_place || e == ERR_OK;
+	note_outcome(s, e, &s->walk.call, name);
+	if (s->status == EX_TEMPFAIL ||
+	    (s->status == EX_UNAVAILABLE && s->walk.from != s->start))
+		say_how_to_go_on(&s->walk);
+}
+
+/* prefix: that of an index, or none. */
+static void
+find_in_feed(struct search *s, const char *prefix)
+{
+	char *name = xasprintf("%s%s", prefix, s->what);
+	const char *why;
+
+	if (!s->is_only_feed && s->found > 0) {
+		s->earlier = (size_t)s->found;
+		qsort(s->positions, s->earlier, sizeof(*s->positions),
+		    compare_positions);
+	}
+	if (!is_over(s) && name_check(slice_str(name), &why))
+		scan_feed(s, name);
+	free(name);
+}
+
+static int
+report_nothing(const struct search *s)
+{
+	if (s->refusal != ERR_OK)
+		return ctl_http_exit(s->refusal);
+	if (s->has_place || s->filter != NULL)
+		return ctl_text_fail(EX_NOINPUT, "no event of \"%s\" matches%s",
+		    s->what,
+		    s->args->contains == NULL || s->args->nwords > 0
+			? ""
+			: "; --everywhere also searches metadata, names, "
+			  "hidden events and system streams");
+	return ctl_text_fail(EX_NOINPUT, "found no %s \"%s\"",
+	    s->is_only_feed ? "stream or index"
+			    : "event, stream, tag or correlation id",
+	    s->what);
+}
+
+static int
+search_everywhere(struct search *s)
+{
+	ctl_progress_take_long();
+	if (!s->is_only_feed) {
+		find_by_number(s);
+		find_by_id(s);
+	}
+	find_in_feed(s, "");
+	if (!s->is_only_feed) {
+		find_in_feed(s, "$tag-");
+		find_in_feed(s, "$bc-");
+	}
+	return is_over(s) || s->found > 0 ? s->status : report_nothing(s);
+}
+
+static int
+read_search(struct search *s)
+{
+	const struct ctl_args *args = s->args;
+	struct ctl_selection selection;
+	int status = ctl_selection_read(&selection, args);
+	const char *why;
+
+	s->filter = selection.query;
+	if (status != EX_OK)
+		return status;
+	if (args->nwords == 0 && s->filter == NULL)
+		return ctl_text_fail(EX_USAGE,
+		    "say what to find, or give --type, --since, --until, "
+		    "--contains or --where");
+	s->what = args->nwords == 0 ? "$all" : args->words[0];
+	s->is_only_feed = s->what[0] == '$' || args->from >= 0;
+	if (!name_check(slice_str(s->what), &why))
+		return ctl_text_fail(EX_DATAERR, "%s", why);
+	return EX_OK;
+}
+
+int
+ctl_find(const struct ctl_args *args)
+{
+	struct search s = {.args = args, .progress.what = "found"};
+	int status;
+
+	if (args->everywhere != NULL)
+		return ctl_residue_find(args);
+	if ((status = read_search(&s)) == EX_OK)
+		status = ctl_login_open(&s.http, args);
+	if (status == EX_OK) {
+		status = args->count == 0 ? EX_OK : search_everywhere(&s);
+		ctl_http_close(&s.http);
+	}
+	free(s.positions);
+	free(s.filter);
+	return status;
+}

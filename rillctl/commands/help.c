@@ -1,0 +1,115 @@
+/*
+ * help - rillctl help, and --help.
+ */
+#include "config.h"
+
+#include <stdio.h>
+#include <string.h>
+#include <sysexits.h>
+
+#include "rillctl/commands/commands.h"
+#include "rillctl/commands/syntax.h"
+#include "rillctl/options/args.h"
+
+#define COMMAND_COLUMN 38
+#define OPTION_COLUMN  20
+
+/* End a line, of which n bytes are printed, with a description. */
+static void
+print_about(int n, int column, const char *about)
+{
+	if (n + 1 >= column) {
+		putchar('\n');
+		n = 0;
+	}
+	printf("%*s", column - n, "");
+	for (; *about != '\0'; about++) {
+		putchar(*about);
+		if (*about == '\n')
+			printf("%*s", column, "");
+	}
+	putchar('\n');
+}
+
+static void
+print_command(const struct ctl_command *c)
+{
+	int n = printf("  %s", c->name);
+
+	if (c->action != NULL)
+		n += printf(" %s", c->action);
+	if (c->words[0] != '\0')
+		n += printf(" %s", c->words);
+	print_about(n, COMMAND_COLUMN, c->about);
+}
+
+/* takes ~0u: all of them. */
+static void
+print_options(unsigned int takes)
+{
+	const struct ctl_option *o;
+
+	for (o = ctl_args_options; o->name != NULL; o++)
+		if (takes == ~0u || (o->takes & takes) != 0)
+			print_about(printf("  --%s%s%s", o->name,
+					o->value == NULL ? "" : " ",
+					o->value == NULL ? "" : o->value),
+			    OPTION_COLUMN, o->about);
+}
+
+static const char *
+heading_of(const struct ctl_command *c)
+{
+	if ((c->takes & TAKES_CONFIG) == 0)
+		return "From any machine:";
+	return c->run_remote != NULL
+		   ? "On the node, or from any machine with --url:"
+		   : "On the node only:";
+}
+
+static void
+print_overview(void)
+{
+	const struct ctl_command *c;
+	const char *heading = "";
+
+	puts("usage: rillctl COMMAND [OPTION]... [ARGUMENT]...");
+	for (c = ctl_syntax_commands; c->name != NULL; c++) {
+		if (strcmp(heading, heading_of(c)) != 0) {
+			heading = heading_of(c);
+			printf("\n%s\n\n", heading);
+		}
+		if (c->about != NULL)
+			print_command(c);
+	}
+	puts("\nOptions (\"rillctl help COMMAND\" lists those of one "
+	     "command):\n");
+	print_options(~0u);
+}
+
+int
+ctl_help(const struct ctl_args *args)
+{
+	const char *action = args->nwords > 1 ? args->words[1] : NULL;
+	const struct ctl_command *first, *c;
+	unsigned int takes = 0;
+
+	if (args->nwords == 0) {
+		print_overview();
+		return EX_OK;
+	}
+	if ((first = ctl_syntax_find(args->words[0], action)) == NULL)
+		return EX_USAGE;
+	ctl_syntax_print_usage(stdout, first, action != NULL);
+	putchar('\n');
+	for (c = first; c->name != NULL && strcmp(c->name, first->name) == 0 &&
+			(action == NULL || c == first);
+	     c++) {
+		if (c->about != NULL)
+			print_command(c);
+		takes |= c->takes;
+	}
+	putchar('\n');
+	print_options(takes);
+	return EX_OK;
+}

@@ -1,0 +1,178 @@
+/*
+ * purge - requesting a purge, and following it on all nodes.
+ */
+#include "config.h"
+
+#include <jansson.h>
+#include <stdio.h>
+#include <string.h>
+#include <sysexits.h>
+#include <unistd.h>
+
+#include "lib/clock.h"
+#include "lib/config/conf.h"
+#include "rillctl/client/remote.h"
+#include "rillctl/commands/commands.h"
+#include "rillctl/options/args.h"
+#include "rillctl/terminal/table.h"
+#include "rillctl/terminal/text.h"
+#include "store/process/ipc/control.h"
+
+#define ROUTE       "/admin/purge"
+#define POLL_MS     200
+#define ANSWER_MS   10000
+#define PATIENCE_MS 30000 /* for a node that fails while we wait for it */
+
+struct watch {
+	const struct ctl_args *args;
+	struct ctl_remote *remote; /* NULL: ask the local agent */
+	json_t *report;            /* the last answer */
+};
+
+static int
+ask_local_agent(struct watch *w, bool begins, int64_t patience_ms)
+{
+	const int64_t deadline = clock_mono_ms() + patience_ms;
+	json_t *request =
+	    json_pack("{s:s, s:b}", "command", "purge", "begin", begins);
+	struct control_call call = {.dir = w->args->conf->data,
+	    .request = request,
+	    .patience_ms = ANSWER_MS};
+	enum err e;
+
+	while ((e = control_ask(&call)) != ERR_OK && clock_mono_ms() < deadline)
+		clock_sleep_ms(POLL_MS);
+	json_decref(request);
+	if (e != ERR_OK)
+		return ctl_text_fail(EX_UNAVAILABLE, "%s", call.why);
+	w->report = call.result;
+	json_object_del(w->report, "is");
+	return EX_OK;
+}
+
+static int
+fetch_report(struct watch *w, bool begins, int64_t patience_ms)
+{
+	struct ctl_remote *r = w->remote;
+	int status;
+
+	json_decref(w->report);
+	w->report = NULL;
+	if (r == NULL)
+		return ask_local_agent(w, begins, patience_ms);
+	r->patience_ms = patience_ms;
+	status = begins ? ctl_remote_post(r, ROUTE) : ctl_remote_get(r, ROUTE);
+	w->report = json_incref(r->document);
+	return status;
+}
+
+static size_t
+count_nodes(const json_t *report, const char *state)
+{
+	json_t *node;
+	size_t i, n = 0;
+
+	json_array_foreach(json_object_get(report, "nodes"), i, node)
+		n += strcmp(ctl_text_of(node, "state"), state) == 0;
+	return n;
+}
+
+static void
+print_report(const struct watch *w)
+{
+	struct ctl_table table = {.columns = {{"NODE", "url", CTL_TABLE_TEXT},
+				      {"PURGE", "state", CTL_TABLE_TEXT}}};
+	const char *requested = ctl_text_of(w->report, "requested");
+
+	if (w->args->json) {
+		ctl_text_print_document(w->report);
+	} else if (requested[0] == '\0') {
+		puts("no purge has been requested");
+	} else {
+		fputs("requested at ", stdout);
+		ctl_text_print(stdout, slice_str(requested));
+		putchar('\n');
+		ctl_table_print(&table, json_object_get(w->report, "nodes"));
+	}
+}
+
+static int64_t
+time_requested(const json_t *report)
+{
+	int64_t ticks;
+
+	return clock_parse(&ticks, slice_str(ctl_text_of(report, "requested")))
+		   ? ticks
+		   : 0;
+}
+
+/* Until each node is complete or away.  A later request includes ours. */
+static int
+await_nodes(struct watch *w)
+{
+	const bool is_terminal = isatty(STDERR_FILENO) == 1;
+	const int64_t requested = time_requested(w->report);
+	size_t waiting, purging;
+	int status = EX_OK;
+
+	while (status == EX_OK && time_requested(w->report) >= requested) {
+		waiting = count_nodes(w->report, "waiting");
+		purging = count_nodes(w->report, "purging");
+		if (waiting + purging == 0)
+			break;
+		if (is_terminal && waiting > 0)
+			fputs("\rscavenging \033[K", stderr);
+		else if (is_terminal)
+			fprintf(stderr, "\rnodes still purging: %zu \033[K",
+			    purging);
+		clock_sleep_ms(POLL_MS);
+		status = fetch_report(w, false, PATIENCE_MS);
+	}
+	if (is_terminal)
+		fputs("\r\033[K", stderr);
+	if (status == EX_OK && time_requested(w->report) < requested)
+		return ctl_text_fail(
+		    EX_IOERR, "the purge was stopped on request");
+	return status;
+}
+
+static int
+run_purge(struct watch *w, bool begins)
+{
+	int status = fetch_report(w, begins, 0);
+
+	if (status == EX_OK && begins)
+		status = await_nodes(w);
+	if (status == EX_OK)
+		print_report(w);
+	if (status == EX_OK && begins && count_nodes(w->report, "away") > 0)
+		status = ctl_text_fail(EX_TEMPFAIL,
+		    "the purge is not complete: a node is away, and will purge "
+		    "when it returns; see `rillctl purge-status`");
+	json_decref(w->report);
+	return status;
+}
+
+int
+ctl_purge(const struct ctl_args *args)
+{
+	return run_purge(&(struct watch){.args = args}, true);
+}
+
+int
+ctl_purge_remote(struct ctl_remote *r)
+{
+	return run_purge(&(struct watch){.args = r->args, .remote = r}, true);
+}
+
+int
+ctl_purge_status(const struct ctl_args *args)
+{
+	return run_purge(&(struct watch){.args = args}, false);
+}
+
+int
+ctl_purge_status_remote(struct ctl_remote *r)
+{
+	return run_purge(&(struct watch){.args = r->args, .remote = r}, false);
+}

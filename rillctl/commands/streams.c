@@ -1,0 +1,119 @@
+/*
+ * streams - rillctl streams and rillctl delete.
+ */
+#include "config.h"
+
+#include <inttypes.h>
+#include <jansson.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sysexits.h>
+
+#include "lib/alloc.h"
+#include "rillctl/client/refusal.h"
+#include "rillctl/client/remote.h"
+#include "rillctl/commands/commands.h"
+#include "rillctl/options/args.h"
+#include "rillctl/terminal/table.h"
+#include "rillctl/terminal/text.h"
+
+#define PAGE_OF_STREAMS "1000"
+#define PATIENCE_MS     10000
+#define HEADER_SIZE     60
+#define MUST_EXIST      (-4)
+
+/*
+ * The path of the next page; NULL: this was the last one.  Only the end of the
+ * link is taken, since the node may know itself by another address.
+ */
+static char *
+next_path(const json_t *page)
+{
+	const json_t *link;
+	const char *path;
+	size_t i;
+
+	json_array_foreach(json_object_get(page, "links"), i, link) {
+		path = strstr(ctl_text_of(link, "uri"), "/streams?");
+		if (path != NULL && strchr(path, '*') == NULL &&
+		    strcmp(ctl_text_of(link, "relation"), "next") == 0)
+			return xstrdup(path);
+	}
+	return NULL;
+}
+
+static void
+print_streams(struct ctl_table *table, const json_t *streams)
+{
+	json_t *stream;
+	size_t i;
+
+	json_array_foreach(streams, i, stream) {
+		json_object_del(stream, "uri");
+		if (table->as_json)
+			json_object_del(stream, "updated");
+	}
+	ctl_table_print(table, streams);
+}
+
+int
+ctl_streams(struct ctl_remote *r)
+{
+	struct ctl_table table = {.as_json = r->args->json,
+	    .columns = {{"STREAM", "streamId", CTL_TABLE_TEXT},
+		{"LAST EVENT", "currentVersion", CTL_TABLE_NUMBER},
+		{"UPDATED", "updated", CTL_TABLE_TEXT}}};
+	char *path = xasprintf("/streams?count=" PAGE_OF_STREAMS "&prefix=%s",
+	    r->args->nwords == 0 ? "" : "*");
+	int status = EX_OK;
+
+	if (!ctl_table_is_aligned()) { /* the names alone */
+		table.has_header = true;
+		table.columns[1].title = NULL;
+	}
+	while (status == EX_OK && path != NULL && !ferror(stdout)) {
+		r->patience_ms = PATIENCE_MS;
+		if ((status = ctl_remote_get(r, path)) == EX_OK)
+			print_streams(
+			    &table, json_object_get(r->document, "streams"));
+		free(path);
+		path = next_path(r->document);
+	}
+	free(path);
+	return status;
+}
+
+/*
+ * The node would delete a stream that does not exist, and a hard delete would
+ * block the misspelt name forever.  So by default the stream must exist.
+ */
+int
+ctl_delete(struct ctl_remote *r)
+{
+	const struct ctl_args *args = r->args;
+	bool must_exist = !ctl_args_has(args, "expect");
+	char version[HEADER_SIZE];
+	int status;
+
+	snprintf(version, sizeof(version), "ES-ExpectedVersion: %" PRId64,
+	    must_exist ? MUST_EXIST : args->expect);
+	r->headers[0] = version;
+	r->headers[1] = args->hard ? "ES-HardDelete: true" : NULL;
+	r->accept = "";
+	r->tolerated[0] = 400;
+	r->tolerated[1] = 410;
+	status = ctl_remote_delete(r, "/streams/*");
+	if (must_exist && status == EX_CANTCREAT)
+		return ctl_text_fail(
+		    EX_NOINPUT, "%s does not exist", args->subject);
+	if (r->call.status == 410)
+		return ctl_text_fail(status, "%s is already deleted%s",
+		    args->subject,
+		    must_exist && args->hard
+			? "; to make a soft delete permanent, add --expect -2"
+			: "");
+	if (r->call.status == 400)
+		ctl_refusal_report(&r->call, args->subject);
+	return status;
+}

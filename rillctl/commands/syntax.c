@@ -1,0 +1,305 @@
+#include "config.h"
+
+#include <string.h>
+
+#include "lib/alloc.h"
+#include "rillctl/commands/commands.h"
+#include "rillctl/commands/syntax.h"
+#include "rillctl/options/args.h"
+#include "rillctl/options/spelling.h"
+#include "rillctl/terminal/text.h"
+
+#define REMOTE (TAKES_URL | TAKES_JSON)
+#define LOCAL  (TAKES_CONFIG | TAKES_JSON)
+#define EITHER (REMOTE | LOCAL)
+
+const struct ctl_command ctl_syntax_commands[] = {
+    {"append", NULL, "STREAM [FILE]...",
+	"append files, stdin, or their --lines",
+	REMOTE | TAKES_EVENT | TAKES_EXPECT, ctl_append, NULL},
+    {"read", NULL, "STREAM", "print events, oldest first",
+	REMOTE | TAKES_COUNT | TAKES_FROM | TAKES_ORDER | TAKES_FILTER |
+	    TAKES_FOLLOW,
+	ctl_read, NULL},
+    {"tail", NULL, "STREAM", "print the last events; -f follows",
+	REMOTE | TAKES_COUNT | TAKES_FOLLOW | TAKES_FILTER, ctl_tail, NULL},
+    {"find", NULL, "[WHAT]", "find events by id, tag, name or content",
+	REMOTE | TAKES_COUNT | TAKES_FROM | TAKES_ORDER | TAKES_FILTER |
+	    TAKES_RESIDUE,
+	ctl_find, NULL},
+    {"streams", NULL, "[PREFIX]", "list streams", REMOTE, NULL, ctl_streams},
+    {"delete", NULL, "STREAM", "delete a stream",
+	REMOTE | TAKES_EXPECT | TAKES_HARD, NULL, ctl_delete},
+    {"erase", NULL, "[STREAM] [NUMBER]", "erase the data of events for good",
+	REMOTE | TAKES_ALL | TAKES_ERASURE, NULL, ctl_erase},
+
+    {"metadata", "show", "STREAM", "print a stream's metadata", REMOTE, NULL,
+	ctl_metadata_show},
+    {"metadata", "set", "STREAM NAME=VALUE...",
+	"change some members; null removes one", REMOTE, NULL,
+	ctl_metadata_set},
+    {"metadata", "replace", "STREAM FILE", "replace all of it with a JSON file",
+	REMOTE, NULL, ctl_metadata_replace},
+
+    {"groups", "list", "[STREAM]", "list consumer groups and their backlog",
+	REMOTE, NULL, ctl_groups_list},
+    {"groups", "show", "STREAM GROUP", "print a group's status and settings",
+	REMOTE, NULL, ctl_groups_show},
+    {"groups", "create", "STREAM GROUP [SETTING=VALUE]...", "create a group",
+	REMOTE, NULL, ctl_groups_create},
+    {"groups", "make", "STREAM GROUP [SETTING=VALUE]...", NULL, REMOTE, NULL,
+	ctl_groups_create},
+    {"groups", "change", "STREAM GROUP SETTING=VALUE...",
+	"change some of its settings", REMOTE, NULL, ctl_groups_change},
+    {"groups", "delete", "STREAM GROUP", "delete it and its parked messages",
+	REMOTE, NULL, ctl_groups_delete},
+    {"groups", "replay", "STREAM GROUP [stopAt=NUMBER]",
+	"replay its parked messages", REMOTE, NULL, ctl_groups_replay},
+    {"groups", "pause", "STREAM GROUP", "stop delivering its messages", REMOTE,
+	NULL, ctl_groups_pause},
+    {"groups", "resume", "STREAM GROUP", "deliver them again", REMOTE, NULL,
+	ctl_groups_resume},
+    {"groups", "seek", "STREAM GROUP TARGET",
+	"to start, end, number=, position=, time=", REMOTE, NULL,
+	ctl_groups_seek},
+    {"groups", "in-flight", "STREAM GROUP",
+	"list the messages that consumers hold",
+	REMOTE | TAKES_COUNT | TAKES_FROM, NULL, ctl_groups_in_flight},
+    {"groups", "release", "STREAM GROUP NUMBER...",
+	"redeliver these messages in flight", REMOTE, NULL, ctl_groups_release},
+    {"groups", "park", "STREAM GROUP NUMBER...", "park them instead", REMOTE,
+	NULL, ctl_groups_park},
+    {"groups", "consume", "STREAM GROUP", "print and acknowledge messages",
+	REMOTE | TAKES_COUNT, NULL, ctl_groups_consume},
+
+    {"parked", "list", "STREAM GROUP", "list a group's parked messages",
+	REMOTE | TAKES_COUNT | TAKES_FROM, NULL, ctl_parked_list},
+    {"parked", "replay", "STREAM GROUP [NUMBER]...",
+	"redeliver these, or --all", REMOTE | TAKES_ALL, NULL,
+	ctl_parked_replay},
+    {"parked", "discard", "STREAM GROUP [NUMBER]...", "discard these, or --all",
+	REMOTE | TAKES_ALL, NULL, ctl_parked_discard},
+
+    {"projections", "list", "", "list projections and their progress", REMOTE,
+	NULL, ctl_projections_list},
+    {"projections", "show", "PROJECTION", "print its status and settings",
+	REMOTE, NULL, ctl_projections_show},
+    {"projections", "source", "PROJECTION", "print its JavaScript", REMOTE,
+	NULL, ctl_projections_source},
+    {"projections", "state", "PROJECTION", "print its state",
+	REMOTE | TAKES_PARTITION, NULL, ctl_projections_state},
+    {"projections", "result", "PROJECTION", "print its result",
+	REMOTE | TAKES_PARTITION, NULL, ctl_projections_state},
+    {"projections", "create", "PROJECTION FILE",
+	"create one from a JavaScript file", REMOTE | TAKES_EMIT | TAKES_MODE,
+	NULL, ctl_projections_create},
+    {"projections", "change", "PROJECTION FILE", "replace its JavaScript",
+	REMOTE | TAKES_EMIT, NULL, ctl_projections_change},
+    {"projections", "set", "PROJECTION SETTING=VALUE...",
+	"change settings while it is disabled", REMOTE, NULL,
+	ctl_projections_set},
+    {"projections", "enable", "PROJECTION", "start or resume it", REMOTE, NULL,
+	ctl_projections_control},
+    {"projections", "disable", "PROJECTION", "stop it", REMOTE, NULL,
+	ctl_projections_control},
+    {"projections", "reset", "PROJECTION", "start over from the first event",
+	REMOTE, NULL, ctl_projections_control},
+    {"projections", "delete", "PROJECTION", "delete it, once it is disabled",
+	REMOTE | TAKES_EMITTED, NULL, ctl_projections_delete},
+
+    {"help", NULL, "[COMMAND]...", "describe a command and its options", 0,
+	ctl_help, NULL},
+    {"complete", NULL, "[TEXT]...", NULL, 0, ctl_complete, NULL},
+
+    {"status", NULL, "", "print role, position, sizes and version", EITHER,
+	ctl_status, ctl_status_remote},
+    {"clients", NULL, "", "list gRPC and TCP clients", EITHER, ctl_clients,
+	ctl_clients_remote},
+    {"cluster", NULL, "", "list the nodes, their roles and lag", EITHER,
+	ctl_cluster, ctl_cluster_remote},
+    {"scavenge", NULL, "", "permanently remove hidden events", EITHER,
+	ctl_scavenge, ctl_scavenge_remote},
+    {"purge", NULL, "", "scavenge, then wipe every node's files", EITHER,
+	ctl_purge, ctl_purge_remote},
+    {"purge-status", NULL, "", "show which nodes have purged", EITHER,
+	ctl_purge_status, ctl_purge_status_remote},
+    {"backup", NULL, "[DIR]", "back up the running store", EITHER | TAKES_FULL,
+	ctl_backup, ctl_backup_remote},
+    {"user", "list", "", "list accounts", EITHER, ctl_user, ctl_user_remote},
+    {"user", "add", "LOGIN", "create an account", EITHER | TAKES_ACCOUNT,
+	ctl_user, ctl_user_remote},
+    {"user", "passwd", "LOGIN", "set its password", EITHER, ctl_user,
+	ctl_user_remote},
+    {"user", "disable", "LOGIN", "stop it from signing in", EITHER, ctl_user,
+	ctl_user_remote},
+    {"user", "enable", "LOGIN", "let it sign in again", EITHER, ctl_user,
+	ctl_user_remote},
+    {"user", "delete", "LOGIN", "delete it", EITHER, ctl_user, ctl_user_remote},
+
+    {"step-down", NULL, "", "let another node become master", LOCAL,
+	ctl_step_down, NULL},
+    {"add-node", NULL, "HOST:PORT", "add a running node to the cluster",
+	LOCAL | TAKES_VOTE, ctl_add_node, NULL},
+    {"remove-node", NULL, "HOST:PORT", "remove a node from the cluster", LOCAL,
+	ctl_remove_node, NULL},
+    {"replace-node", NULL, "OLD NEW", "replace a member with a new node", LOCAL,
+	ctl_replace_node, NULL},
+    {"rebuild-cluster", NULL, "", "recover after most nodes are lost", LOCAL,
+	ctl_rebuild_cluster, NULL},
+    {"forget", NULL, "ADDRESS", "remove a node that is shown as unlisted",
+	LOCAL, ctl_forget, NULL},
+    {"verify", NULL, "", "check the store, running or not", LOCAL, ctl_verify,
+	NULL},
+    {"restore", NULL, "DIR", "restore a backup", LOCAL | TAKES_TO, ctl_restore,
+	NULL},
+    {"export", NULL, "[FILE]", "write events as lines of JSON",
+	LOCAL | TAKES_STREAM, ctl_export, NULL},
+    {"import", NULL, "[FILE]", "load the events of an export", LOCAL,
+	ctl_import, NULL},
+    {"migrate", NULL, "SOURCE", "copy from Event Store, KurrentDB or Rill",
+	LOCAL | TAKES_LOGIN | TAKES_STREAM | TAKES_CHOICE | TAKES_FOLLOW,
+	ctl_migrate, NULL},
+    {.name = NULL},
+};
+
+/* What other programs call these. */
+static const char *const synonyms[][2] = {{"ls", "list"}, {"get", "show"},
+    {"info", "show"}, {"add", "create"}, {"create", "add"}, {"rm", "delete"},
+    {"remove", "delete"}, {"update", "change"}, {"edit", "change"},
+    {"start", "enable"}, {"stop", "disable"}, {"delete", "discard"},
+    {"subscriptions", "groups"}, {"write", "append"}, {"cat", "read"},
+    {"rewind", "seek"}, {"skip", "seek"}, {"search", "find"}, {"grep", "find"}};
+
+static void
+consider_command(struct ctl_spelling *s, const char *known)
+{
+	size_t i;
+
+	ctl_spelling_consider(s, known);
+	for (i = 0; i < sizeof(synonyms) / sizeof(synonyms[0]); i++)
+		if (strcmp(synonyms[i][0], s->typed) == 0 &&
+		    strcmp(synonyms[i][1], known) == 0)
+			*s = (struct ctl_spelling){s->typed, known, SIZE_MAX};
+}
+
+static const struct ctl_command *
+find_action(const struct ctl_command *first, const char *action)
+{
+	struct ctl_spelling spelling = {.typed = action};
+	const struct ctl_command *c = first;
+	char prefix[20];
+
+	for (; c->name != NULL && strcmp(c->name, first->name) == 0; c++) {
+		if (strcmp(c->action, action) == 0)
+			return c;
+		if (c->about != NULL)
+			consider_command(&spelling, c->action);
+	}
+	snprintf(prefix, sizeof(prefix), "%s ", first->name);
+	ctl_spelling_refuse(&spelling, "command", prefix);
+	return NULL;
+}
+
+const struct ctl_command *
+ctl_syntax_find(const char *name, const char *action)
+{
+	struct ctl_spelling spelling = {.typed = name};
+	const struct ctl_command *c;
+
+	for (c = ctl_syntax_commands; c->name != NULL; c++) {
+		if (strcmp(c->name, name) == 0)
+			return c->action == NULL || action == NULL
+				   ? c
+				   : find_action(c, action);
+		if (c->about != NULL)
+			consider_command(&spelling, c->name);
+	}
+	ctl_spelling_refuse(&spelling, "command", "");
+	return NULL;
+}
+
+/* With its brackets and dots. */
+static struct slice
+word_as_listed(const struct ctl_command *c, size_t i)
+{
+	struct slice rest = slice_str(c->words), word;
+
+	do
+		word = slice_take(&rest, ' ');
+	while (i-- > 0 && slice_find(word, '.') == word.n);
+	return word;
+}
+
+struct slice
+ctl_syntax_word(const struct ctl_command *c, size_t i)
+{
+	struct slice word = word_as_listed(c, i);
+
+	if (slice_starts(word, "["))
+		word = slice_from(word, 1);
+	word.n = slice_find(word, '.');
+	word.n = slice_find(word, ']');
+	return word;
+}
+
+/* In a path, an empty name would address another resource. */
+static bool
+check_word(const struct ctl_command *c, size_t i, const char *text)
+{
+	struct slice word = ctl_syntax_word(c, i);
+
+	if (word.n == 0)
+		return ctl_text_fail(false, "unexpected argument \"%s\"", text);
+	if (text[0] == '\0' && c->run == NULL && (i > 0 || c->words[0] != '['))
+		return ctl_text_fail(false,
+		    "%.*s is empty; a name that starts with $ needs single "
+		    "quotes in the shell",
+		    (int)word.n, word.p);
+	return true;
+}
+
+bool
+ctl_syntax_fits(const struct ctl_command *c, const struct ctl_args *args)
+{
+	struct slice next = word_as_listed(c, args->nwords);
+	size_t i, n = args->nwords;
+
+	for (i = 0; i < n; i++)
+		if (!check_word(c, i, args->words[i]))
+			return false;
+	if (next.n == 0 || next.p[0] == '[' ||
+	    (n > 0 && word_as_listed(c, n - 1).p == next.p))
+		return true;
+	next = ctl_syntax_word(c, n);
+	return ctl_text_fail(false, "%.*s is missing", (int)next.n, next.p);
+}
+
+char *
+ctl_syntax_subject(const struct ctl_command *c, const struct ctl_args *args)
+{
+	struct slice first = ctl_syntax_word(c, 0);
+
+	if (args->nwords == 0)
+		return NULL;
+	if (slice_is(ctl_syntax_word(c, 1), "GROUP"))
+		return xasprintf("group \"%s\" of stream \"%s\"",
+		    args->words[1], args->words[0]);
+	if (slice_is(first, "STREAM"))
+		return xasprintf("stream \"%s\"", args->words[0]);
+	if (slice_is(first, "PROJECTION"))
+		return xasprintf("projection \"%s\"", args->words[0]);
+	if (slice_is(first, "LOGIN"))
+		return xasprintf("account \"%s\"", args->words[0]);
+	return NULL;
+}
+
+void
+ctl_syntax_print_usage(FILE *f, const struct ctl_command *c, bool has_action)
+{
+	fprintf(f, "usage: rillctl %s", c->name);
+	if (c->action != NULL)
+		fprintf(f, " %s", has_action ? c->action : "COMMAND");
+	if (c->words[0] != '\0' && (has_action || c->action == NULL))
+		fprintf(f, " %s", c->words);
+	fputs(" [OPTION]...\n", f);
+}

@@ -1,0 +1,555 @@
+#include "config.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <inttypes.h>
+#include <jansson.h>
+#include <stdbool.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <sysexits.h>
+#include <unistd.h>
+
+#include "lib/alloc.h"
+#include "lib/clock.h"
+#include "lib/config/conf.h"
+#include "rillctl/client/http.h"
+#include "rillctl/client/store.h"
+#include "rillctl/commands/commands.h"
+#include "rillctl/options/args.h"
+#include "rillctl/terminal/progress.h"
+#include "rillctl/terminal/report.h"
+#include "rillctl/terminal/text.h"
+#include "store/bdb/env.h"
+#include "store/events/name.h"
+#include "store/maintenance/backup/backup.h"
+#include "store/maintenance/backup/restore.h"
+#include "store/maintenance/export/export.h"
+#include "store/maintenance/export/import.h"
+#include "store/maintenance/verify.h"
+#include "store/process/custody.h"
+#include "store/process/ipc/control.h"
+#include "store/process/store.h"
+
+#define GRACE_MS    1000
+#define PATIENCE_MS 2000
+#define MOST_LISTED 1000 /* faults in the JSON; all are counted */
+
+/* What a verification has found. */
+struct findings {
+	struct ctl_progress progress;
+	json_t *messages; /* with --json; else NULL: they are printed at once */
+};
+
+/* The faults go to standard output, and a bar to the terminal. */
+static void
+print_fault(void *arg, const char *sentence)
+{
+	struct findings *f = arg;
+
+	if (f->messages == NULL) {
+		ctl_progress_end(&f->progress);
+		puts(sentence);
+	} else if (json_array_size(f->messages) < MOST_LISTED) {
+		json_array_append_new(f->messages, json_string(sentence));
+	}
+}
+
+/*
+ * Say how many there are; returns an exit status.  remark goes into the text,
+ * and more, which is freed, into the JSON.
+ */
+static int
+print_faults(const struct verify *v, const char *remark, json_t *more)
+{
+	const struct findings *f = v->arg;
+	json_t *all = json_pack("{s:I, s:I, s:I, s:O?}", "events",
+	    (json_int_t)v->events, "streams", (json_int_t)v->streams, "faults",
+	    (json_int_t)v->faults, "messages", f->messages);
+
+	json_object_update_new(all, more);
+	if (f->messages != NULL)
+		ctl_text_print_document(all);
+	else if (v->faults == 0)
+		printf("%" PRIu64 " events in %" PRIu64
+		       " streams%s: no faults\n",
+		    v->events, v->streams, remark);
+	else
+		printf("%" PRIu64 " events in %" PRIu64 " streams%s: %" PRIu64
+		       " fault(s)\n",
+		    v->events, v->streams, remark, v->faults);
+	json_decref(all);
+	return v->faults == 0 ? EX_OK : EX_DATAERR;
+}
+
+/* A verify_progress_f. */
+static void
+show_rows(void *arg, const struct verify *v)
+{
+	struct findings *f = arg;
+
+	ctl_progress_show(&f->progress, v->rows, v->all, v->rows);
+}
+
+static enum err
+verify_in_use(const struct conf *conf, struct verify *v)
+{
+	struct store *st;
+	enum err e;
+
+	if ((e = ctl_store_open(&st, conf)) != ERR_OK)
+		return e;
+	e = verify_store(st, v);
+	store_close(&st);
+	return e;
+}
+
+/*
+ * Nobody else uses the store.  So if it cannot be opened or read, and neither
+ * memory nor room on the disk is short, something in it is damaged or missing.
+ */
+static enum err
+blame_store(struct verify *v, enum err e, const char *fault)
+{
+	if (e != ERR_IO && e != ERR_RECOVERY && e != ERR_CORRUPT)
+		return e;
+	verify_fault(v, "%s", fault);
+	return ERR_OK;
+}
+
+/* No agent runs: take its place while the store is checked. */
+static enum err
+verify_alone(const struct conf *conf, struct custody *c, struct verify *v)
+{
+	struct env_options o = {.dir = conf->data,
+	    .cache_bytes = (size_t)conf->cache_mb << 20,
+	    .recover = true,
+	    .sync = true};
+	enum err e;
+
+	if ((e = custody_seize(c, GRACE_MS)) != ERR_OK)
+		return e;
+	if (!verify_tables_exist(conf->data, v))
+		return ERR_OK;
+	e = verify_closed(&o, v);
+	return blame_store(v, e,
+	    v->is_recovered
+		? "A table cannot be read to its end."
+		: "The store cannot be recovered: its log, or a table's file, "
+		  "is damaged or missing.");
+}
+
+int
+ctl_verify(const struct ctl_args *args)
+{
+	const struct conf *conf = args->conf;
+	struct findings found = {.progress.what = "rows"};
+	struct verify v = {
+	    .on_fault = print_fault, .on_progress = show_rows, .arg = &found};
+	struct custody *c;
+	bool alone;
+	int status;
+	enum err e;
+
+	if (custody_open(&c, conf->data) != ERR_OK)
+		return ctl_text_fail(
+		    EX_NOINPUT, "%s: %s", conf->data, strerror(errno));
+	found.messages = args->json ? json_array() : NULL;
+	alone = custody_claim(c) == ERR_OK;
+	e = alone ? verify_alone(conf, c, &v) : verify_in_use(conf, &v);
+	custody_close(&c);
+	ctl_progress_end(&found.progress);
+	if (e != ERR_OK)
+		status = ctl_text_fail(
+		    EX_UNAVAILABLE, "cannot verify the store: %s", err_text(e));
+	else
+		status = print_faults(&v,
+		    alone ? " and the pages of all tables" : "",
+		    json_pack("{s:b}", "hasCheckedPages", alone));
+	json_decref(found.messages);
+	return status;
+}
+
+/* A backup that is being made. */
+struct making {
+	struct backup b;
+	struct ctl_progress progress;
+	struct control_hold *hold;
+	struct store *store;
+	bool as_json;
+};
+
+/* A backup_enter_f. */
+static enum err
+enter_store(void *arg, struct env **env)
+{
+	struct making *m = arg;
+
+	return store_enter(m->store, store_deadline(m->store), env);
+}
+
+/* A backup_leave_f. */
+static void
+leave_store(void *arg, enum err e)
+{
+	struct making *m = arg;
+
+	store_exit(m->store, e);
+}
+
+/*
+ * A backup_progress_f.  The agent no longer keeps its logs, or the store is to
+ * be recovered: stop.
+ */
+static bool
+show_backup(void *arg, const struct backup *b)
+{
+	struct making *m = arg;
+	bool checks = b->checked > 0;
+	uint64_t done = checks ? b->checked : b->bytes;
+
+	m->progress.what = checks ? "MiB checked" : "MiB";
+	ctl_progress_show(
+	    &m->progress, done, checks ? b->bytes : b->all, done >> 20);
+	return control_is_held(m->hold) && store_is_open(m->store) &&
+	       store_vouched(m->store);
+}
+
+static int
+status_of(enum err e)
+{
+	if (e == ERR_OK)
+		return EX_OK;
+	if (e == ERR_WRONG_VERSION)
+		return EX_CANTCREAT;
+	if (e == ERR_INVALID || e == ERR_TAKEN || e == ERR_CORRUPT)
+		return EX_DATAERR;
+	if (e == ERR_NO_EVENT)
+		return EX_NOINPUT;
+	return e == ERR_UNAVAILABLE ? EX_UNAVAILABLE : EX_IOERR;
+}
+
+static int
+report_backup(struct making *m, enum err e)
+{
+	const struct backup *b = &m->b;
+	json_t *result;
+
+	ctl_progress_end(&m->progress);
+	if (e != ERR_OK)
+		return ctl_text_fail(status_of(e), "%s", b->why);
+	result =
+	    json_pack("{s:b, s:I, s:o*, s:o*}", "isIncrement", b->is_increment,
+		"bytes", (json_int_t)b->bytes, "folder", json_string(b->dir),
+		"reason", b->why[0] == '\0' ? NULL : json_string(b->why));
+	ctl_report_backup(result, m->as_json);
+	json_decref(result);
+	return EX_OK;
+}
+
+/* For the web UI.  An agent of an earlier version does not know it. */
+static void
+tell_agent(const struct making *m, const struct conf *conf, int64_t begun)
+{
+	json_t *note = json_pack("{s:s, s:I, s:b, s:I}", "command",
+	    "note_backup", "begun", (json_int_t)begun, "isIncrement",
+	    m->b.is_increment, "bytes", (json_int_t)m->b.bytes);
+	struct control_call call = {
+	    .dir = conf->data, .request = note, .patience_ms = PATIENCE_MS};
+
+	control_ask(&call);
+	json_decref(call.result);
+	json_decref(note);
+}
+
+static int
+back_up(struct making *m, const struct conf *conf)
+{
+	int64_t begun = clock_now_ticks();
+	enum err e = ctl_store_open(&m->store, conf);
+
+	if (e != ERR_OK)
+		return ctl_text_fail(EX_UNAVAILABLE, "%s", err_text(e));
+	e = backup_run(&m->b);
+	store_close(&m->store);
+	if (e == ERR_OK)
+		tell_agent(m, conf, begun);
+	return report_backup(m, e);
+}
+
+int
+ctl_backup(const struct ctl_args *args)
+{
+	const struct conf *conf = args->conf;
+	struct making m = {.b = {.enter = enter_store,
+			       .leave = leave_store,
+			       .data = conf->data,
+			       .full = args->full,
+			       .on_progress = show_backup,
+			       .arg = &m},
+	    .as_json = args->json};
+	int status = EX_UNAVAILABLE;
+
+	m.b.dir = args->nwords == 1 ? args->words[0] : conf->backup_folder;
+	if (m.b.dir == NULL)
+		return ctl_text_fail(EX_USAGE,
+		    "name a folder, or set \"backup_folder\" in rill.json");
+	if (ctl_store_hold(&m.hold, conf, "logs") == ERR_OK)
+		status = back_up(&m, conf);
+	control_release(&m.hold);
+	return status;
+}
+
+/* A restore_progress_f. */
+static void
+show_restore(void *arg, const struct restore *r)
+{
+	struct findings *f = arg;
+
+	ctl_progress_show(&f->progress, r->bytes, r->all, r->bytes >> 20);
+}
+
+int
+ctl_restore(const struct ctl_args *args)
+{
+	struct findings found = {.progress.what = "MiB",
+	    .messages = args->json ? json_array() : NULL};
+	struct verify v = {.on_fault = print_fault, .arg = &found};
+	struct restore r = {.dir = args->words[0],
+	    .data = args->to != NULL ? args->to : args->conf->data,
+	    .cache_bytes = (size_t)args->conf->cache_mb << 20,
+	    .on_progress = show_restore,
+	    .verify = &v,
+	    .arg = &found};
+	enum err e = restore_run(&r);
+	char at[CLOCK_TEXT_SIZE], remark[CLOCK_TEXT_SIZE + 10];
+	int status;
+
+	ctl_progress_end(&found.progress);
+	if (e == ERR_OK) {
+		clock_print(at, r.at);
+		snprintf(remark, sizeof(remark), ", as of %s", at);
+		status =
+		    print_faults(&v, remark, json_pack("{s:s}", "asOf", at));
+	} else {
+		status = ctl_text_fail(status_of(e), "%s", r.why);
+	}
+	json_decref(found.messages);
+	return status;
+}
+
+/* An export, and where it goes. */
+struct output {
+	struct export x;
+	struct ctl_progress progress;
+	struct control_hold *hold;
+	const char *path; /* NULL: standard output */
+	char *draft;      /* what it is called until it is whole */
+	int fd;
+	int error;
+};
+
+/* An export_write_f. */
+static enum err
+write_lines(void *arg, struct slice lines)
+{
+	struct output *o = arg;
+	ssize_t n;
+
+	while (lines.n > 0) {
+		if ((n = write(o->fd, lines.p, lines.n)) < 0) {
+			o->error = errno;
+			return ERR_IO;
+		}
+		lines = slice_from(lines, (size_t)n);
+	}
+	ctl_progress_show(&o->progress, o->x.position, o->x.end, o->x.events);
+	/* Without the hold, events may have been removed meanwhile. */
+	return control_is_held(o->hold) ? ERR_OK : ERR_UNAVAILABLE;
+}
+
+static bool
+open_output(struct output *o)
+{
+	o->fd = STDOUT_FILENO;
+	if (o->path == NULL)
+		return true;
+	o->draft = xasprintf("%s.part", o->path);
+	o->fd = open(o->draft, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
+	return o->fd >= 0;
+}
+
+static void
+close_output(struct output *o)
+{
+	if (o->path != NULL && o->fd >= 0)
+		close(o->fd);
+	if (o->draft != NULL)
+		unlink(o->draft);
+	free(o->draft);
+}
+
+static int
+fail_file(const char *path, int error)
+{
+	return ctl_text_fail(EX_IOERR, "%s: %s",
+	    path == NULL ? "standard output" : path, strerror(error));
+}
+
+static int
+report_export(struct output *o, enum err e)
+{
+	ctl_progress_end(&o->progress);
+	/* Only what is whole, and on the disk, gets its name. */
+	if (e == ERR_OK && o->path != NULL &&
+	    (fsync(o->fd) != 0 || rename(o->draft, o->path) != 0))
+		o->error = errno;
+	if (o->error != 0)
+		return fail_file(o->path, o->error);
+	if (e == ERR_OK)
+		return EX_OK;
+	if (e == ERR_NO_STREAM)
+		return ctl_text_fail(EX_DATAERR,
+		    "stream \"%.*s\" does not exist", (int)o->x.stream.n,
+		    o->x.stream.p);
+	return ctl_text_fail(
+	    EX_UNAVAILABLE, "the export failed: %s", err_text(e));
+}
+
+static int
+export_store(struct output *o, const struct conf *conf)
+{
+	struct store *st;
+	enum err e;
+
+	if (!open_output(o))
+		return fail_file(o->draft, errno);
+	if ((e = ctl_store_open(&st, conf)) == ERR_OK) {
+		e = export_run(st, &o->x);
+		store_close(&st);
+	}
+	return report_export(o, e);
+}
+
+int
+ctl_export(const struct ctl_args *args)
+{
+	struct output o = {.x = {.write = write_lines, .arg = &o},
+	    .progress.what = "events",
+	    .fd = -1,
+	    .path = args->nwords > 0 ? args->words[0] : NULL};
+	const char *why;
+	int status = EX_UNAVAILABLE;
+
+	if (args->nstreams > 1)
+		return ctl_text_fail(EX_USAGE,
+		    "export takes one --stream; run it once for each");
+	if (args->nstreams == 1) {
+		o.x.stream = slice_str(args->streams[0]);
+		if (!name_check(o.x.stream, &why))
+			return ctl_text_fail(EX_DATAERR, "%s", why);
+	}
+	if (ctl_store_hold(&o.hold, args->conf, "scavenging") == ERR_OK)
+		status = export_store(&o, args->conf);
+	close_output(&o);
+	control_release(&o.hold);
+	return status;
+}
+
+struct intake {
+	struct import im;
+	struct ctl_progress progress;
+	uint64_t all; /* bytes; 0: nobody knows */
+	bool as_json;
+};
+
+/* An import_progress_f. */
+static void
+show_import(void *arg, const struct import *im)
+{
+	struct intake *in = arg;
+
+	ctl_progress_show(&in->progress, im->bytes, in->all, im->lines);
+}
+
+static void
+print_warning(const char *sentence)
+{
+	ctl_text_fail(0, "%s", sentence);
+}
+
+static void
+print_imported(const struct intake *in)
+{
+	uint64_t written = in->im.counts.written,
+		 skipped = in->im.counts.skipped,
+		 missing = in->im.counts.missing;
+
+	if (in->as_json) {
+		printf("{\"written\":%" PRIu64 ",\"skipped\":%" PRIu64
+		       ",\"missing\":%" PRIu64 "}\n",
+		    written, skipped, missing);
+		return;
+	}
+	printf("%" PRIu64 " events written, %" PRIu64 " lines skipped\n",
+	    written, skipped);
+	if (missing > 0)
+		printf("%" PRIu64 " numbers are missing between these events "
+		       "and remain unused\n",
+		    missing);
+	if (in->im.counts.displaced > 0)
+		printf("%" PRIu64
+		       " events have a later position than in the export\n",
+		    in->im.counts.displaced);
+}
+
+static int
+import_store(struct intake *in, const struct conf *conf)
+{
+	enum err e = ctl_store_open(&in->im.store, conf);
+
+	if (e == ERR_OK) {
+		e = import_run(&in->im);
+		store_close(&in->im.store);
+	} else {
+		snprintf(in->im.why, sizeof(in->im.why),
+		    "The import failed: %s.", err_text(e));
+	}
+	ctl_progress_end(&in->progress);
+	print_imported(in);
+	if (e != ERR_OK)
+		ctl_text_fail(0, "%s", in->im.why);
+	return ctl_http_exit(e);
+}
+
+int
+ctl_import(const struct ctl_args *args)
+{
+	const struct conf *conf = args->conf;
+	struct intake in = {.im = {.fd = STDIN_FILENO,
+				.max_event_bytes = conf->max_event_bytes,
+				.on_progress = show_import,
+				.on_warning = print_warning,
+				.arg = &in},
+	    .progress.what = "lines",
+	    .as_json = args->json};
+	const char *path = args->nwords > 0 ? args->words[0] : NULL;
+	struct stat st;
+	int status;
+
+	if (!ctl_store_has_agent(conf))
+		return EX_UNAVAILABLE;
+	if (path != NULL)
+		in.im.fd = open(path, O_RDONLY | O_CLOEXEC);
+	if (in.im.fd < 0)
+		return ctl_text_fail(
+		    EX_NOINPUT, "%s: %s", path, strerror(errno));
+	if (fstat(in.im.fd, &st) == 0 && S_ISREG(st.st_mode))
+		in.all = (uint64_t)st.st_size;
+	status = import_store(&in, conf);
+	if (path != NULL)
+		close(in.im.fd);
+	return status;
+}

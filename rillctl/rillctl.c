@@ -1,0 +1,197 @@
+#include "config.h"
+
+#include <errno.h>
+#include <jansson.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sysexits.h>
+#include <unistd.h>
+
+#include "lib/alloc.h"
+#include "lib/config/conf.h"
+#include "lib/files/owner.h"
+#include "lib/log.h"
+#include "rillctl/client/local_node.h"
+#include "rillctl/client/remote.h"
+#include "rillctl/commands/commands.h"
+#include "rillctl/commands/syntax.h"
+#include "rillctl/options/args.h"
+#include "rillctl/terminal/text.h"
+
+/* c NULL: no command, or one that is not there. */
+static int
+refuse_usage(const struct ctl_command *c, bool has_action)
+{
+	if (c == NULL) {
+		fputs("usage: rillctl COMMAND [OPTION]...\n"
+		      "Run \"rillctl help\" for a list of commands.\n",
+		    stderr);
+	} else {
+		ctl_syntax_print_usage(stderr, c, has_action);
+		fprintf(
+		    stderr, "Run \"rillctl help %s\" for details.\n", c->name);
+	}
+	return EX_USAGE;
+}
+
+/* A command whose output could not be written has failed. */
+static int
+finish_output(int status)
+{
+	if (fflush(stdout) == 0 && !ferror(stdout))
+		return status;
+	ctl_text_fail(0, "standard output: %s", strerror(errno));
+	return status == EX_OK ? EX_IOERR : status;
+}
+
+/*
+ * $RILL_URL alone does not override a configuration: scripts on a node set it
+ * for the client commands, and expect the others to work on the local store.
+ */
+static bool
+is_remote(const struct ctl_command *c, const struct ctl_args *args)
+{
+	if (c->run == NULL || c->run_remote == NULL)
+		return c->run == NULL;
+	return args->url != NULL || args->user != NULL ||
+	       args->passfile != NULL || args->cacert != NULL ||
+	       args->cert != NULL || args->key != NULL ||
+	       (ctl_args_or_variable(NULL, "RILL_URL") != NULL &&
+		   !ctl_local_node_is_configured(args));
+}
+
+static int
+run_remotely(const struct ctl_command *c, const struct ctl_args *args)
+{
+	struct ctl_remote remote = {.args = args};
+	int status;
+
+	if (c->run != NULL && args->config != NULL)
+		return ctl_text_fail(EX_USAGE,
+		    "--config is for the local store and cannot be combined "
+		    "with --url, --user, --passfile, --cacert or --cert");
+	if (c->run != NULL && args->url != NULL && args->url[0] == '\0')
+		return ctl_text_fail(EX_USAGE, "--url is empty");
+	status = c->run_remote(&remote);
+	ctl_remote_fini(&remote);
+	return status;
+}
+
+/* Somebody at a terminal may believe that they are working on another node. */
+static void
+warn_of_other_url(const struct ctl_command *c, const struct conf *conf)
+{
+	const char *url = ctl_args_or_variable(NULL, "RILL_URL");
+
+	if (c->run_remote != NULL && url != NULL &&
+	    strcmp(url, conf->url) != 0 && isatty(STDERR_FILENO) == 1)
+		ctl_text_fail(0,
+		    "using the local store in %s; add --url \"$RILL_URL\" to "
+		    "use that node instead",
+		    conf->data);
+}
+
+/* A command that writes to a store must follow its node's limits and rules. */
+static enum ctl_data_need
+need_of(const struct ctl_command *c)
+{
+	if (c->run == ctl_restore)
+		return CTL_DATA_NOTHING;
+	if (c->run == ctl_status || c->run == ctl_verify ||
+	    c->run == ctl_backup || c->run == ctl_export)
+		return CTL_DATA_STORE;
+	return CTL_DATA_SETTINGS;
+}
+
+static int
+run_locally(const struct ctl_command *c, struct ctl_args *args)
+{
+	struct conf *conf = NULL;
+	int status;
+	enum err e;
+
+	args->works_offline = c->run == ctl_verify || c->run == ctl_restore;
+	e = ctl_local_node_read(&conf, args, need_of(c));
+	if (e == ERR_UNAVAILABLE && c->run_remote != NULL)
+		ctl_text_fail(0, "for a node on another machine, add --url "
+				 "http://HOST:PORT");
+	if (e != ERR_OK)
+		return EX_CONFIG;
+	warn_of_other_url(c, conf);
+	file_owner_adopt(args->to != NULL ? args->to : conf->data);
+	args->conf = conf;
+	status = c->run(args);
+	conf_free(&conf);
+	return status;
+}
+
+static bool
+check_usage(const struct ctl_command *c, const struct ctl_args *args)
+{
+	const char *option = ctl_args_misfit(args, c->takes);
+
+	if (args->data != NULL && args->config != NULL)
+		return ctl_text_fail(
+		    false, "--data and --config both name a node; use one");
+	if (option == NULL)
+		return ctl_syntax_fits(c, args);
+	return ctl_text_fail(false, "%s%s%s does not accept --%s%s", c->name,
+	    c->action == NULL ? "" : " ", c->action == NULL ? "" : c->action,
+	    option,
+	    strcmp(option, "url") == 0 && (c->takes & TAKES_CONFIG) != 0
+		? "; run it on the node"
+		: "");
+}
+
+static int
+run_command(const struct ctl_command *c, struct ctl_args *args)
+{
+	size_t own = c->action == NULL ? 1 : 2;
+	char *subject;
+	int status;
+
+	args->action = c->action;
+	args->words += own;
+	args->nwords -= own;
+	if (!check_usage(c, args))
+		return refuse_usage(c, true);
+	if (args->data != NULL && args->data[0] == '\0')
+		return ctl_text_fail(EX_CONFIG, "--data is empty");
+	args->subject = subject = ctl_syntax_subject(c, args);
+	if (is_remote(c, args))
+		status = run_remotely(c, args);
+	else if ((c->takes & TAKES_CONFIG) != 0)
+		status = run_locally(c, args);
+	else
+		status = c->run(args);
+	free(subject);
+	return status == EX_USAGE ? refuse_usage(c, true)
+				  : finish_output(status);
+}
+
+int
+main(int argc, char **argv)
+{
+	const struct ctl_command *c, *first;
+	struct ctl_args args;
+
+	log_init("rillctl", LOG_LEVEL_WARN);
+	if (!ctl_args_read(&args, argc, argv))
+		return refuse_usage(NULL, false);
+	if (args.version) {
+		puts("rillctl " PACKAGE_VERSION);
+		return EX_OK;
+	}
+	if (args.help)
+		return finish_output(ctl_help(&args));
+	if (args.nwords == 0 ||
+	    (first = ctl_syntax_find(args.words[0], NULL)) == NULL)
+		return refuse_usage(NULL, false);
+	if ((first->action != NULL && args.nwords == 1) ||
+	    (c = ctl_syntax_find(args.words[0], args.words[1])) == NULL)
+		return refuse_usage(first, false);
+	/* jansson 2.14 leaves out a byte that it has no memory for. */
+	json_set_alloc_funcs(xmalloc, free);
+	return run_command(c, &args);
+}

@@ -1,0 +1,127 @@
+#include "config.h"
+
+#include <signal.h>
+#include <stdatomic.h>
+#include <stdio.h>
+#include <unistd.h>
+
+#include "lib/clock.h"
+#include "rillctl/terminal/progress.h"
+#include "rillctl/terminal/text.h"
+
+#define DRAW_EVERY_MS 200
+#define BAR           30
+#define LINE_EVERY_MS 60000
+#define LOG_EVERY_MS  5000
+#define LOOK_AGAIN_MS 50
+
+static atomic_bool takes_long, is_to_stop;
+static _Atomic int64_t next_line_ms;
+
+static void
+draw_bar(uint64_t done, uint64_t all)
+{
+	static const char full[] = "##############################";
+	int parts = done >= all ? 100 : (int)((double)done / (double)all * 100);
+	int filled = parts * BAR / 100;
+
+	fprintf(
+	    stderr, "[%.*s%*s] %3d%% ", filled, full, BAR - filled, "", parts);
+}
+
+void
+ctl_progress_show(
+    struct ctl_progress *p, uint64_t done, uint64_t all, uint64_t count)
+{
+	int64_t now = clock_mono_ms();
+
+	if (now < p->next_ms)
+		return;
+	if (isatty(STDERR_FILENO) != 1) {
+		if (p->is_logged && p->next_ms != 0 && done + 1 < all)
+			ctl_text_fail(0, "%d%%, %llu %s",
+			    (int)((double)done / (double)all * 100),
+			    (unsigned long long)count, p->what);
+		p->next_ms = now + LOG_EVERY_MS;
+		return;
+	}
+	p->next_ms = now + DRAW_EVERY_MS;
+	p->is_drawn = true;
+	fputc('\r', stderr);
+	if (all > 0)
+		draw_bar(done, all);
+	fprintf(stderr, "%llu %s\033[K", (unsigned long long)count, p->what);
+}
+
+void
+ctl_progress_say(struct ctl_progress *p, const char *sentence)
+{
+	int64_t now = clock_mono_ms(), next = next_line_ms;
+
+	if (isatty(STDERR_FILENO) != 1) {
+		if (takes_long && now >= next &&
+		    atomic_compare_exchange_strong(
+			&next_line_ms, &next, now + LINE_EVERY_MS))
+			ctl_text_complain(sentence);
+		return;
+	}
+	p->is_drawn = true;
+	fputc('\r', stderr);
+	ctl_text_print(stderr, slice_str(sentence));
+	fputs("\033[K", stderr);
+}
+
+void
+ctl_progress_end(struct ctl_progress *p)
+{
+	if (p->is_drawn)
+		fputs("\r\033[K", stderr);
+	p->is_drawn = false;
+}
+
+static void
+on_signal(int signal)
+{
+	static const char text[] = "\nrillctl: finishing the current step; "
+				   "interrupt again to stop immediately\n";
+
+	(void)signal;
+	if (write(STDERR_FILENO, text, sizeof(text) - 1) < 0)
+		(void)0; /* nobody listens */
+	is_to_stop = true;
+	sigaction(SIGINT, &(struct sigaction){.sa_handler = SIG_DFL}, NULL);
+	sigaction(SIGTERM, &(struct sigaction){.sa_handler = SIG_DFL}, NULL);
+}
+
+void
+ctl_progress_take_long(void)
+{
+	struct sigaction act = {
+	    .sa_handler = on_signal, .sa_flags = SA_RESTART};
+
+	takes_long = true;
+	sigaction(SIGINT, &act, NULL);
+	sigaction(SIGTERM, &act, NULL);
+}
+
+bool
+ctl_progress_takes_long(void)
+{
+	return takes_long;
+}
+
+bool
+ctl_progress_is_to_stop(void)
+{
+	return is_to_stop;
+}
+
+bool
+ctl_progress_sleep(int64_t ms)
+{
+	int64_t end = clock_mono_ms() + ms, left;
+
+	while (!is_to_stop && (left = end - clock_mono_ms()) > 0)
+		clock_sleep_ms(left < LOOK_AGAIN_MS ? left : LOOK_AGAIN_MS);
+	return !is_to_stop;
+}

@@ -1,0 +1,44 @@
+/*
+ * progress - what whoever waits for a command sees, and can do.
+ *
+ * Standard error has a bar, or nothing if that is no terminal.
+ */
+#ifndef RILLCTL_TERMINAL_PROGRESS_H
+#define RILLCTL_TERMINAL_PROGRESS_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+struct ctl_progress {
+	const char *what; /* is counted: a plural */
+	bool is_logged; /* without a terminal, print a line every few seconds */
+
+	/* Zero at first. */
+	int64_t next_ms; /* when it may be drawn again */
+	bool is_drawn;
+};
+
+/* done of all, or 0 if nobody knows how many, and the count. */
+void ctl_progress_show(
+    struct ctl_progress *, uint64_t done, uint64_t all, uint64_t count);
+
+/* In place of a bar, what is waited for. */
+void ctl_progress_say(struct ctl_progress *, const char *sentence);
+
+/* Wipe it away, before something else is printed. */
+void ctl_progress_end(struct ctl_progress *);
+
+/*
+ * For a command that may take days.  From now on Ctrl-C and SIGTERM ask for an
+ * end in good order, and only the next one ends the program at once.  Where
+ * there is no terminal ctl_progress_say() prints a line; one a minute is
+ * enough, whoever waits.
+ */
+void ctl_progress_take_long(void);
+bool ctl_progress_takes_long(void);
+
+/* Whether the user wants an end; and sleep until then, which returns false. */
+bool ctl_progress_is_to_stop(void);
+bool ctl_progress_sleep(int64_t ms);
+
+#endif

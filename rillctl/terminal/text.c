@@ -1,0 +1,118 @@
+#include "config.h"
+
+#include <jansson.h>
+#include <stdarg.h>
+#include <stdbool.h>
+#include <stdlib.h>
+#include <unistd.h>
+
+#include "rillctl/terminal/text.h"
+
+int
+ctl_text_fail(int result, const char *fmt, ...)
+{
+	va_list ap;
+	char *text;
+	int n;
+
+	va_start(ap, fmt);
+	n = vasprintf(&text, fmt, ap);
+	va_end(ap);
+	if (n < 0)
+		abort(); /* as xasprintf() would */
+	fputs("rillctl: ", stderr);
+	ctl_text_print_lines(stderr, slice(text, (size_t)n));
+	free(text);
+	return result;
+}
+
+/*
+ * Whether this byte is part of a control character: C0, DEL, or one of C1,
+ * which has two bytes in UTF-8.
+ */
+static bool
+is_control(struct slice text, size_t i)
+{
+	unsigned char c = (unsigned char)text.p[i];
+
+	if (c == 0xc2 && i + 1 < text.n)
+		return (unsigned char)text.p[i + 1] < 0xa0;
+	if (i > 0 && (unsigned char)text.p[i - 1] == 0xc2)
+		return c < 0xa0;
+	return c < ' ' || c == '\x7f';
+}
+
+void
+ctl_text_print(FILE *f, struct slice text)
+{
+	size_t i;
+
+	for (i = 0; i < text.n; i++)
+		putc(is_control(text, i) ? '?' : text.p[i], f);
+}
+
+void
+ctl_text_print_lines(FILE *f, struct slice text)
+{
+	size_t i;
+
+	for (i = 0; i < text.n; i++)
+		if (text.p[i] == '\n' || text.p[i] == '\t')
+			putc(text.p[i], f);
+		else if (!slice_starts(slice_from(text, i), "\r\n"))
+			putc(is_control(text, i) ? '?' : text.p[i], f);
+	if (text.n == 0 || text.p[text.n - 1] != '\n')
+		putc('\n', f);
+}
+
+bool
+ctl_text_is_plain(struct slice text)
+{
+	size_t i = 0;
+
+	while (i < text.n && !is_control(text, i))
+		i++;
+	return i == text.n;
+}
+
+void
+ctl_text_complain(const char *why)
+{
+	fputs("rillctl: ", stderr);
+	ctl_text_print(stderr, slice_str(why));
+	fputc('\n', stderr);
+}
+
+void
+ctl_text_print_json(struct slice json)
+{
+	if (isatty(STDOUT_FILENO) == 1)
+		ctl_text_print(stdout, json);
+	else
+		fwrite(json.p, 1, json.n, stdout);
+	putchar('\n');
+}
+
+void
+ctl_text_print_document(const json_t *document)
+{
+	char *text = json_dumps(document, JSON_COMPACT);
+
+	if (text != NULL)
+		ctl_text_print_json(slice_str(text));
+	free(text);
+}
+
+const char *
+ctl_text_of(const json_t *object, const char *name)
+{
+	const char *text = json_string_value(json_object_get(object, name));
+
+	return text == NULL ? "" : text;
+}
+
+long long
+ctl_text_number(const json_t *object, const char *name)
+{
+	return json_integer_value(json_object_get(object, name));
+}

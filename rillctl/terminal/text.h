@@ -1,0 +1,45 @@
+/*
+ * text - what is said to the user: text of others must not be able to steer
+ * the terminal.
+ */
+#ifndef RILLCTL_TERMINAL_TEXT_H
+#define RILLCTL_TERMINAL_TEXT_H
+
+#include <stdbool.h>
+#include <stdio.h>
+
+#include "lib/slice.h"
+
+struct json_t; /* of jansson */
+
+/*
+ * Tell the user what went wrong, on standard error behind the program's name.
+ * It is printed as ctl_text_print_lines() does.  Returns result, whatever that
+ * says to the caller.
+ */
+int ctl_text_fail(int result, const char *fmt, ...)
+    __attribute__((format(printf, 2, 3)));
+
+/* The same in words of others, printed as below. */
+void ctl_text_complain(const char *why);
+
+/* Print it with a question mark for each byte of a control character. */
+void ctl_text_print(FILE *, struct slice text);
+
+/* The same, but tabs and line ends are kept, and the last line is ended. */
+void ctl_text_print_lines(FILE *, struct slice text);
+
+/* Whether it has no control characters. */
+bool ctl_text_is_plain(struct slice text);
+
+/* Print a line of JSON: to a terminal like that, else as it is. */
+void ctl_text_print_json(struct slice json);
+
+/* The same for a document. */
+void ctl_text_print_document(const struct json_t *);
+
+/* What an object has under a name; "" or 0: no text or number. */
+const char *ctl_text_of(const struct json_t *, const char *name);
+long long ctl_text_number(const struct json_t *, const char *name);
+
+#endif

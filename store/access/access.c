@@ -1,0 +1,527 @@
+#include "config.h"
+
+#include "lib/buf.h"
+#include "lib/identity.h"
+#include "lib/json/json.h"
+#include "lib/json/string.h"
+#include "store/access/access.h"
+#include "store/access/case_sensitivity.h"
+#include "store/access/defaults.h"
+#include "store/access/policies.h"
+#include "store/access/result_streams.h"
+#include "store/bdb/tables/streams.h"
+#include "store/events/index_name.h"
+#include "store/events/name.h"
+#include "store/events/page.h"
+#include "store/events/tag.h"
+#include "store/events/tag_rule.h"
+#include "store/read/stream.h"
+#include "store/settings/acl.h"
+
+#define EVERYBODY  "$all"      /* as a role */
+#define SIGNED_IN  "$accounts" /* likewise */
+#define EVERYTHING "$all"      /* as a stream */
+
+/* Set once, before the process has threads that ask. */
+static bool follows_kurrentdb;
+
+/* The list of roles that decides about a right. */
+struct rule {
+	struct json_value list; /* borrowed until the transaction's end */
+	const char *otherwise;  /* if there is no list: the only role that has
+				   the right */
+	enum access_source source;
+	bool is_under_policy; /* only for those of policies_include() */
+	struct slice
+	    tag; /* if not empty, rule_apply() has yet to find the list */
+};
+
+static const struct rule closed_by_policy = {
+    .otherwise = IDENTITY_ADMINS, .source = ACCESS_OF_POLICY};
+
+void
+access_follow_kurrentdb(bool follows)
+{
+	follows_kurrentdb = follows;
+}
+
+static enum access_source
+source_of(enum defaults_of of)
+{
+	switch (of) {
+	case DEFAULTS_OF_CATEGORY:
+		return ACCESS_OF_CATEGORY;
+	case DEFAULTS_OF_KIND:
+		return ACCESS_OF_KIND;
+	case DEFAULTS_NONE:
+		break;
+	}
+	return ACCESS_BUILT_IN;
+}
+
+/* Whether a name is that of an index, and not of a stream that is older. */
+static enum err
+look_for_index(
+    struct txn *tx, struct slice name, struct index_name *index, bool *is)
+{
+	struct stream_record record;
+	enum err e;
+
+	*is = name_is_system(name) && index_name_parse(name, index);
+	if (!*is)
+		return ERR_OK;
+	if ((e = tbl_streams_get(tx, name, &record)) == ERR_OK)
+		*is = record.last == EVENT_NUMBER_NONE && !record.is_deleted;
+	return e == ERR_NO_STREAM ? ERR_OK : e;
+}
+
+/*
+ * Everybody may read an index, unless its category or its tag is closed to
+ * them. Where nothing else is said here, it is a system stream.
+ */
+static enum err
+find_rule_of_index(struct rule *rule, struct txn *tx,
+    const struct index_name *index, const char *right)
+{
+	const struct defaults *defaults;
+	enum err e;
+
+	rule->otherwise = EVERYBODY;
+	if (index->kind == INDEX_TAG)
+		rule->tag = index->of;
+	if (index->kind != INDEX_CATEGORY &&
+	    index->kind != INDEX_CATEGORY_STREAMS)
+		return ERR_OK;
+	e = defaults_get(tx, &defaults);
+	if (e == ERR_OK &&
+	    defaults_find_of_category(defaults, index->of, right, &rule->list))
+		rule->source = ACCESS_OF_CATEGORY;
+	return e;
+}
+
+/*
+ * The defaults in $settings open neither $all nor what the server trusts: who
+ * may read or write all system streams could read what other streams close to
+ * him, or act as anybody.  KurrentDB does let them open $all.
+ */
+static bool
+has_no_defaults(struct slice base)
+{
+	return name_is_trusted(base) || slice_is(base, EXACT_NAMES_STREAM) ||
+	       (slice_is(base, EVERYTHING) && !follows_kurrentdb);
+}
+
+static enum err
+find_default(
+    struct rule *rule, struct txn *tx, struct slice base, const char *name)
+{
+	const struct defaults *defaults;
+	enum err e;
+
+	if (has_no_defaults(base))
+		return ERR_OK;
+	if ((e = defaults_get(tx, &defaults)) == ERR_OK)
+		rule->source =
+		    source_of(defaults_find(defaults, base, name, &rule->list));
+	return e;
+}
+
+static enum err
+apply_policies(
+    struct rule *rule, struct txn *tx, struct slice base, const char *right)
+{
+	const struct policies *policies;
+	enum err e = defaults_get_policies(tx, &policies);
+
+	if (policies == NULL || rule->source == ACCESS_NOBODY)
+		return e;
+	if (policies_leave_open(policies, base, right))
+		rule->is_under_policy = true;
+	else
+		*rule = closed_by_policy;
+	return ERR_OK;
+}
+
+/*
+ * Who may read or write a metastream is decided by its base stream's lists for
+ * the metadata.
+ */
+static enum err
+rule_init(struct rule *rule, struct txn *tx, const struct access_subject *s,
+    enum access_right right)
+{
+	static const char *const own[] = {"$r", "$w", "$d"};
+	static const char *const meta[] = {"$mr", "$mw", NULL};
+	bool is_meta = name_is_meta(s->name), is_index;
+	struct slice base = is_meta ? name_base(s->name) : s->name;
+	const char *name = is_meta ? meta[right] : own[right];
+	struct index_name index;
+	enum err e;
+
+	*rule = (struct rule){
+	    .otherwise = name_is_system(base) ? IDENTITY_ADMINS : EVERYBODY};
+	if ((e = look_for_index(tx, base, &index, &is_index)) != ERR_OK)
+		return e;
+	if (name == NULL || (right != ACCESS_READ && !is_meta &&
+				(is_index || slice_is(base, EVERYTHING))))
+		rule->source = ACCESS_NOBODY;
+	else if (acl_find(s->acl, name, &rule->list))
+		rule->source = ACCESS_OF_STREAM;
+	else if (is_index && right == ACCESS_READ)
+		e = find_rule_of_index(rule, tx, &index, name);
+	else
+		e = find_default(rule, tx, base, name);
+	return e == ERR_OK ? apply_policies(rule, tx, base, name) : e;
+}
+
+/*
+ * Decides about one role of a list, given as it stands between its quotes in
+ * the JSON text.
+ */
+typedef bool role_f(const void *arg, struct slice raw);
+
+static bool
+role_passes(struct json_value role, role_f *passes, const void *arg)
+{
+	return passes(arg, slice(role.text.p + 1, role.text.n - 2));
+}
+
+static bool
+any_role(const struct rule *rule, role_f *passes, const void *arg)
+{
+	struct json_value role;
+	struct json_iter it;
+
+	if (rule->list.text.n == 0)
+		return passes(arg, slice_str(rule->otherwise));
+	if (rule->list.kind == JSON_STRING)
+		return role_passes(rule->list, passes, arg);
+	json_iter_init(&it, rule->list);
+	while (json_iter_next(&it, &role))
+		if (role_passes(role, passes, arg))
+			return true;
+	return false;
+}
+
+static bool
+is_everybody(const void *arg, struct slice raw)
+{
+	(void)arg;
+	return json_says(raw, slice_str(EVERYBODY));
+}
+
+/* How a role of a list is compared with those of a caller. */
+struct comparison {
+	const struct identity *who;
+	bool (*says)(struct slice raw, struct slice role);
+};
+
+static bool
+is_of(const void *arg, struct slice raw)
+{
+	const struct comparison *c = arg;
+	struct slice role;
+	size_t i;
+
+	if (identity_is_signed_in(c->who) && c->says(raw, slice_str(SIGNED_IN)))
+		return true;
+	for (i = 0; identity_role(c->who, i, &role); i++)
+		if (c->says(raw, role))
+			return true;
+	return false;
+}
+
+static bool
+rule_is_public(const struct rule *rule)
+{
+	return !rule->is_under_policy && any_role(rule, is_everybody, NULL);
+}
+
+/* The store's setting is read only if a name differs in nothing but case. */
+static enum err
+rule_check(const struct rule *rule, struct txn *tx, const struct identity *who)
+{
+	bool are_exact;
+	enum err e;
+
+	if (rule->source == ACCESS_NOBODY || identity_is_barred(who))
+		return ERR_DENIED;
+	if (identity_is_server(who) || identity_is_admin(who))
+		return ERR_OK;
+	if (rule->is_under_policy && !policies_include(who))
+		return ERR_DENIED;
+	if (any_role(rule, is_everybody, NULL) ||
+	    any_role(rule, is_of, &(struct comparison){who, json_says}))
+		return ERR_OK;
+	if (!any_role(
+		rule, is_of, &(struct comparison){who, json_says_in_any_case}))
+		return ERR_DENIED;
+	e = exact_names_get(tx, &are_exact);
+	return e == ERR_OK && are_exact ? ERR_DENIED : e;
+}
+
+/* Several lists that must all admit a caller. */
+struct requirements {
+	struct txn *tx;
+	const struct identity *who;
+	const struct defaults *defaults;
+	const struct policies *policies;
+	struct rule
+	    strictest; /* the one that denies, else one that is not public */
+};
+
+static enum err
+require_list(
+    struct requirements *r, struct json_value list, enum access_source source)
+{
+	const struct rule rule = {
+	    .list = list, .otherwise = EVERYBODY, .source = source};
+	enum err e = rule_check(&rule, r->tx, r->who);
+
+	if (e == ERR_DENIED || rule_is_public(&r->strictest))
+		r->strictest = rule;
+	return e;
+}
+
+/* The default for reading the streams of a category; empty: of every one. */
+static enum err
+require_category(struct requirements *r, struct slice category)
+{
+	struct json_value acl, list;
+	struct json_iter it;
+	struct slice name;
+	enum err e = ERR_OK;
+
+	if (r->policies != NULL &&
+	    !policies_leave_readable(r->policies, category)) {
+		r->strictest = closed_by_policy;
+		return rule_check(&r->strictest, r->tx, r->who);
+	}
+	if (defaults_find_of_category(r->defaults,
+		slice(category.p, slice_find(category, '-')), "$r", &list))
+		return require_list(r, list, ACCESS_OF_CATEGORY);
+	if (defaults_find_of_ordinary(r->defaults, "$r", &list))
+		e = require_list(r, list, ACCESS_OF_KIND);
+	json_iter_init(&it, defaults_categories(r->defaults));
+	while (e == ERR_OK && category.n == 0 &&
+	       json_iter_member(&it, &name, &acl))
+		if (acl_find(acl.text, "$r", &list))
+			e = require_list(r, list, ACCESS_OF_CATEGORY);
+	return e;
+}
+
+static enum err
+require_tag_key(struct requirements *r, struct slice key)
+{
+	const struct tag_rules *rules;
+	struct json_value list;
+	size_t i;
+	enum err e;
+
+	if (defaults_find_of_tag_key(r->defaults, key, &list))
+		return require_list(r, list, ACCESS_OF_TAG_KEY);
+	e = defaults_get_tag_rules(r->tx, &rules);
+	if (e == ERR_OK && defaults_find_of_tag_key(r->defaults,
+			       slice_str(DEFAULTS_OTHER_TAGS), &list))
+		e = require_list(r, list, ACCESS_OF_TAG_KEY);
+	for (i = 0; e == ERR_OK && rules != NULL && i < rules->n; i++)
+		if (slice_eq(tag_rules_field(rules, i, TAG_RULE_KEY), key))
+			e = require_category(
+			    r, tag_rules_field(rules, i, TAG_RULE_CATEGORY));
+	return e;
+}
+
+static enum err
+requirements_init(
+    struct requirements *r, struct txn *tx, const struct identity *who)
+{
+	enum err e;
+
+	*r = (struct requirements){
+	    .tx = tx, .who = who, .strictest.otherwise = EVERYBODY};
+	if ((e = defaults_get(tx, &r->defaults)) != ERR_OK ||
+	    (e = defaults_get_policies(tx, &r->policies)) != ERR_OK)
+		return e;
+	r->strictest.is_under_policy = r->policies != NULL;
+	return rule_check(&r->strictest, tx, who);
+}
+
+/* Check what rule_init() made.  A tag's rule becomes the one that decided. */
+static enum err
+rule_apply(struct rule *rule, struct txn *tx, const struct identity *who)
+{
+	struct requirements r;
+	enum err e;
+
+	if (rule->tag.n == 0)
+		return rule_check(rule, tx, who);
+	if ((e = requirements_init(&r, tx, who)) == ERR_OK)
+		e = require_tag_key(&r, tag_key(rule->tag));
+	*rule = r.strictest;
+	return e;
+}
+
+enum err
+access_check_lists(struct txn *tx, const struct access_subject *s,
+    const struct identity *who, enum access_right right)
+{
+	struct rule rule;
+	enum err e = rule_init(&rule, tx, s, right);
+
+	return e == ERR_OK ? rule_apply(&rule, tx, who) : e;
+}
+
+/* Whoever may write the metadata of results could open them. */
+enum err
+access_check(struct txn *tx, const struct access_subject *s,
+    const struct identity *who, enum access_right right)
+{
+	struct stream stream;
+	enum err e = access_check_lists(tx, s, who, right);
+
+	if (e != ERR_OK || (right != ACCESS_READ && !name_is_meta(s->name)) ||
+	    identity_is_server(who) || identity_is_admin(who))
+		return e;
+	e = stream_lookup(tx, s->name, &stream);
+	if (e != ERR_OK && e != ERR_NO_STREAM && e != ERR_DELETED)
+		return e;
+	return result_access_check(tx, who, &stream);
+}
+
+static enum err
+explain(struct txn *tx, const struct access_subject *s,
+    const struct identity *who, struct access_reason *reason)
+{
+	struct rule rule;
+	enum err e;
+
+	if ((e = rule_init(&rule, tx, s, reason->right)) != ERR_OK)
+		return e;
+	if ((e = rule_apply(&rule, tx, who)) == ERR_OK)
+		e = access_check(tx, s, who, reason->right);
+	if (e != ERR_OK && e != ERR_DENIED)
+		return e;
+	reason->source = rule.source;
+	reason->is_granted = e == ERR_OK;
+	reason->roles = rule.list.text;
+	if (rule.source == ACCESS_NOBODY)
+		reason->roles = slice("", 0);
+	else if (rule.source == ACCESS_BUILT_IN ||
+		 rule.source == ACCESS_OF_POLICY)
+		reason->roles = strcmp(rule.otherwise, EVERYBODY) == 0
+				    ? slice_str("\"" EVERYBODY "\"")
+				    : slice_str("\"" IDENTITY_ADMINS "\"");
+	return ERR_OK;
+}
+
+enum err
+access_read(struct txn *tx, const struct identity *who, struct stream *s)
+{
+	struct access_subject subject = {
+	    s->name, name_is_meta(s->name) ? s->base.acl : s->settings.acl};
+	struct rule rule;
+	enum err e;
+
+	if ((e = rule_init(&rule, tx, &subject, ACCESS_READ)) != ERR_OK)
+		return e;
+	e = rule_apply(&rule, tx, who);
+	s->is_public = rule_is_public(&rule);
+	return e == ERR_OK ? result_access_check(tx, who, s) : e;
+}
+
+enum err
+access_read_chosen(struct txn *tx, const struct identity *who, struct stream *s)
+{
+	struct rule rule = {.otherwise = EVERYBODY};
+
+	if (follows_kurrentdb)
+		return access_read(tx, who, s);
+	acl_find(s->settings.acl, "$r", &rule.list);
+	s->is_public = rule_is_public(&rule);
+	return rule_check(&rule, tx, who);
+}
+
+enum err
+access_check_alone(
+    struct txn *tx, const struct access_subject *s, const struct identity *who)
+{
+	struct rule rule = {.otherwise = EVERYBODY};
+	const bool is_meta = name_is_meta(s->name);
+	enum err e;
+
+	if (name_is_trusted(s->name))
+		rule.otherwise = IDENTITY_ADMINS;
+	else
+		acl_find(s->acl, "$r", &rule.list);
+	e = apply_policies(&rule, tx, is_meta ? name_base(s->name) : s->name,
+	    is_meta ? "$mr" : "$r");
+	return e == ERR_OK ? rule_check(&rule, tx, who) : e;
+}
+
+enum err
+access_check_defaults(
+    struct txn *tx, const struct identity *who, struct slice category)
+{
+	struct requirements r;
+	enum err e = requirements_init(&r, tx, who);
+
+	return e == ERR_OK ? require_category(&r, category) : e;
+}
+
+enum err
+access_lookup(struct txn *tx, const struct identity *who, struct slice name,
+    struct stream *s)
+{
+	enum err e = stream_lookup(tx, name, s), access;
+
+	if (e != ERR_OK && e != ERR_NO_STREAM && e != ERR_DELETED)
+		return e;
+	access = access_read(tx, who, s);
+	return access != ERR_OK ? access : e;
+}
+
+enum err
+access_check_settings(struct txn *tx, const struct identity *who)
+{
+	struct access_subject subject = {.name = slice_str(DEFAULTS_STREAM)};
+	struct stream s;
+	enum err e = stream_lookup(tx, subject.name, &s);
+
+	if (e != ERR_OK && e != ERR_NO_STREAM && e != ERR_DELETED)
+		return e;
+	subject.acl = s.settings.acl;
+	return access_check(tx, &subject, who, ACCESS_WRITE);
+}
+
+const char *const rights_names[RIGHTS] = {"$r", "$w", "$d", "$mr", "$mw"};
+
+/* The last two are asked of the metastream. */
+static const enum access_right rights[RIGHTS] = {
+    ACCESS_READ, ACCESS_WRITE, ACCESS_DELETE, ACCESS_READ, ACCESS_WRITE};
+
+enum err
+rights_read(struct txn *tx, struct rights *r, struct page *pg)
+{
+	char meta[STREAM_MAX_META_NAME];
+	struct stream s;
+	struct access_subject subject;
+	struct access_reason *reason;
+	enum err e = stream_lookup(tx, r->stream, &s);
+	int i;
+
+	if (e != ERR_OK && e != ERR_NO_STREAM && e != ERR_DELETED)
+		return e;
+	subject = (struct access_subject){r->stream, s.settings.acl};
+	for (i = 0, e = ERR_OK; i < RIGHTS && e == ERR_OK; i++) {
+		reason = &r->reasons[i];
+		if (i == RIGHTS_READ_METADATA)
+			subject.name = name_meta(meta, r->stream);
+		reason->right = rights[i];
+		e = explain(tx, &subject, r->who, reason);
+		if (e == ERR_OK)
+			e = page_copy(pg, reason->roles, &reason->roles);
+	}
+	if (e == ERR_OK && !r->reasons[RIGHTS_READ_METADATA].is_granted)
+		return ERR_DENIED;
+	return e;
+}

@@ -1,0 +1,140 @@
+#include "config.h"
+
+#include <stdbool.h>
+#include <stdio.h>
+
+#include "lib/log.h"
+#include "store/access/case_sensitivity.h"
+#include "store/access/login_conflict.h"
+#include "store/bdb/tables/streams.h"
+#include "store/events/name.h"
+
+#define PREFIX (sizeof(NAME_OF_ACCOUNTS) - 1)
+
+/*
+ * A search for streams whose names differ from an account's in capitals alone.
+ * A login of n letters has 2^n such names, and few of them are streams.  So the
+ * search goes through the table in its order: it finds the next stream that
+ * exists, then the first such name that is not before it, and so on.
+ */
+struct search {
+	struct slice own;
+	char name[NAME_MAX_ACCOUNT]; /* the name that the search has come to, as
+					long as own */
+	char next[STREAM_MAX_META_NAME];
+	size_t
+	    next_n; /* length of next, the first stream behind name; 0: none */
+};
+
+/*
+ * The ith character of the name as a capital or a small letter.  Small letters
+ * come later in the order of the table.
+ */
+static unsigned char
+letter(const struct search *s, size_t i, bool is_small)
+{
+	unsigned char c = (unsigned char)s->own.p[i];
+
+	if (i >= PREFIX && is_small && c >= 'A' && c <= 'Z')
+		return (unsigned char)(c - 'A' + 'a');
+	if (i >= PREFIX && !is_small && c >= 'a' && c <= 'z')
+		return (unsigned char)(c - 'a' + 'A');
+	return c;
+}
+
+/*
+ * Set s->name to the first such name that is not before next.  Up to position i
+ * the two are the same already.  False: there is none.
+ */
+static bool
+find_from(struct search *s, size_t i)
+{
+	unsigned char capital, small, bound;
+
+	if (i == s->own.n || i >= s->next_n) {
+		for (; i < s->own.n; i++)
+			s->name[i] = (char)letter(s, i, false);
+		return i >= s->next_n;
+	}
+	capital = letter(s, i, false);
+	small = letter(s, i, true);
+	bound = (unsigned char)s->next[i];
+	s->name[i] = (char)bound;
+	if ((bound == capital || bound == small) && find_from(s, i + 1))
+		return true;
+	if (bound >= small)
+		return false;
+	s->name[i] = (char)(bound < capital ? capital : small);
+	s->next_n = i; /* from here on every character will do */
+	return find_from(s, i + 1);
+}
+
+static enum err
+take_next(void *arg, struct slice name, const struct stream_record *record)
+{
+	struct search *s = arg;
+
+	(void)record;
+	memcpy(s->next, name.p, name.n);
+	s->next_n = name.n;
+	return ERR_TAKEN; /* ends the walk */
+}
+
+/*
+ * ERR_TAKEN: the name is another account's, which has events that can be read.
+ */
+static enum err
+check_name(struct txn *tx, const struct search *s)
+{
+	struct slice name = slice(s->name, s->own.n);
+	struct stream_record record;
+	enum err e;
+
+	if (slice_eq(name, s->own))
+		return ERR_OK;
+	if ((e = tbl_streams_get(tx, name, &record)) != ERR_OK)
+		return e == ERR_NO_STREAM ? ERR_OK : e;
+	return record.last < 0 || record.is_deleted ||
+		       settings_soft_deleted(&record.settings)
+		   ? ERR_OK
+		   : ERR_TAKEN;
+}
+
+static enum err
+look_on(struct txn *tx, struct search *s)
+{
+	struct tbl_streams_walk walk = {
+	    .after = slice(s->name, s->own.n), .each = take_next, .arg = s};
+	enum err e;
+
+	s->next_n = 0;
+	e = tbl_streams_each(tx, &walk);
+	return e == ERR_TAKEN ? ERR_OK : e;
+}
+
+enum err
+namesake_check(struct txn *tx, struct slice stream, char why[NAMESAKE_WHY_SIZE])
+{
+	struct search s = {.own = stream};
+	char login[LOG_QUOTE_SIZE];
+	bool are_exact;
+	enum err e;
+
+	if (stream.n > NAME_MAX_ACCOUNT)
+		return ERR_OK; /* too long for an account */
+	if ((e = exact_names_get(tx, &are_exact)) != ERR_OK || are_exact)
+		return e;
+	while (find_from(&s, 0)) {
+		if ((e = check_name(tx, &s)) == ERR_OK)
+			e = look_on(tx, &s);
+		if (e == ERR_TAKEN)
+			snprintf(why, NAMESAKE_WHY_SIZE,
+			    "The account %s already exists: logins that differ "
+			    "only in case would have the same permissions.",
+			    log_quote(login,
+				slice(s.name + PREFIX, stream.n - PREFIX)));
+		if (e != ERR_OK || s.next_n == 0)
+			return e;
+	}
+	return ERR_OK;
+}

@@ -1,0 +1,29 @@
+/*
+ * login_conflict - accounts whose logins differ in nothing but capitals.
+ *
+ * Access lists do not tell such logins apart, so each of these accounts has the
+ * rights of all of them.  Therefore no account is made beside a namesake.
+ * Accounts that a store has from before this rule go on as they were.  A store
+ * with exact names (case_sensitivity.h) has no such rule.
+ */
+#ifndef STORE_ACCESS_LOGIN_CONFLICT_H
+#define STORE_ACCESS_LOGIN_CONFLICT_H
+
+#include <stddef.h>
+
+#include "lib/err.h"
+#include "lib/slice.h"
+
+#define NAMESAKE_WHY_SIZE 400
+
+struct txn;
+
+/*
+ * Check that an account may be made in this stream, whose name is
+ * $user-<login>.  ERR_TAKEN: it has a namesake, and why is a sentence with its
+ * login.  Else the error that reading the tables ended with.
+ */
+enum err namesake_check(
+    struct txn *, struct slice stream, char why[NAMESAKE_WHY_SIZE]);
+
+#endif

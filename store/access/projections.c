@@ -1,0 +1,109 @@
+#include "config.h"
+
+#include "lib/buf.h"
+#include "lib/json/json.h"
+#include "lib/json/string.h"
+#include "store/access/projections.h"
+#include "store/access/stream_sets.h"
+
+typedef enum err check_f(struct txn *, const struct identity *, struct slice);
+
+static enum err
+check_each(struct txn *tx, const struct identity *who, struct json_value names,
+    check_f *check)
+{
+	struct json_value v;
+	struct json_iter it;
+	enum err e = ERR_OK;
+
+	json_iter_init(&it, names);
+	while (e == ERR_OK && json_iter_next(&it, &v)) {
+		struct buf name = {0};
+
+		if (v.kind != JSON_STRING || slice_is(v.text, "\"\""))
+			return ERR_DENIED;
+		json_unescape(&name, v.text);
+		e = buf_failed(&name) ? ERR_NO_MEMORY
+				      : check(tx, who, buf_slice(&name));
+		buf_fini(&name);
+	}
+	return e;
+}
+
+static bool
+is_true(struct json_value object, const char *member)
+{
+	return slice_is(json_member(object, member).text, "true");
+}
+
+static bool
+has_elements(struct json_value array)
+{
+	struct json_value v;
+	struct json_iter it;
+
+	json_iter_init(&it, array);
+	return json_iter_next(&it, &v);
+}
+
+/* Whether it is a fromAll() that is given only the events of some types. */
+static bool
+selects_by_type(struct json_value sources)
+{
+	struct json_value types = json_member(sources, "events");
+
+	return has_elements(types) &&
+	       slice_find(types.text, '*') == types.text.n &&
+	       is_true(sources, "allStreams") &&
+	       !is_true(json_member(sources, "options"),
+		   "handlesDeletedNotifications");
+}
+
+static enum err
+check_sources(
+    struct txn *tx, const struct identity *who, struct json_value sources)
+{
+	struct json_value streams = json_member(sources, "streams"),
+			  categories = json_member(sources, "categories");
+	enum err e;
+
+	/* A source that names none may have replaced one that read anything. */
+	if (is_true(sources, "allStreams") ||
+	    (!has_elements(streams) && !has_elements(categories)))
+		e = access_many_ordinary(tx, who);
+	else if ((e = check_each(tx, who, streams, access_many_feed)) == ERR_OK)
+		e = check_each(tx, who, categories, access_many_category);
+	if ((e == ERR_DENIED || e == ERR_TOO_LARGE) && selects_by_type(sources))
+		e = check_each(
+		    tx, who, json_member(sources, "events"), access_many_type);
+	return e == ERR_TOO_LARGE ? ERR_DENIED : e;
+}
+
+struct json_value
+projection_access_sources(const struct json_value *definition)
+{
+	struct json_value v = json_member(*definition, "definition");
+
+	if (v.kind != JSON_OBJECT)
+		v = json_member(*definition, "sourceDefinition");
+	return v.kind == JSON_OBJECT
+		   ? v
+		   : json_member(json_member(*definition, "moved"), "sources");
+}
+
+enum err
+projection_access_check(
+    struct txn *tx, const struct identity *who, struct slice text)
+{
+	struct json_value definition, earlier;
+	struct json_iter it;
+	enum err e;
+
+	if (!json_parse(&definition, text, NULL))
+		return ERR_DENIED;
+	e = check_sources(tx, who, projection_access_sources(&definition));
+	json_iter_init(&it, json_member(definition, "earlierSources"));
+	while (e == ERR_OK && json_iter_next(&it, &earlier))
+		e = check_sources(tx, who, earlier);
+	return e;
+}

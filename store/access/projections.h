@@ -1,0 +1,30 @@
+/*
+ * projections - whether somebody may read all that a projection reads,
+ * and so what it computes.
+ */
+#ifndef STORE_ACCESS_PROJECTIONS_H
+#define STORE_ACCESS_PROJECTIONS_H
+
+#include "lib/err.h"
+#include "lib/slice.h"
+
+struct identity;
+struct json_value;
+struct txn;
+
+/*
+ * The object in a definition, or in its copy, that says what it reads: see
+ * store/projections/projection.h.  Of another kind if that is not known.
+ */
+struct json_value projection_access_sources(
+    const struct json_value *definition);
+
+/*
+ * Check the sources of a definition, and the earlier ones that its states come
+ * from.  Unknown ones count as fromAll().  Returns ERR_OK, ERR_DENIED, or the
+ * error that reading the tables ended with.
+ */
+enum err projection_access_check(
+    struct txn *, const struct identity *who, struct slice definition);
+
+#endif

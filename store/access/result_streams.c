@@ -1,0 +1,502 @@
+#include "config.h"
+
+#include <stdlib.h>
+
+#include "lib/buf.h"
+#include "lib/identity.h"
+#include "lib/json/json.h"
+#include "lib/json/string.h"
+#include "store/access/projections.h"
+#include "store/access/result_streams.h"
+#include "store/access/stream_sets.h"
+#include "store/bdb/tables/streams.h"
+#include "store/read/stream.h"
+#include "store/settings/acl.h"
+
+#define PARTITION    "{0}" /* in a pattern of names */
+#define MAX_VERDICTS 256
+#define MAX_DEPTH    8 /* of projections that read each other's results */
+
+/*
+ * Whose sources one reader may read.  A page can lead to thousands of streams
+ * of one projection, and each check can look at thousands of sources.
+ */
+struct result_verdicts {
+	struct {
+		uint64_t version; /* the position of a definition */
+		enum err verdict;
+	} known[MAX_VERDICTS];
+	size_t n, depth;
+	size_t reader_size;
+	char reader[IDENTITY_MAX_SIZE];
+};
+
+struct check {
+	struct txn *tx;
+	const struct identity *who;
+	bool reads_all; /* then only is_result is wanted */
+	struct slice stream;
+	struct page *scratch; /* for one definition at a time */
+	bool is_result;       /* a definition gives the stream's name */
+	size_t examined;      /* projections */
+
+	/* Of the event in hand. */
+	uint64_t position; /* UINT64_MAX: the stream has none */
+	bool is_stamped;   /* it names its projection */
+};
+
+/* The events that a stream stores, hidden or not.  None: first > last. */
+static enum err
+open_stored(struct txn *tx, struct slice name, struct stream *s)
+{
+	struct stream_record r;
+	enum err e = tbl_streams_get(tx, name, &r);
+
+	if (e != ERR_OK)
+		tbl_streams_init(&r);
+	s->name = name;
+	s->id = r.id;
+	s->first = r.first;
+	s->last = r.last;
+	s->oldest = INT64_MIN;
+	s->mean_bytes = 0;
+	return e == ERR_NO_STREAM ? ERR_OK : e;
+}
+
+/* The same for a name of two parts, which the stream does not keep. */
+static enum err
+open_prefixed(
+    struct txn *tx, const char *prefix, struct slice rest, struct stream *s)
+{
+	struct buf name = {0};
+	enum err e;
+
+	buf_add_str(&name, prefix);
+	buf_add_slice(&name, rest);
+	e = buf_failed(&name) ? ERR_NO_MEMORY
+			      : open_stored(tx, buf_slice(&name), s);
+	s->name = slice_str(prefix);
+	buf_fini(&name);
+	return e;
+}
+
+/* Make an event the only one of a page; after a gap, the next one. */
+static enum err
+read_one(
+    struct txn *tx, const struct stream *s, int64_t number, struct page *pg)
+{
+	enum err e;
+
+	page_reset(pg);
+	if (number < s->first || number > s->last)
+		return ERR_NO_EVENT;
+	e = stream_event(tx, s, number, pg);
+	if (e == ERR_NO_EVENT &&
+	    (e = stream_pass_gap(tx, s, &number, false)) == ERR_OK)
+		e = stream_event(tx, s, number, pg);
+	return e;
+}
+
+static struct json_value
+parse_or_null(struct slice text)
+{
+	struct json_value v = {JSON_NULL, {"", 0}};
+
+	json_parse(&v, text, NULL);
+	return v;
+}
+
+static bool
+is_true(struct json_value object, const char *member)
+{
+	return slice_is(json_member(object, member).text, "true");
+}
+
+static bool
+is_text(struct json_value v, struct slice text)
+{
+	return v.kind == JSON_STRING &&
+	       json_says(slice(v.text.p + 1, v.text.n - 2), text);
+}
+
+static bool
+ends_with(struct slice text, struct slice end)
+{
+	return text.n >= end.n &&
+	       slice_eq(slice_from(text, text.n - end.n), end);
+}
+
+/* The cache starts over for another reader, and when it is nearly full. */
+static enum err
+open_verdicts(struct txn *tx, const struct identity *who)
+{
+	struct result_verdicts *v = tx->result_verdicts;
+	struct buf reader = {0};
+	enum err e = ERR_OK;
+
+	if (v == NULL &&
+	    (v = tx->result_verdicts = calloc(1, sizeof(*v))) == NULL)
+		return ERR_NO_MEMORY;
+	identity_encode(&reader, who);
+	if (buf_failed(&reader)) {
+		e = ERR_NO_MEMORY;
+	} else if (v->depth == 0 &&
+		   (v->n > MAX_VERDICTS / 2 ||
+		       !slice_eq(buf_slice(&reader),
+			   slice(v->reader, v->reader_size)))) {
+		v->n = 0;
+		v->reader_size = reader.n;
+		memcpy(v->reader, reader.p, reader.n);
+	}
+	buf_fini(&reader);
+	return e;
+}
+
+/*
+ * A projection may read its own results, so it passes while it is checked.
+ * What was concluded from that is dropped if it fails.
+ */
+static enum err
+check_sources(const struct check *c, uint64_t version, struct slice definition)
+{
+	enum err e = open_verdicts(c->tx, c->who);
+	struct result_verdicts *v = c->tx->result_verdicts;
+	size_t i;
+
+	if (e != ERR_OK)
+		return e;
+	for (i = 0; i < v->n; i++)
+		if (v->known[i].version == version)
+			return v->known[i].verdict;
+	if (v->n == MAX_VERDICTS || v->depth == MAX_DEPTH)
+		return ERR_DENIED;
+	v->known[i].version = version;
+	v->known[i].verdict = ERR_OK;
+	v->n++;
+	v->depth++;
+	e = v->known[i].verdict =
+	    projection_access_check(c->tx, c->who, definition);
+	v->depth--;
+	if (e != ERR_OK)
+		v->n = i + 1;
+	return e;
+}
+
+/* ERR_DENIED: the reader's login has changed hands since the position. */
+static enum err
+check_same_account(const struct check *c, uint64_t position)
+{
+	struct page *pg;
+	struct stream s;
+	int64_t number;
+	enum err e =
+	    open_prefixed(c->tx, NAME_OF_ACCOUNTS, identity_login(c->who), &s);
+
+	if (e != ERR_OK || s.last == EVENT_NUMBER_NONE)
+		return e;
+	pg = page_new();
+	for (number = s.last; e == ERR_OK; number--) {
+		if ((e = read_one(c->tx, &s, number, pg)) != ERR_OK ||
+		    page_entry(pg, 0)->event.position < position)
+			break;
+		if (slice_is(page_entry(pg, 0)->event.type, "$UserCreated") ||
+		    s.last - number == PAGE_MAX_EVENTS)
+			e = ERR_DENIED;
+	}
+	page_free(&pg);
+	return e == ERR_NO_EVENT ? ERR_DENIED : e;
+}
+
+static bool
+is_owner(const struct check *c, struct json_value definition)
+{
+	struct json_value login = json_member(definition, "login");
+
+	if (login.kind != JSON_STRING)
+		login = json_member(json_member(definition, "runAs"), "name");
+	return identity_is_signed_in(c->who) &&
+	       is_text(login, identity_login(c->who));
+}
+
+/* Only what stands before the first {0} and after the last is compared. */
+static bool
+fits_pattern(struct json_value pattern, struct slice stream)
+{
+	struct buf text = {0};
+	struct slice all, head, tail;
+	size_t i;
+	bool fits;
+
+	if (pattern.kind != JSON_STRING || slice_is(pattern.text, "\"\""))
+		return false;
+	json_unescape(&text, pattern.text);
+	head = tail = all =
+	    buf_failed(&text) ? slice_str(PARTITION) : buf_slice(&text);
+	for (i = 0; i < all.n; i++)
+		if (slice_starts(slice_from(all, i), PARTITION)) {
+			head.n = head.n < i ? head.n : i;
+			tail = slice_from(all, i + strlen(PARTITION));
+		}
+	fits = slice_begins(stream, head) && ends_with(stream, tail);
+	buf_fini(&text);
+	return fits;
+}
+
+/* What follows "$projections-NAME-"; empty if the stream is not called so. */
+static struct slice
+suffix_of(struct slice stream, struct slice name)
+{
+	const size_t dash = strlen(NAME_OF_OUTPUT) + name.n;
+
+	return stream.n > dash && stream.p[dash] == '-' &&
+		       slice_starts(stream, NAME_OF_OUTPUT) &&
+		       slice_begins(
+			   slice_from(stream, strlen(NAME_OF_OUTPUT)), name)
+		   ? slice_from(stream, dash + 1)
+		   : slice("", 0);
+}
+
+/* $projections-a-b-result is that of "a-b", or of a partition of "a". */
+static bool
+gives_name(const struct check *c, struct slice name, struct json_value sources)
+{
+	struct json_value options = json_member(sources, "options");
+	struct slice suffix = suffix_of(c->stream, name);
+
+	if (suffix.n > 0 &&
+	    (c->is_stamped || slice_find(suffix, '-') == suffix.n ||
+		is_true(sources, "byStreams") ||
+		is_true(sources, "byCustomPartitions")))
+		return true;
+	return is_text(json_member(options, "resultStreamName"), c->stream) ||
+	       fits_pattern(
+		   json_member(options, "partitionResultStreamNamePattern"),
+		   c->stream);
+}
+
+static enum err
+check_version(
+    struct check *c, struct slice name, const struct stream *s, int64_t number)
+{
+	struct json_value definition, sources;
+	uint64_t version;
+	enum err e = read_one(c->tx, s, number, c->scratch);
+
+	if (e != ERR_OK)
+		return e == ERR_NO_EVENT ? ERR_OK : e;
+	version = page_entry(c->scratch, 0)->event.position;
+	definition = parse_or_null(page_entry(c->scratch, 0)->event.data);
+	sources = projection_access_sources(&definition);
+	if (sources.kind != JSON_OBJECT || !gives_name(c, name, sources) ||
+	    is_text(json_member(definition, "mode"), slice_str("Transient")))
+		return ERR_OK;
+	c->is_result = true;
+	if (c->reads_all)
+		return ERR_OK;
+	if (is_owner(c, definition) &&
+	    (e = check_same_account(c,
+		 version < c->position ? version : c->position)) != ERR_DENIED)
+		return e;
+	return check_sources(c, version, definition.text);
+}
+
+/* The last version before the event in hand; if there is none, the first. */
+static enum err
+find_writer(const struct check *c, const struct stream *s, int64_t *low)
+{
+	int64_t high = s->last, middle = high;
+	enum err e;
+
+	for (*low = s->first; *low < high; middle = high - (high - *low) / 2) {
+		e = read_one(c->tx, s, middle, c->scratch);
+		if (e != ERR_OK && e != ERR_NO_EVENT)
+			return e;
+		if (e == ERR_OK &&
+		    page_entry(c->scratch, 0)->event.position < c->position)
+			*low = middle;
+		else
+			high = middle - 1;
+	}
+	return ERR_OK;
+}
+
+/* The copies of its versions stay when a projection is deleted. */
+static enum err
+check_projection(struct check *c, struct slice name)
+{
+	struct stream s;
+	int64_t number;
+	enum err e;
+
+	if (name.n == 0 || name.n + strlen(NAME_OF_OUTPUT) > STREAM_MAX_NAME)
+		return ERR_OK;
+	if ((e = open_prefixed(c->tx, NAME_OF_PROJECTIONS, name, &s)) !=
+		ERR_OK ||
+	    s.last == EVENT_NUMBER_NONE ||
+	    (e = check_version(c, name, &s, s.last)) != ERR_OK ||
+	    (e = open_prefixed(c->tx, NAME_OF_OUTPUT, name, &s)) != ERR_OK ||
+	    (e = find_writer(c, &s, &number)) != ERR_OK)
+		return e;
+	return check_version(c, name, &s, number);
+}
+
+/* A tbl_streams_each_f.  ERR_NO_EVENT ends the walk behind the last one. */
+static enum err
+check_listed(void *arg, struct slice stream, const struct stream_record *r)
+{
+	struct check *c = arg;
+
+	(void)r;
+	if (!slice_starts(stream, NAME_OF_PROJECTIONS))
+		return ERR_NO_EVENT;
+	if (++c->examined > ACCESS_MANY_MAX)
+		return ERR_DENIED;
+	return check_projection(
+	    c, slice_from(stream, strlen(NAME_OF_PROJECTIONS)));
+}
+
+/* Check every projection that can have written to the stream. */
+static enum err
+check_unstamped(struct check *c)
+{
+	const struct tbl_streams_walk walk = {
+	    .after = slice_str(NAME_OF_PROJECTIONS),
+	    .each = check_listed,
+	    .arg = c};
+	struct slice rest;
+	enum err e = ERR_OK;
+	size_t i;
+
+	if (!slice_starts(c->stream, NAME_OF_OUTPUT)) {
+		e = tbl_streams_each(c->tx, &walk);
+		return e == ERR_NO_EVENT ? ERR_OK : e;
+	}
+	rest = slice_from(c->stream, strlen(NAME_OF_OUTPUT));
+	for (i = 0; i < rest.n && e == ERR_OK; i++)
+		if (rest.p[i] == '-')
+			e = check_projection(c, slice(rest.p, i));
+	return e;
+}
+
+static enum err
+check_stamped(struct check *c, struct json_value stamp)
+{
+	struct buf name = {0};
+	enum err e;
+
+	json_unescape(&name, stamp.text);
+	e = buf_failed(&name) ? ERR_NO_MEMORY
+			      : check_projection(c, buf_slice(&name));
+	buf_fini(&name);
+	return e;
+}
+
+static bool
+is_result_type(struct slice type)
+{
+	return slice_is(type, "Result") || slice_is(type, "ResultRemoved") ||
+	       slice_is(type, "$Eof");
+}
+
+/* Check whoever wrote the page's only event, if that may be a result. */
+static enum err
+check_event(struct check *c, struct page *pg)
+{
+	const struct entry *entry = page_entry(pg, 0);
+	struct json_value stamp =
+	    json_member(parse_or_null(entry->event.metadata), "$projection");
+	enum err e;
+
+	c->position = entry->event.position;
+	c->is_stamped = stamp.kind == JSON_STRING;
+	if (c->is_stamped)
+		return check_stamped(c, stamp);
+	if (slice_starts(c->stream, NAME_OF_OUTPUT))
+		return check_unstamped(c);
+	e = stream_resolve(c->tx, pg, NULL, NULL);
+	return e == ERR_OK &&
+		       is_result_type(entry_subject(page_entry(pg, 0))->type)
+		   ? check_unstamped(c)
+		   : e;
+}
+
+static enum err
+check_ends(struct check *c, struct page *pg)
+{
+	struct stream s;
+	enum err e = open_stored(c->tx, c->stream, &s);
+
+	if (e == ERR_OK && (e = read_one(c->tx, &s, s.first, pg)) == ERR_OK)
+		e = check_event(c, pg);
+	else if (e == ERR_NO_EVENT && slice_starts(c->stream, NAME_OF_OUTPUT))
+		return check_unstamped(c);
+	if (e == ERR_OK && s.last > s.first &&
+	    (e = read_one(c->tx, &s, s.last, pg)) == ERR_OK)
+		e = check_event(c, pg);
+	return e == ERR_NO_EVENT ? ERR_OK : e;
+}
+
+/* Whether it has the list that projections give the system streams they make.
+ */
+static bool
+has_generated_acl(struct slice name, struct slice acl)
+{
+	struct json_value list;
+
+	return name_is_system(name) && acl_find(acl, "$r", &list) &&
+	       is_text(list, slice_str("$all")) &&
+	       acl_find(acl, "$mr", &list) && is_text(list, slice_str("$all"));
+}
+
+/* False for most streams, and reads nothing. */
+static bool
+may_hold_results(struct slice name, const struct settings *s)
+{
+	static const char *const endings[] = {
+	    "-result", "-partitions", "-checkpoint", "-state"};
+	struct json_value list;
+	size_t i;
+
+	if (acl_find(s->acl, "$r", &list))
+		return has_generated_acl(name, s->acl);
+	if (!slice_starts(name, NAME_OF_OUTPUT))
+		return s->acl.n > 0 || s->max_count > 0 || s->max_age > 0 ||
+		       s->truncate_before > 0 || s->cache_control > 0;
+	for (i = 0; i < sizeof(endings) / sizeof(endings[0]); i++)
+		if (ends_with(name, slice_str(endings[i])))
+			return true;
+	return false;
+}
+
+enum err
+result_access_check(
+    struct txn *tx, const struct identity *who, struct stream *s)
+{
+	const bool is_meta = name_is_meta(s->name);
+	const struct settings *settings = is_meta ? &s->base : &s->settings;
+	struct check c = {.tx = tx,
+	    .who = who,
+	    .reads_all = identity_is_server(who) || identity_is_admin(who),
+	    .stream = is_meta ? name_base(s->name) : s->name,
+	    .position = UINT64_MAX};
+	struct page *pg;
+	enum err e;
+
+	if ((c.reads_all && !s->is_public) ||
+	    !may_hold_results(c.stream, settings))
+		return ERR_OK;
+	pg = page_new();
+	c.scratch = page_new();
+	e = check_ends(&c, pg);
+	page_free(&c.scratch);
+	page_free(&pg);
+	/* Nothing tells any more what its projection has read. */
+	if (e == ERR_OK && !c.is_result &&
+	    slice_starts(c.stream, NAME_OF_OUTPUT) &&
+	    has_generated_acl(c.stream, settings->acl))
+		e = ERR_DENIED;
+	s->holds_results = c.is_result;
+	if ((c.is_result && who != NULL) || e != ERR_OK)
+		s->is_public = false;
+	return e == ERR_DENIED && c.reads_all ? ERR_OK : e;
+}

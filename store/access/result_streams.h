@@ -1,0 +1,33 @@
+/*
+ * result_streams - a projection's result streams are for those who may read its
+ * state.  This comes on top of the lists in access.h, and opens nothing.
+ *
+ * Nothing stored marks such a stream, since earlier releases and KurrentDB have
+ * written them too.  It is one if a projection's definition gives its name,
+ * and, outside $projections-, if it has settings and its oldest or its newest
+ * event is a result.  A $r that somebody has chosen for it decides alone.
+ *
+ * Results outlive the source that they came from.  So the versions that wrote
+ * these two events count as well as the current one.
+ */
+#ifndef STORE_ACCESS_RESULT_STREAMS_H
+#define STORE_ACCESS_RESULT_STREAMS_H
+
+#include <stdbool.h>
+
+#include "lib/err.h"
+
+struct identity;
+struct stream;
+struct txn;
+
+/*
+ * Check a reader of a stream or metastream that stream_lookup() was called for,
+ * and set holds_results.  Results keep is_public only if an anonymous reader
+ * has passed.  Returns ERR_OK, ERR_DENIED, or the error that reading the tables
+ * ended with.
+ */
+enum err result_access_check(
+    struct txn *, const struct identity *who, struct stream *);
+
+#endif

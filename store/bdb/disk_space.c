@@ -1,0 +1,129 @@
+#include "config.h"
+
+#include <dirent.h>
+#include <errno.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/resource.h>
+#include <sys/stat.h>
+#include <sys/statvfs.h>
+
+#include "lib/log.h"
+#include "store/bdb/disk_space.h"
+#include "store/bdb/env_tables.h"
+#include "store/bdb/handles.h"
+#include "store/bdb/regions.h"
+
+/*
+ * With less room than this the disk counts as full, since the log buffer may be
+ * written at any moment.
+ */
+#define LITTLE_ROOM ENV_LOG_BUFFER_BYTES
+
+bool
+env_has_room(struct env *env, uint64_t bytes)
+{
+	DB_ENV *h = env->handle;
+	struct statvfs disk;
+	const char *dir;
+
+	return h->get_home(h, &dir) != 0 || statvfs(dir, &disk) != 0 ||
+	       (uint64_t)disk.f_bavail * disk.f_frsize >= bytes;
+}
+
+/* The limit on the size of a file (ulimit -f) that this process has. */
+static uint64_t
+most_bytes(void)
+{
+	struct rlimit limit;
+
+	if (getrlimit(RLIMIT_FSIZE, &limit) != 0 ||
+	    limit.rlim_cur == RLIM_INFINITY)
+		return UINT64_MAX;
+	return limit.rlim_cur;
+}
+
+bool
+env_disk_is_full(struct env *env)
+{
+	uint64_t most = most_bytes();
+	enum table t;
+
+	/*
+	 * Whether a table could soon reach that limit.  Pages count that are
+	 * not in its file yet: the next checkpoint writes them.
+	 */
+	for (t = 0; most != UINT64_MAX && t < TABLES; t++)
+		if (env_table_bytes(env, t) + ENV_LOG_FILE_BYTES > most)
+			return true;
+	return !env_has_room(env, LITTLE_ROOM);
+}
+
+/* Whether files may be as large as the smallest store has them. */
+static bool
+allows_files(const char *dir)
+{
+	const uint64_t least = 2 * (uint64_t)ENV_LOG_FILE_BYTES;
+	uint64_t most = most_bytes();
+
+	if (most == UINT64_MAX)
+		return true;
+	log_warn("store",
+	    "%s: files are limited to %llu MiB (ulimit -f), so the store will "
+	    "stop growing at that size",
+	    dir, (unsigned long long)(most >> 20));
+	if (most >= least)
+		return true;
+	log_error("store", "%s: at least %llu MiB are needed; raise the limit",
+	    dir, (unsigned long long)(least >> 20));
+	return false;
+}
+
+/*
+ * The room that the last log file still needs, since recovery fills its rest
+ * with zeros.  Only a file that the library made, and not a spare, lacks blocks
+ * there.
+ */
+static uint64_t
+hole_in_log(const char *dir)
+{
+	char last[256] = "";
+	DIR *d = opendir(dir);
+	struct dirent *entry;
+	struct stat st = {0};
+
+	while (d != NULL && (entry = readdir(d)) != NULL)
+		if (strncmp(entry->d_name, "log.", 4) == 0 &&
+		    strcmp(entry->d_name, last) > 0)
+			snprintf(last, sizeof(last), "%s", entry->d_name);
+	if (last[0] != '\0')
+		fstatat(dirfd(d), last, &st, 0);
+	if (d != NULL)
+		closedir(d);
+	return st.st_blocks * 512 >= st.st_size
+		   ? 0
+		   : (uint64_t)(st.st_size - st.st_blocks * 512);
+}
+
+/* The library writes to new regions before we can reserve their room. */
+int
+env_room_to_recover(const char *dir, uint64_t region_bytes)
+{
+	uint64_t need = region_bytes + hole_in_log(dir);
+	uint64_t room = regions_held(dir);
+	struct statvfs disk;
+
+	if (!allows_files(dir))
+		return EFBIG;
+	if (statvfs(dir, &disk) != 0)
+		return errno;
+	room += (uint64_t)disk.f_bavail * disk.f_frsize;
+	if (room >= need)
+		return 0;
+	log_error("store",
+	    "%s: the disk is full: %llu MiB are free, %llu MiB needed; free "
+	    "some space, or lower cache_mb",
+	    dir, (unsigned long long)(room >> 20),
+	    (unsigned long long)(need >> 20));
+	return ENOSPC;
+}

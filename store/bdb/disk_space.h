@@ -1,0 +1,32 @@
+/*
+ * disk_space - whether the disk has room for what the environment writes.
+ */
+#ifndef STORE_BDB_DISK_SPACE_H
+#define STORE_BDB_DISK_SPACE_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+struct env;
+
+/* Whether the disk has room for so many bytes; true if nobody can say. */
+bool env_has_room(struct env *, uint64_t bytes);
+
+/*
+ * Whether the disk is as good as full, or a table as large as this process may
+ * make it (ulimit -f).  The cache then fills with pages that cannot be written,
+ * and the library fails with other errors than ENOSPC.
+ */
+bool env_disk_is_full(struct env *);
+
+/*
+ * Whether the disk has room to recover the environment in dir with regions of
+ * so many bytes in files.  To be asked before any file is touched.
+ *
+ * Recovery needs room for new regions, less what the old ones give back, and
+ * for the part of the last log file that has no blocks yet.  Returns 0, an
+ * errno, or ENOSPC, and then the log says so.
+ */
+int env_room_to_recover(const char *dir, uint64_t region_bytes);
+
+#endif

@@ -1,0 +1,133 @@
+#include "config.h"
+
+#include "lib/be.h"
+#include "lib/log.h"
+#include "store/bdb/tables/cluster.h"
+#include "store/bdb/tables/counters.h"
+#include "store/bdb/tables/move.h"
+#include "store/bdb/tables/tbl.h"
+
+#define KEY         "next"
+#define SKIPPED_KEY "skipped"
+
+#define AT_LAYOUT    0
+#define AT_POSITION  4
+#define AT_STREAM_ID 12
+#define AT_REMOVED   20
+#define AT_FLOOR     28
+#define SIZE         36
+
+static enum err
+read_row(struct txn *tx, struct counters *c, bool for_update)
+{
+	unsigned char raw[SIZE];
+	struct tbl_value v = {
+	    .value = raw, .size = sizeof(raw), .for_update = for_update};
+	enum err e = tbl_get(tx, TABLE_COUNTERS, slice_str(KEY), &v);
+
+	*c = (struct counters){.position = 0, .stream_id = 1};
+	if (e == ERR_NO_EVENT)
+		return ERR_OK;
+	if (e != ERR_OK)
+		return e;
+	if ((v.n != AT_FLOOR && v.n != SIZE) ||
+	    be_get32(raw + AT_LAYOUT) != COUNTERS_LAYOUT)
+		return ERR_CORRUPT;
+	c->position = be_get64(raw + AT_POSITION);
+	c->stream_id = be_get64(raw + AT_STREAM_ID);
+	c->removed = be_get64(raw + AT_REMOVED);
+	c->floor = v.n == SIZE ? be_get64(raw + AT_FLOOR) : 0;
+	return ERR_OK;
+}
+
+enum err
+tbl_counters_get(struct txn *tx, struct counters *c)
+{
+	return read_row(tx, c, false);
+}
+
+enum err
+tbl_counters_get_for_update(struct txn *tx, struct counters *c)
+{
+	return read_row(tx, c, true);
+}
+
+enum err
+tbl_counters_put(struct txn *tx, const struct counters *c)
+{
+	unsigned char raw[SIZE];
+
+	be_put32(raw + AT_LAYOUT, COUNTERS_LAYOUT);
+	be_put64(raw + AT_POSITION, c->position);
+	be_put64(raw + AT_STREAM_ID, c->stream_id);
+	be_put64(raw + AT_REMOVED, c->removed);
+	be_put64(raw + AT_FLOOR, c->floor);
+	return tbl_put(tx, TABLE_COUNTERS, slice_str(KEY),
+	    slice(raw, c->floor != 0 ? SIZE : AT_FLOOR));
+}
+
+enum err
+tbl_counters_get_skipped(struct txn *tx, uint64_t *n)
+{
+	unsigned char raw[sizeof(*n)];
+	struct tbl_value v = {.value = raw, .size = sizeof(raw)};
+	enum err e = tbl_get(tx, TABLE_COUNTERS, slice_str(SKIPPED_KEY), &v);
+
+	*n = 0;
+	if (e != ERR_OK)
+		return e == ERR_NO_EVENT ? ERR_OK : e;
+	if (v.n != sizeof(raw))
+		return ERR_CORRUPT;
+	*n = be_get64(raw);
+	return ERR_OK;
+}
+
+enum err
+tbl_counters_put_skipped(struct txn *tx, uint64_t n)
+{
+	unsigned char raw[sizeof(n)];
+
+	if (n == 0)
+		return tbl_delete(tx, TABLE_COUNTERS, slice_str(SKIPPED_KEY));
+	be_put64(raw, n);
+	return tbl_put(tx, TABLE_COUNTERS, slice_str(SKIPPED_KEY),
+	    slice(raw, sizeof(raw)));
+}
+
+enum err
+tbl_counters_count(struct txn *tx, uint64_t *n)
+{
+	struct log_point applied;
+	struct move move;
+	uint64_t skipped;
+	enum err e;
+
+	if ((e = tbl_count(tx, TABLE_COUNTERS, slice("", 1), n)) == ERR_OK &&
+	    (e = tbl_cluster_get_applied(tx, &applied)) == ERR_OK &&
+	    applied.index != 0)
+		*n -= TBL_CLUSTER_ROWS;
+	if (e == ERR_OK &&
+	    (e = tbl_counters_get_skipped(tx, &skipped)) == ERR_OK &&
+	    skipped > 0)
+		--*n;
+	if (e == ERR_OK && (e = tbl_move_get(tx, &move)) == ERR_OK)
+		--*n;
+	return e == ERR_NO_EVENT ? ERR_OK : e;
+}
+
+enum err
+tbl_counters_check(struct env *env, uint64_t *end)
+{
+	struct counters c = {.position = 0};
+	enum err e = txn_run_once(env, TXN_READ, tbl_counters_read, &c);
+
+	*end = c.position;
+	if (e == ERR_CORRUPT)
+		log_error("store",
+		    "the data folder was created by another version of Rill, "
+		    "and this version (layout %d) cannot read its tables; "
+		    "export the events with that version (rillctl export) and "
+		    "import them into a new data folder (rillctl import)",
+		    COUNTERS_LAYOUT);
+	return e;
+}

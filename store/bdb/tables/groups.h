@@ -1,0 +1,109 @@
+/*
+ * groups - the settings and the progress of each consumer group.
+ *
+ *   key     1 | stream :: name
+ *   value   next 8 | look 8 | delivered 8 | answered 8 | out 4 | waiting 4 |
+ *           start 8 | changes 2 | made 6 | length of the stream's name v |
+ *           settings
+ *
+ *   key     0 0 1 | stream :: name
+ *   value   the other members of struct subscription v | Rill's own settings
+ *
+ * with v as varint.h says.  Versions before 0.4 do not see the second row.  A
+ * group that has a filter has a 0 in front of its first key, where versions
+ * that know no filters do not look.  messages.h and consumers.h have
+ * the table's other rows.
+ *
+ * A place is a number of the stream or index, or a position in $all.
+ *
+ * The table came after layout 2: see backfill.h.
+ */
+#ifndef STORE_BDB_TABLES_GROUPS_H
+#define STORE_BDB_TABLES_GROUPS_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "lib/rate.h"
+#include "lib/varint.h"
+#include "store/bdb/txn.h"
+#include "store/events/name.h"
+#include "store/settings/group.h"
+
+/* The longest row that a walk along groups or messages can come to. */
+#define SUBSCRIPTION_ROW_MOST (56 + VARINT_MOST + SUBSCRIPTION_SETTINGS_SIZE)
+
+/*
+ * Which subscription: the two names with :: between them.  The stream of its
+ * parked messages has a longer name, see parked.h.
+ */
+#define SUBSCRIPTION_KEY_MOST (STREAM_MAX_NAME - 32)
+struct subscription_key {
+	char raw[SUBSCRIPTION_KEY_MOST];
+	size_t n;
+	size_t stream_len; /* 0: not known yet */
+	bool is_filtered;  /* its settings have a filter */
+};
+
+/* False: the names are too long together, or one of them is empty. */
+bool subscription_key_make(
+    struct subscription_key *, struct slice stream, struct slice name);
+struct slice subscription_key_stream(const struct subscription_key *);
+struct slice subscription_key_name(const struct subscription_key *);
+
+/*
+ * Below it, look is no time: messages can be had now, and those that were never
+ * handed out are looked at from the block of this number on.
+ */
+#define SUBSCRIPTION_LOOK_IS_TIME 1000000000000
+
+struct subscription {
+	int64_t next;       /* the place to read on from */
+	int64_t look;       /* ms since 1970: no message can be had sooner */
+	uint64_t delivered; /* messages, each time */
+	uint64_t answered;
+	uint32_t out, waiting; /* messages in blocks */
+	int64_t start;         /* the first place that it wants */
+	int64_t made;          /* ms since 1970 */
+	uint16_t changes;      /* of its settings */
+	struct subscription_settings settings;
+
+	bool is_paused;
+	bool is_replaceable; /* migrated, and not used or changed since */
+	bool has_roster;     /* consumers are connected: see consumers.h */
+	bool has_progress;   /* a message is done, or it was repositioned */
+	int64_t expires;     /* ms since 1970: nothing times out sooner */
+	int64_t rewound;     /* the highest that next was before a rewind */
+	int64_t pin_epoch; /* grows when any consumer may find other messages */
+	int64_t checkpoint;    /* the place behind the last checkpoint, */
+	int64_t checkpoint_ms; /* when it was written, */
+	int64_t finished;      /* and the messages that are done since */
+	struct rate rate;      /* of deliveries */
+};
+
+/*
+ * Read a subscription, and lock it; the key gets its stream_len if it has none,
+ * and whether it is filtered.
+ * ERR_NO_EVENT: there is none.  ERR_TAKEN: there is one whose names are divided
+ * in another way.  ERR_UNAVAILABLE: the table is not there yet.  ERR_CORRUPT.
+ */
+enum err tbl_subscriptions_get(
+    struct txn *, struct subscription_key *, struct subscription *);
+enum err tbl_subscriptions_put(
+    struct txn *, const struct subscription_key *, const struct subscription *);
+enum err tbl_subscriptions_delete(
+    struct txn *, const struct subscription_key *);
+
+/*
+ * The next one whose key stands behind *k and begins with prefix, in the order
+ * of keys, those with a filter last; k all zero: the first.  ERR_NO_EVENT:
+ * there is none.
+ *
+ * No cursor stays open in between.  Outside of a transaction each cursor locks
+ * by itself, and who held one while he read another could wait for a writer who
+ * waits for the first: the library does not see that as a deadlock.
+ */
+enum err tbl_subscriptions_next(struct txn *, struct slice prefix,
+    struct subscription_key *k, struct subscription *);
+
+#endif

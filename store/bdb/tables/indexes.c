@@ -1,0 +1,560 @@
+#include "config.h"
+
+#include <assert.h>
+#include <nettle/sha2.h>
+#include <string.h>
+
+#include "lib/be.h"
+#include "store/bdb/tables/backfill.h"
+#include "store/bdb/tables/indexes.h"
+#include "store/bdb/tables/retired.h"
+#include "store/bdb/tables/tbl.h"
+
+#define HASHED      255 /* in place of the length */
+#define HAS_RULE    128 /* added to the kind */
+#define DIGEST_SIZE 16
+#define KEY_MOST    (sizeof(((struct index_key *)0)->raw) + VARINT_MOST)
+
+#define REVISION_KEY slice("\0\176", 2)
+
+/* Stands before the length in the supplement.  All marks sort below it. */
+static const unsigned char supplement[] = {0, 255};
+
+/* Write what stands before the length; returns how many bytes that is. */
+static size_t
+put_prefix(unsigned char *raw, enum index_kind kind, uint64_t rule)
+{
+	if (kind == INDEX_SUPPLEMENT_KIND && rule == INDEX_SUPPLEMENT_ID) {
+		memcpy(raw, supplement, sizeof(supplement));
+		return sizeof(supplement);
+	}
+	raw[0] = (unsigned char)kind;
+	if (rule == 0)
+		return 1;
+	raw[0] += HAS_RULE;
+	be_put64(raw + 1, rule);
+	return INDEX_PREFIX_MOST;
+}
+
+static size_t
+prefix_size(unsigned char first)
+{
+	if (first == supplement[0])
+		return sizeof(supplement);
+	return first >= HAS_RULE ? INDEX_PREFIX_MOST : 1;
+}
+
+/* End a key that has its prefix with the digest of a name. */
+static void
+put_digest(struct index_key *k, struct slice name)
+{
+	size_t at = prefix_size(k->raw[0]);
+	struct sha256_ctx sha;
+
+	k->raw[at++] = HASHED;
+	sha256_init(&sha);
+	sha256_update(&sha, name.n, (const uint8_t *)name.p);
+	sha256_digest(&sha, DIGEST_SIZE, k->raw + at);
+	k->n = at + DIGEST_SIZE;
+}
+
+void
+index_key_make(struct index_key *k, const struct index_name *name)
+{
+	size_t at = put_prefix(k->raw, name->kind, name->rule);
+
+	if (name->of.n > INDEX_NAME_MOST) {
+		put_digest(k, name->of);
+		return;
+	}
+	k->raw[at++] = (unsigned char)name->of.n;
+	if (name->of.n > 0)
+		memcpy(k->raw + at, name->of.p, name->of.n);
+	k->n = at + name->of.n;
+}
+
+void
+index_key_set_rule(struct index_key *k, const struct index_rule *rule)
+{
+	const struct index_key old = *k;
+	const size_t from = prefix_size(old.raw[0]),
+		     to = put_prefix(k->raw, rule->kind, rule->id);
+
+	assert(tbl_indexes_key_is_valid(&old));
+	memcpy(k->raw + to, old.raw + from, old.n - from);
+	k->n = to + old.n - from;
+}
+
+static bool
+is_of_content(unsigned char first)
+{
+	return index_is_of_content((enum index_kind)(first % HAS_RULE));
+}
+
+bool
+tbl_indexes_shows_content(struct slice start)
+{
+	const unsigned char *raw = (const unsigned char *)start.p;
+
+	return start.n > 0 && is_of_content(raw[0]) &&
+	       start.n > prefix_size(raw[0]) + 1 &&
+	       raw[prefix_size(raw[0])] != HASHED;
+}
+
+bool
+tbl_indexes_key_retired(const struct index_key *k, struct index_key *out)
+{
+	const struct slice raw = slice(k->raw, k->n);
+
+	if (!tbl_indexes_shows_content(raw))
+		return false;
+	*out = *k;
+	put_digest(out, slice_from(raw, prefix_size(k->raw[0]) + 1));
+	return true;
+}
+
+bool
+tbl_indexes_key_has_kind(const struct index_key *k)
+{
+	if (k->raw[0] == supplement[0])
+		return k->raw[1] == supplement[1];
+	return k->raw[0] % HAS_RULE > 0 && k->raw[0] % HAS_RULE < INDEX_KINDS;
+}
+
+bool
+tbl_indexes_key_is_valid(const struct index_key *k)
+{
+	size_t at;
+
+	if (k->n == 0 || k->n <= (at = prefix_size(k->raw[0])) ||
+	    !tbl_indexes_key_has_kind(k))
+		return false;
+	if (k->raw[at] == HASHED)
+		return k->n == at + 1 + DIGEST_SIZE;
+	return k->raw[at] <= INDEX_NAME_MOST && k->n == at + 1 + k->raw[at];
+}
+
+bool
+tbl_indexes_key_has_rule(
+    const struct index_key *k, const struct index_rule *rule)
+{
+	unsigned char prefix[INDEX_PREFIX_MOST];
+
+	return slice_begins(slice(k->raw, k->n),
+	    slice(prefix, put_prefix(prefix, rule->kind, rule->id)));
+}
+
+bool
+tbl_indexes_key_name(const struct index_key *k, struct slice *name)
+{
+	size_t at = prefix_size(k->raw[0]);
+
+	*name = slice_from(slice(k->raw, k->n), at + 1);
+	return k->raw[at] != HASHED;
+}
+
+void
+index_block_begin(struct index_block *b, uint64_t number)
+{
+	b->number = number;
+	b->n = 0;
+	b->len = 0;
+}
+
+void
+index_block_pad(struct index_block *b, unsigned int n)
+{
+	const struct index_entry hole = {.position = b->last};
+
+	while (b->n < n)
+		index_block_add(b, &hole);
+}
+
+void
+index_block_add(struct index_block *b, const struct index_entry *e)
+{
+	unsigned char *p = b->raw + b->len;
+
+	assert(b->n < INDEX_BLOCK &&
+	       (b->n == 0 || e->position + index_entry_is_hole(e) > b->last));
+	p = varint_put(p, b->n == 0 ? e->position : e->position - b->last);
+	p = varint_put(p, e->stream_id);
+	p = varint_put(p, (uint64_t)e->number);
+	b->len = (size_t)(p - b->raw);
+	b->last = e->position;
+	b->n++;
+}
+
+/* False: what comes is no entry behind the last one. */
+static bool
+take_entry(struct slice *rest, uint64_t last, struct index_entry *e)
+{
+	uint64_t step;
+
+	if (!varint_take(rest, &step) || !varint_take(rest, &e->stream_id) ||
+	    !varint_take_number(rest, &e->number) || step > UINT64_MAX - last)
+		return false;
+	e->position = last + step;
+	return true;
+}
+
+void
+index_block_read(
+    const struct index_block *b, struct index_entry out[INDEX_BLOCK])
+{
+	struct slice rest = slice(b->raw, b->len);
+	uint64_t last = 0;
+	unsigned int i;
+
+	for (i = 0; i < b->n && take_entry(&rest, last, &out[i]); i++)
+		last = out[i].position;
+	assert(i == b->n);
+}
+
+/* Count the entries of a row that was read. */
+static enum err
+check_block(struct index_block *b)
+{
+	struct slice rest = slice(b->raw, b->len);
+	struct index_entry e;
+
+	b->last = 0;
+	for (b->n = 0; b->n < INDEX_BLOCK && rest.n > 0; b->n++) {
+		if (!take_entry(&rest, b->last, &e) ||
+		    (b->n > 0 && e.position == b->last &&
+			!index_entry_is_hole(&e)))
+			return ERR_CORRUPT;
+		b->last = e.position;
+	}
+	return b->n > 0 && rest.n == 0 ? ERR_OK : ERR_CORRUPT;
+}
+
+static struct slice
+make_key(
+    unsigned char raw[KEY_MOST], const struct index_key *k, uint64_t number)
+{
+	memcpy(raw, k->raw, k->n);
+	return slice(raw, k->n + tbl_number(raw + k->n, number).n);
+}
+
+/* ERR_NO_EVENT: it is a row of the table, but no block. */
+static enum err
+read_key(struct slice raw, struct index_key *k, uint64_t *number)
+{
+	unsigned char length;
+	size_t at;
+
+	if (raw.n > 0 && raw.p[0] == '\0' &&
+	    !slice_begins(raw, slice(supplement, sizeof(supplement))))
+		return ERR_NO_EVENT;
+	if (raw.n == 0 || raw.n <= (at = prefix_size((unsigned char)raw.p[0])))
+		return ERR_CORRUPT;
+	length = (unsigned char)raw.p[at];
+	k->n = at + 1 + (length == HASHED ? DIGEST_SIZE : (size_t)length);
+	if (k->n > sizeof(k->raw) || k->n >= raw.n)
+		return ERR_CORRUPT;
+	memcpy(k->raw, raw.p, k->n);
+	return tbl_number_read(slice_from(raw, k->n), number);
+}
+
+/* What the cursor stands on; its value is read to the block. */
+static enum err
+take_block(
+    const struct tbl_cursor *c, struct index_key *k, struct index_block *b)
+{
+	enum err e = read_key(tbl_cursor_key(c), k, &b->number);
+
+	b->len = c->value.size;
+	return e == ERR_OK ? check_block(b) : e;
+}
+
+/* Make up a block of holes, if the number lies in such a gap. */
+static enum err
+find_gap(struct txn *tx, const struct index_key *k, uint64_t number,
+    struct index_block *b)
+{
+	struct index_entry entries[INDEX_BLOCK];
+	unsigned char key[KEY_MOST];
+	struct index_key before;
+	struct tbl_cursor c;
+	enum err e;
+
+	c.value = tbl_dbt(b->raw, sizeof(b->raw));
+	e = tbl_cursor_begin(&c, tx, TABLE_INDEXES, make_key(key, k, number));
+	if (e == ERR_OK &&
+	    !slice_begins(tbl_cursor_key(&c), slice(k->raw, k->n)))
+		e = ERR_NO_EVENT;
+	if (e == ERR_OK && (e = tbl_cursor_get(&c, DB_PREV)) == ERR_OK)
+		e = take_block(&c, &before, b);
+	tbl_cursor_close(&c);
+	if (e != ERR_OK)
+		return e;
+	index_block_read(b, entries);
+	if (index_key_order(&before, k) != 0 ||
+	    !index_entry_is_hole(&entries[b->n - 1]))
+		return ERR_NO_EVENT;
+	index_block_begin(b, number);
+	index_block_pad(b, INDEX_BLOCK);
+	return ERR_OK;
+}
+
+enum err
+tbl_indexes_get(struct txn *tx, const struct index_key *k, uint64_t number,
+    struct index_block *b)
+{
+	struct tbl_value v = {.value = b->raw, .size = sizeof(b->raw)};
+	unsigned char key[KEY_MOST];
+	enum err e = tbl_get(tx, TABLE_INDEXES, make_key(key, k, number), &v);
+
+	if (e == ERR_NO_EVENT && number > 0)
+		return find_gap(tx, k, number, b);
+	if (e != ERR_OK)
+		return e;
+	b->number = number;
+	b->len = v.n;
+	return check_block(b);
+}
+
+enum err
+tbl_indexes_put(
+    struct txn *tx, const struct index_key *k, const struct index_block *b)
+{
+	unsigned char key[KEY_MOST];
+
+	return tbl_put(tx, TABLE_INDEXES, make_key(key, k, b->number),
+	    slice(b->raw, b->len));
+}
+
+enum err
+tbl_indexes_delete(struct txn *tx, const struct index_key *k, uint64_t number)
+{
+	unsigned char key[KEY_MOST];
+
+	return tbl_delete(tx, TABLE_INDEXES, make_key(key, k, number));
+}
+
+/* The last block goes first, so that no reader finds it without block 0. */
+static enum err
+delete_ends(struct txn *tx, const struct index_key *k, struct index_block *last)
+{
+	enum err e;
+
+	if ((e = tbl_indexes_last(tx, k, last)) != ERR_OK ||
+	    (e = tbl_indexes_delete(tx, k, last->number)) != ERR_OK)
+		return e;
+	return last->number > 0 ? tbl_indexes_delete(tx, k, 0) : ERR_OK;
+}
+
+enum err
+tbl_indexes_rename(
+    struct txn *tx, const struct index_key *from, const struct index_key *to)
+{
+	struct index_block last, holes = {.number = 0};
+	enum err e;
+
+	/* An earlier version may have used the name while it was retired. */
+	if ((e = delete_ends(tx, to, &last)) != ERR_OK && e != ERR_NO_EVENT)
+		return e;
+	if ((e = delete_ends(tx, from, &last)) != ERR_OK)
+		return e;
+	index_block_pad(&holes, INDEX_BLOCK);
+	if (last.number > 0 && (e = tbl_indexes_put(tx, to, &holes)) != ERR_OK)
+		return e;
+	index_block_begin(&holes, last.number);
+	index_block_pad(&holes, last.n - 1);
+	index_block_add(&holes, &(struct index_entry){.position = last.last});
+	return tbl_indexes_put(tx, to, &holes);
+}
+
+static struct slice
+make_mark_key(
+    unsigned char raw[1 + INDEX_PREFIX_MOST], const struct index_rule *rule)
+{
+	raw[0] = '\0';
+	if (rule->kind == INDEX_SUPPLEMENT_KIND &&
+	    rule->id == INDEX_SUPPLEMENT_ID)
+		return slice(raw, 1 + put_prefix(raw + 1, INDEX_TAG, 0));
+	return slice(raw, 1 + put_prefix(raw + 1, rule->kind, rule->id));
+}
+
+static bool
+has_table_mark(const struct index_rule *rule)
+{
+	return rule->id == 0 && rule->kind != INDEX_TAG;
+}
+
+enum err
+tbl_indexes_get_mark(
+    struct txn *tx, const struct index_rule *rule, uint64_t *position)
+{
+	unsigned char key[1 + INDEX_PREFIX_MOST], raw[VARINT_MOST];
+	struct tbl_value v = {.value = raw, .size = sizeof(raw)};
+	enum err e;
+
+	if (has_table_mark(rule))
+		return tbl_mark_get(tx, TABLE_INDEXES, position);
+	*position = 0;
+	e = tbl_get(tx, TABLE_INDEXES, make_mark_key(key, rule), &v);
+	if (e != ERR_OK)
+		return e == ERR_NO_EVENT ? ERR_OK : e;
+	return tbl_number_read(slice(raw, v.n), position);
+}
+
+enum err
+tbl_indexes_put_mark(
+    struct txn *tx, const struct index_rule *rule, uint64_t position)
+{
+	unsigned char key[1 + INDEX_PREFIX_MOST], raw[VARINT_MOST];
+
+	if (has_table_mark(rule))
+		return tbl_mark_put(tx, TABLE_INDEXES, position);
+	return tbl_put(tx, TABLE_INDEXES, make_mark_key(key, rule),
+	    tbl_number(raw, position));
+}
+
+enum err
+tbl_indexes_get_revision(struct txn *tx, uint64_t *revision)
+{
+	unsigned char raw[VARINT_MOST];
+	struct tbl_value v = {.value = raw, .size = sizeof(raw)};
+	enum err e = tbl_get(tx, TABLE_INDEXES, REVISION_KEY, &v);
+
+	*revision = 0;
+	if (e != ERR_OK)
+		return e == ERR_NO_EVENT ? ERR_OK : e;
+	return tbl_number_read(slice(raw, v.n), revision);
+}
+
+enum err
+tbl_indexes_revise(struct txn *tx)
+{
+	unsigned char raw[VARINT_MOST];
+	uint64_t revision;
+	enum err e = tbl_indexes_get_revision(tx, &revision);
+
+	if (e != ERR_OK)
+		return e;
+	return tbl_put(
+	    tx, TABLE_INDEXES, REVISION_KEY, tbl_number(raw, revision + 1));
+}
+
+/* No block has the greatest number, so the last one stands before it. */
+static enum err
+find_last(struct txn *tx, const struct index_key *k, struct index_block *b)
+{
+	unsigned char key[KEY_MOST];
+	struct index_key found;
+	struct tbl_cursor c;
+	enum err e;
+
+	c.value = tbl_dbt(b->raw, sizeof(b->raw));
+	e = tbl_cursor_begin_below(
+	    &c, tx, TABLE_INDEXES, make_key(key, k, UINT64_MAX));
+	if (e == ERR_OK)
+		e = take_block(&c, &found, b);
+	tbl_cursor_close(&c);
+	if (e != ERR_OK)
+		return e;
+	return slice_eq(slice(found.raw, found.n), slice(k->raw, k->n))
+		   ? ERR_OK
+		   : ERR_NO_EVENT;
+}
+
+/*
+ * Where there are many indexes, most have one block, and to read it by its key
+ * takes half as long as to search for the last one.
+ */
+enum err
+tbl_indexes_last(
+    struct txn *tx, const struct index_key *k, struct index_block *b)
+{
+	enum err e = tbl_indexes_get(tx, k, 0, b);
+
+	if (e == ERR_CORRUPT || (e == ERR_OK && b->n == INDEX_BLOCK))
+		return find_last(tx, k, b);
+	return e;
+}
+
+/* Behind all blocks of an index stands the next one. */
+enum err
+tbl_indexes_next(
+    struct txn *tx, const struct index_rule *rule, struct index_key *k)
+{
+	unsigned char key[KEY_MOST];
+	struct index_block b;
+	struct tbl_cursor c;
+	enum err e;
+
+	c.value = tbl_dbt(b.raw, sizeof(b.raw));
+	e = tbl_cursor_begin(&c, tx, TABLE_INDEXES,
+	    k->n > 0 ? make_key(key, k, UINT64_MAX)
+		     : slice(key, put_prefix(key, rule->kind, rule->id)));
+	if (e == ERR_OK)
+		e = take_block(&c, k, &b);
+	tbl_cursor_close(&c);
+	return e == ERR_OK && !tbl_indexes_key_has_rule(k, rule) ? ERR_NO_EVENT
+								 : e;
+}
+
+/* A key behind this index, and behind its like if it could not be retired. */
+static struct slice
+make_key_behind(unsigned char raw[KEY_MOST], const struct index_key *k)
+{
+	struct index_key last = *k;
+	const size_t at = is_of_content(k->raw[0]) ? prefix_size(k->raw[0]) : 1;
+
+	if (!is_of_content(k->raw[0]) || k->raw[at] == HASHED) {
+		last.n = sizeof(last.raw);
+		memset(last.raw + at, UINT8_MAX, last.n - at);
+	}
+	return make_key(raw, &last, UINT64_MAX);
+}
+
+enum err
+tbl_indexes_next_named(struct txn *tx, struct index_key *k)
+{
+	unsigned char key[KEY_MOST];
+	struct tbl_cursor c;
+	uint64_t number;
+	enum err e;
+
+	if (k->n == 0)
+		*k = (struct index_key){.n = 1};
+	do {
+		c.value = (DBT){.flags = DB_DBT_USERMEM | DB_DBT_PARTIAL};
+		e = tbl_cursor_begin(
+		    &c, tx, TABLE_INDEXES, make_key_behind(key, k));
+		if (e == ERR_OK)
+			e = read_key(tbl_cursor_key(&c), k, &number);
+		tbl_cursor_close(&c);
+		if (e == ERR_OK && number == UINT64_MAX)
+			return ERR_CORRUPT;
+	} while (
+	    e == ERR_OK && !tbl_indexes_shows_content(slice(k->raw, k->n)));
+	return e;
+}
+
+enum err
+tbl_indexes_each(struct txn *tx, const struct tbl_indexes_walk *w)
+{
+	unsigned char key[KEY_MOST];
+	struct index_block b;
+	struct index_key k;
+	struct tbl_cursor c;
+	enum err e;
+
+	k = w->key;
+	b.number = w->number;
+	do {
+		c.value = tbl_dbt(b.raw, sizeof(b.raw));
+		e = tbl_cursor_begin(&c, tx, TABLE_INDEXES,
+		    k.n > 0 ? make_key(key, &k, b.number + 1)
+			    : slice(supplement, sizeof(supplement)));
+		if (e == ERR_OK)
+			e = take_block(&c, &k, &b);
+		tbl_cursor_close(&c); /* the callback may read: see tbl.h */
+		if (e == ERR_OK && b.number == UINT64_MAX)
+			return ERR_CORRUPT;
+	} while (e == ERR_OK && (e = w->each(w->arg, &k, &b)) == ERR_OK);
+	return e == ERR_NO_EVENT ? ERR_OK : e;
+}

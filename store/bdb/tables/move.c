@@ -1,0 +1,98 @@
+#include "config.h"
+
+#include <string.h>
+
+#include "lib/be.h"
+#include "store/bdb/tables/counters.h"
+#include "store/bdb/tables/move.h"
+#include "store/bdb/tables/tbl.h"
+
+#define KEY "move"
+
+#define AT_END        0
+#define AT_DISPLACED  8
+#define AT_IRREGULAR  16
+#define AT_UNINDEXED  24
+#define AT_RENUMBERED 32
+#define AT_IS_DUE     40
+#define AT_STREAM_ID  48
+#define AT_NUMBER     56
+#define AT_SELECTION  64
+#define AT_OFFSETS    80
+#define AT_PLACE      81
+
+enum err
+tbl_move_get(struct txn *tx, struct move *m)
+{
+	unsigned char raw[sizeof(*m)];
+	struct tbl_value v = {.value = raw, .size = sizeof(raw)};
+	enum err e = tbl_get(tx, TABLE_COUNTERS, slice_str(KEY), &v);
+	struct slice place, source;
+
+	memset(m, 0, sizeof(*m));
+	if (e != ERR_OK)
+		return e;
+	if (v.n <= AT_PLACE)
+		return ERR_CORRUPT;
+	source = slice(raw + AT_PLACE, v.n - AT_PLACE);
+	place = slice_take(&source, '\0');
+	if (source.p == NULL || place.n >= sizeof(m->place) ||
+	    source.n >= sizeof(m->source))
+		return ERR_CORRUPT;
+	m->end = be_get64(raw + AT_END);
+	m->displaced_end = be_get64(raw + AT_DISPLACED);
+	m->irregular_end = be_get64(raw + AT_IRREGULAR);
+	m->unindexed_end = be_get64(raw + AT_UNINDEXED);
+	m->renumbered = be_get64(raw + AT_RENUMBERED);
+	m->backfill.is_due = be_get64(raw + AT_IS_DUE) != 0;
+	m->backfill.stream_id = be_get64(raw + AT_STREAM_ID);
+	m->backfill.number = (int64_t)(be_get64(raw + AT_NUMBER) & INT64_MAX);
+	memcpy(m->selection.b, raw + AT_SELECTION, sizeof(m->selection.b));
+	m->has_offsets = raw[AT_OFFSETS] != 0;
+	memcpy(m->place, place.p, place.n);
+	memcpy(m->source, source.p, source.n);
+	return ERR_OK;
+}
+
+enum err
+tbl_move_put(struct txn *tx, const struct move *m)
+{
+	size_t place_size = strlen(m->place) + 1, n = strlen(m->source);
+	unsigned char raw[sizeof(*m)];
+
+	be_put64(raw + AT_END, m->end);
+	be_put64(raw + AT_DISPLACED, m->displaced_end);
+	be_put64(raw + AT_IRREGULAR, m->irregular_end);
+	be_put64(raw + AT_UNINDEXED, m->unindexed_end);
+	be_put64(raw + AT_RENUMBERED, m->renumbered);
+	be_put64(raw + AT_IS_DUE, m->backfill.is_due);
+	be_put64(raw + AT_STREAM_ID, m->backfill.stream_id);
+	be_put64(raw + AT_NUMBER, (uint64_t)m->backfill.number);
+	memcpy(raw + AT_SELECTION, m->selection.b, sizeof(m->selection.b));
+	raw[AT_OFFSETS] = m->has_offsets;
+	memcpy(raw + AT_PLACE, m->place, place_size);
+	memcpy(raw + AT_PLACE + place_size, m->source, n);
+	return tbl_put(tx, TABLE_COUNTERS, slice_str(KEY),
+	    slice(raw, AT_PLACE + place_size + n));
+}
+
+/* A txn_body_f.  ERR_NO_EVENT: it is not loading. */
+static enum err
+require_loading(struct txn *tx, void *unused)
+{
+	struct counters counters;
+	struct move move;
+	enum err e = tbl_move_get(tx, &move);
+
+	(void)unused;
+	if (e != ERR_OK || (e = tbl_counters_get(tx, &counters)) != ERR_OK)
+		return e;
+	return move.backfill.is_due && counters.floor != 0 ? ERR_OK
+							   : ERR_NO_EVENT;
+}
+
+bool
+tbl_move_is_loading(struct env *env)
+{
+	return txn_run_once(env, TXN_READ, require_loading, NULL) == ERR_OK;
+}

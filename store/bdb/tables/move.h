@@ -1,0 +1,57 @@
+/*
+ * move - the state of a move that preserves the source's numbers.
+ *
+ * It is a row of the counters' table and not an event, because a source may
+ * leave no position free.
+ *
+ *   key     "move"
+ *   value   the numbers of struct move, 8 bytes each | selection 16 |
+ *           has_offsets 1 | place | NUL | source
+ */
+#ifndef STORE_BDB_TABLES_MOVE_H
+#define STORE_BDB_TABLES_MOVE_H
+
+#include <stdbool.h>
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "lib/guid.h"
+#include "store/bdb/txn.h"
+#include "store/events/name.h"
+
+#define MOVE_PLACE_SIZE 64
+
+/* Whether events after this one still lack their ids: see id_backfill.h. */
+struct move_backfill {
+	bool is_due;
+	uint64_t stream_id;
+	int64_t number;
+};
+
+/* Each "end" is the position after the last such event; 0 if there is none. */
+struct move {
+	uint64_t end;           /* of all that was read from the source */
+	uint64_t displaced_end; /* events whose position was already taken */
+	uint64_t irregular_end; /* events that the source indexed differently */
+	uint64_t unindexed_end; /* those that $ce- or $et- lacks as a result */
+	uint64_t renumbered; /* how many came after an application's append */
+	struct move_backfill backfill;
+	bool has_offsets; /* positions are byte offsets in KurrentDB's log */
+
+	/* Whoever moves needs these to resume; the store only keeps them. */
+	struct guid selection;
+	char place[MOVE_PLACE_SIZE];
+	char source[STREAM_MAX_META_NAME + 1];
+};
+
+/* ERR_NO_EVENT: there was no such move, and all is zero.  ERR_CORRUPT. */
+enum err tbl_move_get(struct txn *, struct move *);
+enum err tbl_move_put(struct txn *, const struct move *);
+
+/*
+ * Whether a move is loading events in bulk, and no application has appended
+ * yet. It runs a transaction of its own; false if that fails.
+ */
+bool tbl_move_is_loading(struct env *);
+
+#endif

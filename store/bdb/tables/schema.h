@@ -1,0 +1,52 @@
+/*
+ * schema - which tables there are, and what each of them is like.
+ *
+ * Whatever is done to all tables, from opening to verifying, goes through this
+ * list.
+ *
+ * To add a table, add a line here and one in schema.c, with is_later.  Write a
+ * file tbl_<name> that knows its keys.  If it has rows for events, write them
+ * in store/write/rows.  A store, a backup or a master of an older version
+ * does not have the table: upgrade.h says how it is filled.
+ */
+#ifndef STORE_BDB_TABLES_SCHEMA_H
+#define STORE_BDB_TABLES_SCHEMA_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+enum table {
+	TABLE_STREAMS,
+	TABLE_EVENTS,
+	TABLE_ALL,
+	TABLE_EVENT_IDS,
+	TABLE_COUNTERS,
+	TABLE_INDEXES,
+	TABLE_SUBSCRIPTIONS,
+	TABLES
+};
+
+/* Arrays have room for so many tables. */
+#define TABLES_MOST 16
+
+struct table_kind {
+	const char *file;
+	/*
+	 * Whether the library keeps versions of its pages, for snapshots.
+	 * Readers of the other tables see them as they are at the moment, and
+	 * skip what their snapshot does not know yet: see env_tables.c.
+	 */
+	bool has_versions;
+	/*
+	 * How full compacting makes its pages.  100 where rows are only added
+	 * at the end, less where they are added anywhere.  0: the table is not
+	 * compacted.
+	 */
+	uint32_t fill_percent;
+	bool is_later; /* added after layout 2: may be missing */
+};
+
+unsigned int tables_count(void);
+const struct table_kind *tables_kind(enum table);
+
+#endif

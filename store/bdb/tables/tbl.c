@@ -1,0 +1,348 @@
+#include "config.h"
+
+#include <assert.h>
+#include <string.h>
+
+#include "store/bdb/handles.h"
+#include "store/bdb/tables/bulk.h"
+#include "store/bdb/tables/tbl.h"
+#include "store/bdb/tree_page.h"
+#include "store/bdb/write_set.h"
+
+/* Whether the call reads a table as it is at the moment: see env_tables.c. */
+static bool
+reads_the_moment(const struct txn *tx, enum table t)
+{
+	return tx->kind == TXN_READ && !tables_kind(t)->has_versions;
+}
+
+/* Find a table, or an injected fault.  ERR_UNAVAILABLE: it is not there yet. */
+static enum err
+find_table(struct env *env, enum table t, DB **db)
+{
+	*db = env_table(env, t);
+	return *db == NULL ? ERR_UNAVAILABLE : env_err(env_fault(env));
+}
+
+/*
+ * Hold the root page's shared latch for a call that reads a snapshot; *root is
+ * NULL for any other call.  The library only tries that latch, and relies on a
+ * page lock for waiting.  A snapshot takes no locks, so it spins while a writer
+ * copies the page (5.3.28: __bam_get_root).  Each turn takes the shared latch
+ * of the page's hash bucket, which the writer needs exclusively to finish: a
+ * few dozen readers keep it waiting for ever.  Here they sleep instead.
+ *
+ * A read without a handle does take locks.  It must not hold the latch while it
+ * waits for one, since the lock's owner may need that latch.
+ */
+static int
+pin_root(const struct txn *tx, enum table t, void **root)
+{
+	db_pgno_t number = ROOT_PAGE;
+	DB_MPOOLFILE *file;
+	DB *db;
+
+	*root = NULL;
+	if (tx->kind != TXN_READ || tx->handle == NULL ||
+	    !tables_kind(t)->has_versions)
+		return 0;
+	db = env_table(tx->env, t);
+	file = db->get_mpf(db);
+	return file->get(file, &number, tx->handle, 0, root);
+}
+
+/* Returns r, the result of the call, unless the page cannot be released. */
+static int
+unpin_root(DB *db, void *root, int r)
+{
+	DB_MPOOLFILE *file;
+	int released;
+
+	if (root == NULL)
+		return r;
+	file = db->get_mpf(db);
+	released = file->put(file, root, DB_PRIORITY_UNCHANGED, 0);
+	return released != 0 ? released : r;
+}
+
+enum err
+tbl_get_any(struct txn *tx, enum table t, struct slice key, struct tbl_value *v)
+{
+	DBT k = tbl_dbt(key.p, key.n), d = tbl_dbt(v->value, v->size);
+	uint32_t flags = v->for_update ? DB_RMW : 0;
+	DB_TXN *txn = tx->handle;
+	DB *db;
+	void *root;
+	enum err e;
+	int r;
+
+	assert(!v->for_update || tx->kind != TXN_READ);
+	if ((e = find_table(tx->env, t, &db)) != ERR_OK)
+		return e;
+	if (reads_the_moment(tx, t)) {
+		txn = NULL;
+		flags |= DB_READ_UNCOMMITTED;
+	}
+	if (v->is_head) {
+		d.flags |= DB_DBT_PARTIAL;
+		d.dlen = (uint32_t)v->size;
+	}
+	if ((r = pin_root(tx, t, &root)) == 0)
+		r = unpin_root(db, root, db->get(db, txn, &k, &d, flags));
+	v->n = d.size;
+	return r == DB_BUFFER_SMALL ? ERR_TOO_LARGE : env_err(r);
+}
+
+enum err
+tbl_get(struct txn *tx, enum table t, struct slice key, struct tbl_value *v)
+{
+	enum err e = tbl_get_any(tx, t, key, v);
+
+	return e == ERR_TOO_LARGE ? ERR_CORRUPT : e;
+}
+
+/* A row to write. */
+struct row {
+	struct slice key, value;
+};
+
+static enum err
+write_row(struct txn *tx, enum table t, struct row row, uint32_t flags)
+{
+	DBT key = tbl_dbt(row.key.p, row.key.n),
+	    value = tbl_dbt(row.value.p, row.value.n);
+	DB *db;
+	enum err e;
+
+	if ((e = find_table(tx->env, t, &db)) != ERR_OK)
+		return e;
+	e = env_err(db->put(db, tx->handle, &key, &value, flags));
+	if (e == ERR_OK && tx->writes != NULL)
+		write_set_put(tx->writes, t, row.key, row.value);
+	return e;
+}
+
+enum err
+tbl_put(struct txn *tx, enum table t, struct slice key, struct slice value)
+{
+	return write_row(tx, t, (struct row){key, value}, 0);
+}
+
+enum err
+tbl_insert(struct txn *tx, enum table t, struct slice key, struct slice value)
+{
+	return write_row(tx, t, (struct row){key, value}, DB_NOOVERWRITE);
+}
+
+void
+tbl_bulk_begin(struct tbl_bulk *b, struct txn *tx, enum table t)
+{
+	b->tx = tx;
+	b->table = t;
+	b->error = ERR_OK;
+	b->rows = tbl_dbt(b->memory, sizeof(b->memory));
+	DB_MULTIPLE_WRITE_INIT(b->next, &b->rows);
+}
+
+enum err
+tbl_bulk_end(struct tbl_bulk *b)
+{
+	DBT unused = {0};
+	DB *db;
+
+	if (b->error == ERR_OK &&
+	    (b->error = find_table(b->tx->env, b->table, &db)) == ERR_OK)
+		b->error = env_err(db->put(
+		    db, b->tx->handle, &b->rows, &unused, DB_MULTIPLE_KEY));
+	DB_MULTIPLE_WRITE_INIT(b->next, &b->rows);
+	return b->error;
+}
+
+void
+tbl_bulk_put(struct tbl_bulk *b, struct slice key, struct slice value)
+{
+	void *k, *v;
+
+	DB_MULTIPLE_KEY_RESERVE_NEXT(
+	    b->next, &b->rows, k, (uint32_t)key.n, v, (uint32_t)value.n);
+	if (k == NULL) {
+		if (tbl_bulk_end(b) == ERR_OK)
+			b->error = tbl_put(b->tx, b->table, key, value);
+		return;
+	}
+	memcpy(k, key.p, key.n);
+	memcpy(v, value.p, value.n);
+	if (b->tx->writes != NULL)
+		write_set_put(b->tx->writes, b->table, key, value);
+}
+
+enum err
+tbl_delete(struct txn *tx, enum table t, struct slice key)
+{
+	DBT k = tbl_dbt(key.p, key.n);
+	DB *db;
+	enum err e;
+
+	if ((e = find_table(tx->env, t, &db)) != ERR_OK)
+		return e;
+	e = env_err(db->del(db, tx->handle, &k, 0));
+	if (e == ERR_OK && tx->writes != NULL)
+		write_set_delete(tx->writes, t, key);
+	return e;
+}
+
+enum err
+tbl_compact(struct env *env, enum table t, const struct tbl_span *span,
+    DB_COMPACT *data)
+{
+	DBT first = tbl_dbt(span->first.p, span->first.n),
+	    last = tbl_dbt(span->last.p, span->last.n);
+	DB *db;
+	enum err e;
+
+	if ((e = find_table(env, t, &db)) == ERR_OK)
+		e = env_err(
+		    db->compact(db, NULL, first.size > 0 ? &first : NULL,
+			last.size > 0 ? &last : NULL, data, span->flags, NULL));
+	return e;
+}
+
+enum err
+tbl_key_range(
+    struct env *env, enum table t, struct slice key, DB_KEY_RANGE *range)
+{
+	DBT k = tbl_dbt(key.p, key.n);
+	DB *db;
+	enum err e;
+
+	if ((e = find_table(env, t, &db)) == ERR_OK)
+		e = env_err(db->key_range(db, NULL, &k, range, 0));
+	return e;
+}
+
+enum err
+tbl_cursor_open(
+    struct tbl_cursor *c, struct txn *tx, enum table t, struct slice from)
+{
+	uint32_t flags = DB_CURSOR_BULK;
+	DB_TXN *txn = tx->handle;
+	DB *db;
+	enum err e;
+
+	assert(from.n <= sizeof(c->raw));
+	memcpy(c->raw, from.p, from.n);
+	c->key = tbl_dbt(c->raw, sizeof(c->raw));
+	c->key.size = (uint32_t)from.n;
+	c->tx = tx;
+	c->table = t;
+	c->dbc = NULL;
+	if ((e = find_table(tx->env, t, &db)) != ERR_OK)
+		return e;
+	if (reads_the_moment(tx, t)) {
+		txn = NULL;
+		flags |= DB_READ_UNCOMMITTED;
+	}
+	return env_err(db->cursor(db, txn, &c->dbc, flags));
+}
+
+enum err
+tbl_cursor_begin(
+    struct tbl_cursor *c, struct txn *tx, enum table t, struct slice from)
+{
+	enum err e = tbl_cursor_open(c, tx, t, from);
+
+	return e == ERR_OK ? tbl_cursor_get(c, DB_SET_RANGE) : e;
+}
+
+enum err
+tbl_cursor_begin_below(
+    struct tbl_cursor *c, struct txn *tx, enum table t, struct slice end)
+{
+	enum err e;
+
+	if ((e = tbl_cursor_open(c, tx, t, end)) != ERR_OK)
+		return e;
+	if ((e = tbl_cursor_get(c, DB_SET_RANGE)) == ERR_OK)
+		return tbl_cursor_get(c, DB_PREV);
+	return e == ERR_NO_EVENT ? tbl_cursor_get(c, DB_LAST) : e;
+}
+
+enum err
+tbl_cursor_get_any(struct tbl_cursor *c, uint32_t flags)
+{
+	void *root;
+	int r;
+
+	if ((r = env_fault(c->tx->env)) == 0 &&
+	    (r = pin_root(c->tx, c->table, &root)) == 0)
+		r = unpin_root(c->dbc->dbp, root,
+		    c->dbc->get(c->dbc, &c->key, &c->value, flags));
+	if (r == 0 && (flags & DB_MULTIPLE_KEY) != 0)
+		DB_MULTIPLE_INIT(c->bulk, &c->value);
+	if (r != DB_BUFFER_SMALL)
+		return env_err(r);
+	/* A key that does not fit was not written by us. */
+	return c->key.size > c->key.ulen ? ERR_CORRUPT : ERR_TOO_LARGE;
+}
+
+enum err
+tbl_cursor_get(struct tbl_cursor *c, uint32_t flags)
+{
+	enum err e = tbl_cursor_get_any(c, flags);
+
+	return e == ERR_TOO_LARGE ? ERR_CORRUPT : e;
+}
+
+bool
+tbl_cursor_take(struct tbl_cursor *c, struct slice *key, struct slice *value)
+{
+	void *k, *v;
+	uint32_t k_len, v_len;
+
+	DB_MULTIPLE_KEY_NEXT(c->bulk, &c->value, k, k_len, v, v_len);
+	if (c->bulk == NULL)
+		return false;
+	*key = slice(k, k_len);
+	*value = slice(v, v_len);
+	return true;
+}
+
+enum err
+tbl_cursor_delete(struct tbl_cursor *c)
+{
+	int r;
+
+	if ((r = env_fault(c->tx->env)) == 0)
+		r = c->dbc->del(c->dbc, 0);
+	if (r == 0 && c->tx->writes != NULL)
+		write_set_delete(c->tx->writes, c->table, tbl_cursor_key(c));
+	return env_err(r);
+}
+
+void
+tbl_cursor_close(struct tbl_cursor *c)
+{
+	if (c->dbc != NULL)
+		c->dbc->close(c->dbc);
+	c->dbc = NULL;
+}
+
+enum err
+tbl_cursor_end(struct tbl_cursor *c, enum err e)
+{
+	tbl_cursor_close(c);
+	return e == ERR_NO_EVENT ? ERR_OK : e;
+}
+
+enum err
+tbl_count(struct txn *tx, enum table t, struct slice from, uint64_t *n)
+{
+	struct tbl_cursor c;
+	enum err e;
+
+	c.value = (DBT){.flags = DB_DBT_USERMEM | DB_DBT_PARTIAL};
+	e = tbl_cursor_begin(&c, tx, t, from);
+	for (*n = 0; e == ERR_OK; ++*n)
+		e = tbl_cursor_get(&c, DB_NEXT);
+	return tbl_cursor_end(&c, e);
+}

@@ -1,0 +1,123 @@
+#include "config.h"
+
+#include "store/groups/change.h"
+#include "store/write/condition.h"
+#include "store/write/erasure.h"
+
+/* What the tasks allow for the appends beside them. */
+static enum err
+judge_tasks(struct task *t, struct append_batch *batch, enum judgement *all)
+{
+	enum err e;
+
+	*all = JUDGE_WRITE;
+	for (; t != NULL; t = t->next) {
+		if ((e = task_apply(t, batch, true)) != ERR_OK)
+			return e;
+		if (t->outcome == ERR_DENIED)
+			*all = JUDGE_REFUSE;
+		else if (t->outcome != ERR_OK && *all == JUDGE_WRITE)
+			*all = JUDGE_REPEAT;
+	}
+	return ERR_OK;
+}
+
+/* A repeat succeeds whatever has matched since, its own events included. */
+static enum err
+judge_condition(
+    const struct change *c, struct append_batch *batch, enum judgement *all)
+{
+	enum err e;
+
+	if (c->condition == NULL)
+		return ERR_OK;
+	c->condition->outcome = ERR_OK;
+	if (*all == JUDGE_REPEAT || change_outcome(c) == ERR_DENIED)
+		return ERR_OK;
+	e = condition_judge(
+	    c->condition, batch->rows, c->appends->who, *all == JUDGE_REFUSE);
+	if (c->condition->outcome != ERR_OK)
+		*all = JUDGE_REFUSE;
+	return e;
+}
+
+/* Judge all of it before anything is written. */
+static enum err
+apply_several(const struct change *c, struct append_batch *batch)
+{
+	enum judgement all;
+	struct task *t;
+	enum err e;
+
+	if ((e = judge_tasks(c->tasks, batch, &all)) != ERR_OK ||
+	    (e = append_judge(c->appends, batch, &all)) != ERR_OK ||
+	    (e = judge_condition(c, batch, &all)) != ERR_OK)
+		return e;
+	if (all == JUDGE_WRITE)
+		e = append_write(c->appends, batch);
+	for (t = c->tasks; t != NULL && e == ERR_OK; t = t->next)
+		if (all == JUDGE_WRITE)
+			e = task_apply(t, batch, false);
+		else if (all == JUDGE_REPEAT)
+			t->outcome = ERR_OK;
+	return e;
+}
+
+enum err
+change_apply(const struct change *c, struct append_batch *batch)
+{
+	if (c->appends == NULL)
+		return task_apply(c->tasks, batch, false);
+	if (c->is_withdrawn != NULL && atomic_load(c->is_withdrawn)) {
+		c->appends->outcome = ERR_UNAVAILABLE;
+		return ERR_OK;
+	}
+	if (c->erasure != NULL)
+		return erasure_apply(c->erasure, c->appends, batch);
+	if (c->appends->next == NULL && c->tasks == NULL &&
+	    c->condition == NULL)
+		return append_apply(c->appends, batch);
+	return apply_several(c, batch);
+}
+
+/*
+ * What counts of two outcomes: the first that is none, unless the other is one
+ * that no other version would cure.
+ */
+static enum err
+sum_up(enum err sum, enum err next)
+{
+	bool comes_first = next == ERR_DENIED || next == ERR_INVALID ||
+			   next == ERR_BEHIND || next == ERR_TOO_COMPLEX;
+
+	return sum == ERR_OK || (sum != ERR_DENIED && comes_first) ? next : sum;
+}
+
+enum err
+change_outcome(const struct change *c)
+{
+	const struct append *a;
+	const struct task *t;
+	enum err e = ERR_OK;
+
+	for (a = c->appends; a != NULL; a = a->next)
+		e = sum_up(e, a->outcome);
+	for (t = c->tasks; t != NULL; t = t->next)
+		e = sum_up(e, t->outcome);
+	return c->condition != NULL ? sum_up(e, c->condition->outcome) : e;
+}
+
+void
+change_each_stream(const struct change *c, change_stream_f *each, void *arg)
+{
+	const struct append *a;
+	struct task *t;
+	size_t i;
+
+	for (a = c->appends; a != NULL; a = a->next)
+		each(arg, a->stream);
+	for (i = 0; c->erasure != NULL && i < c->erasure->n; i++)
+		each(arg, c->erasure->items[i].stream);
+	for (t = c->tasks; t != NULL; t = t->next)
+		task_each_woken(t, each, arg);
+}

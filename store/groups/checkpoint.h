@@ -1,0 +1,49 @@
+/*
+ * checkpoint - a group's progress as events, for programs that follow it.
+ *
+ * They are in $persistentsubscription-<stream>::<name>-checkpoint, as often as
+ * the group's settings say.  Rill itself never reads them.
+ */
+#ifndef STORE_GROUPS_CHECKPOINT_H
+#define STORE_GROUPS_CHECKPOINT_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "lib/buf.h"
+#include "store/events/name.h"
+
+struct handling;
+struct subscription_key;
+
+/* Its name, in out.  Empty: that would be too long, so the group has none. */
+struct slice checkpoint_stream(
+    char out[STREAM_MAX_NAME], const struct subscription_key *);
+
+/* A place as KurrentDB's clients know it: "7", or in $all "C:8/P:8". */
+#define CHECKPOINT_TEXT_SIZE (2 * BUF_INT_SIZE + 6)
+char *checkpoint_print(
+    char out[CHECKPOINT_TEXT_SIZE], struct slice stream, int64_t place);
+
+/* The number in that text, for a place in $all; 0 for -1. */
+uint64_t checkpoint_position(int64_t place);
+
+/* The first place that is not done.  Needs no origin. */
+enum err checkpoint_find(struct handling *, int64_t *place);
+
+/* Whether enough time has passed for one.  Needs no origin. */
+enum err checkpoint_is_due(struct handling *, bool *is_due);
+
+/* How many more messages may be done before one is due at once. */
+int64_t checkpoint_remaining(const struct handling *);
+
+/* Write the stream's metadata, unless it has some. */
+enum err checkpoint_prepare(struct handling *);
+
+/* Write one, if the group has moved on since the last. */
+enum err checkpoint_write(struct handling *);
+
+/* Delete those that were written. */
+enum err checkpoint_delete(struct handling *);
+
+#endif

@@ -1,0 +1,45 @@
+/*
+ * strategy - which of a group's connected consumers a message goes to.
+ *
+ * Only a consumer's own worker can send to it.  So whoever takes messages and
+ * finds that it is another's turn reserves the message, and wakes the other.
+ *
+ * A pinned group reserves nothing.  Its streams are hashed into buckets, and a
+ * bucket is pinned to the consumer with the fewest when it is first used.
+ */
+#ifndef STORE_GROUPS_DELIVERY_STRATEGY_H
+#define STORE_GROUPS_DELIVERY_STRATEGY_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+struct handling;
+struct message;
+struct seat;
+
+bool strategy_has_room(const struct seat *);
+
+/*
+ * RoundRobin and DispatchToSingle: who gets the next message, which uses up its
+ * turn.  NULL: nobody has room.
+ */
+struct seat *strategy_next(struct handling *);
+
+/* Keep a waiting message for a consumer, if that collects it soon enough. */
+void strategy_reserve(struct handling *, struct message *, struct seat *);
+
+/* The task's consumer has come for its messages, so it has not stalled. */
+void strategy_note_visit(struct handling *);
+
+/*
+ * The number of the seat that an order key is pinned to.  There must be seats.
+ */
+uint32_t strategy_owner(struct handling *, uint64_t order_key);
+
+/* A consumer has joined: move its share of the buckets to it, and no others. */
+void strategy_share_pins(struct handling *, uint32_t seat);
+
+/* One has left: its buckets are pinned again when they are next used. */
+void strategy_unpin(struct handling *, uint32_t seat);
+
+#endif

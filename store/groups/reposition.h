@@ -1,0 +1,40 @@
+/*
+ * reposition - rewinding a group, or skipping ahead.
+ *
+ * Messages in flight or waiting are forgotten.  Parked messages stay, and so do
+ * the consumers.
+ */
+#ifndef STORE_GROUPS_REPOSITION_H
+#define STORE_GROUPS_REPOSITION_H
+
+#include <stdint.h>
+
+#include "lib/err.h"
+
+struct handling;
+struct origin;
+
+enum reposition_kind {
+	REPOSITION_PLACE,
+	REPOSITION_POSITION, /* in $all, whatever the group reads */
+	REPOSITION_TIME,     /* in ticks since 1970 */
+	REPOSITION_END
+};
+
+/* The first event that is not before the value is delivered next. */
+struct reposition {
+	enum reposition_kind kind;
+	int64_t value;
+};
+
+/* The place of that event, for a position or a time. */
+enum err reposition_find(
+    struct origin *, const struct reposition *, int64_t *place);
+
+/* TASK_REPOSITION.  ERR_GROUP_SETTINGS: the value is beyond the end. */
+enum err reposition_run(struct handling *);
+
+/* Forget all messages, and go on from a place. */
+enum err reposition_at(struct handling *, int64_t place);
+
+#endif

@@ -1,0 +1,230 @@
+#include "config.h"
+
+#include <stdlib.h>
+
+#include "lib/clock.h"
+#include "lib/identity.h"
+#include "store/access/access.h"
+#include "store/events/page.h"
+#include "store/groups/backlog.h"
+#include "store/groups/group.h"
+#include "store/groups/in_flight.h"
+#include "store/groups/parked/parked.h"
+#include "store/groups/parked/removed.h"
+#include "store/groups/status.h"
+
+struct walk {
+	const struct status_query *query;
+	const struct identity *who; /* the server, if $ops asks */
+	struct handling h;          /* of the group in hand */
+	size_t found;
+};
+
+/* Those whom a group's acl names see the group, and so do its managers. */
+static enum err
+open_group(struct walk *w)
+{
+	struct handling *h = &w->h;
+	const struct subscription_settings *s = &h->sub.settings;
+	struct access_subject subject = {
+	    .name = subscription_key_stream(&h->key),
+	    .acl = slice(s->acl, s->acl_len)};
+	enum err e = ERR_OK;
+
+	h->keeps_links =
+	    h->sub.has_roster || s->numbers[SUBSCRIPTION_AS_KURRENTDB] != 0;
+	if (s->acl_len > 0 &&
+	    (e = access_check_alone(h->tx, &subject, w->who)) == ERR_DENIED)
+		e = access_check_settings(h->tx, w->who);
+	return e == ERR_OK
+		   ? handling_open(h, subject.name, w->who, s->acl_len > 0)
+		   : e;
+}
+
+/* Events that a group leaves out must not look like a lag. */
+static enum err
+find_processed(struct handling *h, struct status *st)
+{
+	enum err e;
+
+	st->processed = -1;
+	if (h->sub.answered == 0 && h->sub.finished == 0 &&
+	    h->sub.checkpoint_ms == 0 && h->sub.checkpoint <= h->sub.start)
+		return ERR_OK;
+	e = checkpoint_find(h, &st->processed);
+	st->processed--;
+	if (status_backlog(st) + st->out == 0 && st->known > st->processed)
+		st->processed = st->known;
+	return e;
+}
+
+/* A group that began at the end needs no clock to know what is new. */
+static enum err
+count_live(struct walk *w, struct status *st)
+{
+	const struct subscription *s = &w->h.sub;
+	const struct reposition creation = {
+	    REPOSITION_TIME, s->made * (CLOCK_TICKS_PER_S / 1000)};
+	uint64_t n = 0,
+		 maximum =
+		     (uint64_t)s->settings.numbers[SUBSCRIPTION_LIVE_BUFFER];
+	int64_t first = 0;
+	enum err e = ERR_OK;
+
+	if (!w->query->wants_live || st->known < 0)
+		return ERR_OK;
+	if (s->settings.numbers[SUBSCRIPTION_START] >= 0)
+		e = reposition_find(&w->h.origin, &creation, &first);
+	if (e == ERR_OK)
+		e = backlog_count(
+		    &w->h.origin, first > s->start ? first : s->start, &n);
+	st->live = (uint32_t)(n < maximum ? n : maximum);
+	return e;
+}
+
+/* Each removal of parked messages writes their stream's metadata. */
+static enum err
+count_unparkings(struct txn *tx, struct slice parked, uint64_t *n)
+{
+	char name[STREAM_MAX_META_NAME];
+	struct stream meta;
+	enum err e = stream_lookup(tx, name_meta(name, parked), &meta);
+
+	if (e == ERR_OK)
+		*n = (uint64_t)meta.last + 1;
+	return e;
+}
+
+static enum err
+read_parked_history(
+    struct txn *tx, const struct stream *s, int64_t oldest, struct status *st)
+{
+	struct page *pg = page_new();
+	enum err e = stream_event(tx, s, oldest, pg);
+
+	st->ever_parked = (uint64_t)s->last + 1;
+	if (e == ERR_OK)
+		st->parked_since = page_entry(pg, 0)->event.created;
+	page_free(&pg);
+	if (e != ERR_OK && e != ERR_NO_EVENT)
+		return e;
+	return count_unparkings(tx, s->name, &st->unparkings);
+}
+
+static enum err
+count_parked(struct walk *w, struct status *st)
+{
+	struct handling *h = &w->h;
+	char name[STREAM_MAX_NAME];
+	struct removed removed;
+	struct stream s;
+	enum err e = stream_lookup(h->tx, parked_stream(name, &h->key), &s);
+
+	if (e == ERR_OK &&
+	    (e = parked_load_removed(h->tx, &s, &removed)) == ERR_OK)
+		st->parked = removed_remaining(&removed);
+	if (e == ERR_OK && w->query->wants_parked_history)
+		e = read_parked_history(
+		    h->tx, &s, removed_skip(&removed, s.first), st);
+	return e == ERR_NO_STREAM || e == ERR_DELETED ? ERR_OK : e;
+}
+
+static enum err
+tell_of_group(struct walk *w)
+{
+	struct handling *h = &w->h;
+	const struct subscription *s = &h->sub;
+	struct status st = {.stream = subscription_key_stream(&h->key),
+	    .name = subscription_key_name(&h->key),
+	    .settings = &s->settings,
+	    .known = h->origin.last >= s->start ? h->origin.last : -1,
+	    .delivered = s->delivered,
+	    .answered = s->answered,
+	    .out = s->out,
+	    .waiting = s->waiting,
+	    .recent = rate_read(s->rate, s->made, h->now),
+	    .is_paused = s->is_paused};
+	struct page *pg = page_new();
+	enum err e;
+
+	w->found++;
+	if ((e = backlog_count(&h->origin, s->next, &st.behind)) == ERR_OK &&
+	    (e = find_processed(h, &st)) == ERR_OK &&
+	    (e = count_live(w, &st)) == ERR_OK &&
+	    (e = count_parked(w, &st)) == ERR_OK &&
+	    (e = holders_read(h, w->query, &st, pg)) == ERR_OK)
+		e = w->query->each(w->query->arg, &st);
+	free(st.consumers);
+	free(st.messages);
+	page_free(&pg);
+	return e;
+}
+
+static enum err
+look_at(struct walk *w)
+{
+	const struct status_query *q = w->query;
+	const struct subscription_key *k = &w->h.key;
+	enum err e;
+
+	if ((q->stream.n > 0 &&
+		!slice_eq(q->stream, subscription_key_stream(k))) ||
+	    (q->name.n > 0 && !slice_eq(q->name, subscription_key_name(k))))
+		return ERR_OK;
+	e = open_group(w);
+	if (e == ERR_DENIED)
+		return q->stream.n > 0 && q->name.n > 0 ? e : ERR_OK;
+	if (e != ERR_OK && e != ERR_BEHIND)
+		return e;
+	return tell_of_group(w);
+}
+
+/* No group was told of: whether there are any is not for everybody either. */
+static enum err
+tell_none(struct walk *w)
+{
+	struct origin o = {.name = w->query->stream, .who = w->who};
+	enum err e = origin_open(&o, w->h.tx, false);
+
+	return e == ERR_DENIED ? e : ERR_NO_EVENT;
+}
+
+const char *
+status_start(char out[CHECKPOINT_TEXT_SIZE], const struct status *s)
+{
+	int64_t start = s->settings->numbers[SUBSCRIPTION_START];
+
+	if (start <= 0 && slice_is(s->stream, "$all"))
+		return start < 0 ? "C:-1/P:-1" : "C:0/P:0";
+	return checkpoint_print(out, s->stream, start < 0 ? -1 : start);
+}
+
+enum err
+status_read(struct txn *tx, void *query)
+{
+	const struct status_query *q = query;
+	struct walk w = {.query = q,
+	    .who = identity_is_operator(q->who) ? identity_server() : q->who,
+	    .h = {.tx = tx,
+		.now = clock_now_ticks() / (CLOCK_TICKS_PER_S / 1000)}};
+	struct subscription_key first = {.n = 0};
+	struct slice prefix = slice("", 0);
+	enum err e = ERR_OK;
+
+	q->begin(q->arg);
+	if (q->stream.n > 0) {
+		if (!subscription_key_make(&first, q->stream,
+			q->name.n > 0 ? q->name : slice_str("?")))
+			return ERR_NO_EVENT;
+		prefix = slice(first.raw, first.n - (q->name.n == 0));
+	}
+	while (e == ERR_OK) {
+		e = tbl_subscriptions_next(tx, prefix, &w.h.key, &w.h.sub);
+		if (e == ERR_OK)
+			e = look_at(&w);
+		handling_close(&w.h);
+	}
+	if (e != ERR_NO_EVENT)
+		return e;
+	return w.found == 0 && q->stream.n > 0 ? tell_none(&w) : ERR_OK;
+}

@@ -1,0 +1,46 @@
+/*
+ * query_scan - the events that may match a query, found through the indexes.
+ *
+ * The indexes of an item are intersected, shortest first, and the items are
+ * merged.  An index that is much longer than the item's shortest is left out,
+ * since reading the events costs less.  So the caller must check each event.
+ */
+#ifndef STORE_INDEX_QUERY_SCAN_H
+#define STORE_INDEX_QUERY_SCAN_H
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include "lib/err.h"
+
+struct all_row;
+struct query;
+struct query_scan;
+struct tag_rules;
+struct txn;
+
+struct query_range {
+	const struct query *query;
+	const struct tag_rules *rules; /* may be NULL */
+	int64_t first, last; /* positions, both included; first >= 0 */
+	bool is_back;
+};
+
+/*
+ * Begin a scan.  The caller has made sure that the indexes are complete.  Free
+ * it whatever is returned: the errors of txn.h, ERR_NO_MEMORY.
+ */
+enum err query_scan_new(
+    struct query_scan **, struct txn *, const struct query_range *);
+void query_scan_free(struct query_scan **);
+
+/*
+ * Find the next candidate.  What that took is added to *cost, in units of
+ * reading an event.  ERR_NO_EVENT: there is none.  ERR_TOO_COMPLEX: the cost
+ * has exceeded most; the scan has advanced, up to but excluding row->position.
+ */
+enum err query_scan_next(
+    struct query_scan *, struct all_row *row, size_t *cost, size_t most);
+
+#endif

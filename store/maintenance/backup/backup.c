@@ -1,0 +1,639 @@
+#include "config.h"
+
+#include <errno.h>
+#include <jansson.h>
+#include <nettle/sha2.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "lib/alloc.h"
+#include "lib/clock.h"
+#include "lib/files/files.h"
+#include "protocol/cluster.pb-c.h"
+#include "store/bdb/env_copy.h"
+#include "store/bdb/tables/cluster.h"
+#include "store/maintenance/backup/backup.h"
+#include "store/maintenance/backup/manifest.h"
+#include "store/maintenance/backup/restore.h"
+#include "store/process/move_state.h"
+
+#define PIECE_BYTES ((size_t)1 << 20)
+
+#define OTHER_FILES                                                           \
+	"the previous backup is of another node, or this one has copied the " \
+	"store since"
+
+/* A look at the names in the folder of backups. */
+struct look {
+	const char *dir;
+	const char *keep; /* the folder that stays */
+	bool remove;
+	bool has_others;
+	int error;
+};
+
+/* Whether a backup that was replaced or broken off has left it. */
+static bool
+is_ours(const char *name)
+{
+	const size_t n = sizeof(MANIFEST_FOLDER) - 1;
+
+	if (strcmp(name, MANIFEST_FILE ".new") == 0)
+		return true;
+	return strncmp(name, MANIFEST_FOLDER, n) == 0 &&
+	       name[n + strspn(name + n, "0123456789")] == '\0';
+}
+
+/* A files_filter_f. */
+static bool
+is_copied(const char *name)
+{
+	const char *end = strrchr(name, '.');
+
+	return strncmp(name, "log.", 4) == 0 ||
+	       (end != NULL && strcmp(end, ".db") == 0);
+}
+
+static int
+remove_left(const char *dir, const char *name)
+{
+	char *path = xasprintf("%s/%s", dir, name);
+	int r;
+
+	if (strcmp(name, MANIFEST_FILE ".new") == 0)
+		r = remove(path) == 0 ? 0 : errno;
+	else
+		r = files_remove_dir(path, is_copied);
+	free(path);
+	return r;
+}
+
+/* A files_each_f. */
+static bool
+look_at_name(void *arg, const char *name)
+{
+	struct look *l = arg;
+
+	if (strcmp(name, MANIFEST_FILE) == 0 || strcmp(name, l->keep) == 0)
+		return true;
+	if (!is_ours(name))
+		l->has_others = true;
+	else if (l->remove)
+		l->error = remove_left(l->dir, name);
+	return l->error == 0;
+}
+
+/*
+ * Remove what broken-off and replaced backups have left.  kept is the backup
+ * that stays, or NULL.  Files that are no backup's are never removed:
+ * ENOTEMPTY.
+ */
+static int
+tidy_dir(const char *dir, const struct manifest *kept)
+{
+	char keep[32] = "";
+	struct look l = {.dir = dir, .keep = keep, .remove = true};
+	int r;
+
+	if (kept != NULL)
+		snprintf(
+		    keep, sizeof(keep), MANIFEST_FOLDER "%u", kept->folder);
+	r = files_each(dir, look_at_name, &l);
+	return r == 0 ? l.error : r;
+}
+
+struct work {
+	struct backup *b;
+	struct manifest old, next;
+	bool has_old;
+	bool continues_old; /* the store is that backup's cluster, and no older
+			     */
+	char *folder;       /* of next */
+	char reason[400];   /* why an increment does not fit */
+
+	/* What visits to the store read, and from which environment. */
+	uint64_t opening; /* see env_opening(); 0 at first */
+	struct env_pages pages;
+	struct sha256_ctx sum; /* of the file that is being copied */
+};
+
+/* Say in a sentence why it fails; e is the result. */
+#define FAIL(w, e, ...) \
+	(snprintf((w)->b->why, sizeof((w)->b->why), __VA_ARGS__), (e))
+
+static enum err
+fail_stopped(struct work *w)
+{
+	return FAIL(w, ERR_UNAVAILABLE,
+	    "The store is being recovered, or the agent is stopping: start the "
+	    "backup again.");
+}
+
+/* Make a result of a file operation's errno, or 0, and say why it failed. */
+static enum err
+end_file(struct work *w, const char *path, int error)
+{
+	if (error == 0)
+		return ERR_OK;
+	if (error == ECANCELED)
+		return fail_stopped(w);
+	return files_explain(w->b->why, sizeof(w->b->why), path, error);
+}
+
+/*
+ * Open the store, read a little, and leave it.  This fails if the store was
+ * recovered since the visit before: what was read then does not fit any more.
+ */
+typedef enum err visit_f(struct work *, struct env *);
+
+static enum err
+visit_store(struct work *w, visit_f *read)
+{
+	struct backup *b = w->b;
+	struct env *env;
+	enum err e;
+
+	if (b->enter(b->arg, &env) != ERR_OK)
+		return FAIL(w, ERR_UNAVAILABLE,
+		    "The store is not open: it is being recovered, or this "
+		    "node does not have it yet.");
+	if (w->opening == 0)
+		w->opening = env_opening(env);
+	e = env_opening(env) == w->opening ? read(w, env) : ERR_UNAVAILABLE;
+	b->leave(b->arg, e);
+	if (e == ERR_UNAVAILABLE || e == ERR_RECOVERY)
+		return fail_stopped(w);
+	return e == ERR_OK
+		   ? e
+		   : FAIL(w, e, "The store cannot be copied: %s.", err_text(e));
+}
+
+/* A files_step_f. */
+static bool
+count_copied(void *arg, const void *bytes, size_t n)
+{
+	struct work *w = arg;
+	struct backup *b = w->b;
+
+	sha256_update(&w->sum, n, bytes);
+	b->bytes += n;
+	return b->on_progress == NULL || b->on_progress(b->arg, b);
+}
+
+/* A files_step_f. */
+static bool
+count_checked(void *arg, const void *bytes, size_t n)
+{
+	struct work *w = arg;
+	struct backup *b = w->b;
+
+	(void)bytes;
+	b->checked += n;
+	return b->on_progress == NULL || b->on_progress(b->arg, b);
+}
+
+static enum err
+read_pages(struct work *w, struct env *env)
+{
+	return env_copy_pages(env, &w->pages);
+}
+
+static enum err
+write_pages(struct work *w, struct files_draft *f)
+{
+	int r;
+
+	if ((r = files_add(f, w->pages.bytes, w->pages.n)) != 0)
+		return end_file(w, f->path, r);
+	if (!count_copied(w, w->pages.bytes, w->pages.n))
+		return fail_stopped(w);
+	return ERR_OK;
+}
+
+static enum err
+copy_pages(struct work *w, struct files_draft *f)
+{
+	enum err e;
+
+	do {
+		w->pages.at = f->n;
+		if ((e = visit_store(w, read_pages)) == ERR_OK)
+			e = write_pages(w, f);
+	} while (e == ERR_OK && f->n < w->pages.end);
+	return e;
+}
+
+static enum err
+copy_table(struct work *w, enum table t)
+{
+	char *path = xasprintf("%s/%s", w->folder, tables_kind(t)->file);
+	struct files_draft f = {.path = path};
+	int r;
+	enum err e;
+
+	w->pages.table = t;
+	w->pages.end = 0;
+	sha256_init(&w->sum);
+	if ((e = end_file(w, path, files_begin(&f))) == ERR_OK) {
+		e = copy_pages(w, &f);
+		r = files_end(&f, e == ERR_OK);
+		if (e == ERR_OK)
+			e = end_file(w, path, r);
+	}
+	w->next.tables[t] = f.n;
+	manifest_set_sum(&w->next, tables_kind(t)->file, &w->sum);
+	free(path);
+	return e;
+}
+
+static enum err
+copy_tables(struct work *w)
+{
+	enum err e = ERR_OK;
+	enum table t;
+
+	w->pages.bytes = xmalloc(PIECE_BYTES);
+	w->pages.size = PIECE_BYTES;
+	for (t = 0; t < tables_count() && e == ERR_OK; t++)
+		if (w->next.tables[t] > 0 || !tables_kind(t)->is_later)
+			e = copy_table(w, t);
+	free(w->pages.bytes);
+	return e;
+}
+
+static char *
+log_path(const char *dir, uint32_t file)
+{
+	char name[ENV_LOG_NAME_SIZE];
+
+	env_copy_log_name(name, file);
+	return xasprintf("%s/%s", dir, name);
+}
+
+/* A files_step_f. */
+static bool
+sum_up(void *arg, const void *bytes, size_t n)
+{
+	struct work *w = arg;
+
+	sha256_update(&w->sum, n, bytes);
+	return true;
+}
+
+/* The part that the backup has already is read as well, for the checksum. */
+static int
+copy_rest(struct work *w, struct files_part *part)
+{
+	struct files_part there = {
+	    .from = part->from, .end = part->at, .step = sum_up, .arg = w};
+	int r;
+
+	sha256_init(&w->sum);
+	if ((r = files_read(&there)) != 0)
+		return r;
+	return files_copy(part);
+}
+
+/*
+ * Copy a log file from byte at on, up to its end; of the last file, only what
+ * is known to be on the disk.
+ */
+static enum err
+copy_log(struct work *w, uint32_t file, uint64_t at)
+{
+	char *from = log_path(w->b->data, file);
+	char *to = log_path(w->folder, file);
+	struct files_part part = {.from = from,
+	    .to = to,
+	    .at = at,
+	    .step = count_copied,
+	    .arg = w,
+	    .fault = from};
+	enum err e;
+	int r = files_size(from, &part.end);
+
+	if (file == w->next.last_log)
+		part.end = w->next.last_bytes;
+	if (r == 0)
+		r = copy_rest(w, &part);
+	if (r == ENOENT && part.fault == from)
+		e = FAIL(w, ERR_DISK_FULL,
+		    "%s was removed before it could be copied, because disk "
+		    "space is low: the backup took too long.",
+		    from);
+	else
+		e = end_file(w, part.fault, r);
+	manifest_set_sum(&w->next, strrchr(to, '/') + 1, &w->sum);
+	free(from);
+	free(to);
+	return e;
+}
+
+static enum err
+find_log_end(struct work *w, struct env *env)
+{
+	w->next.at = clock_now_ticks();
+	return env_copy_log_end(env, &w->next.last_log, &w->next.last_bytes);
+}
+
+/* Copy the log from byte at of file first on, up to its present end. */
+static enum err
+copy_logs(struct work *w, uint32_t first, uint64_t at)
+{
+	uint32_t file;
+	enum err e = visit_store(w, find_log_end);
+
+	for (file = first; e == ERR_OK && file <= w->next.last_log; file++)
+		e = copy_log(w, file, file == first ? at : 0);
+	return e;
+}
+
+/*
+ * Read what was written to the backup again.  from_log is the first log file of
+ * an increment; 0: everything.
+ */
+static enum err
+check_copy(struct work *w, uint32_t from_log)
+{
+	struct restore_reading r = {.dir = w->b->dir,
+	    .manifest = &w->next,
+	    .from_log = from_log,
+	    .step = count_checked,
+	    .arg = w};
+	enum err e;
+
+	/* No pages: is the store still the same one, and could they be read? */
+	w->pages = (struct env_pages){.table = TABLE_STREAMS};
+	if ((e = visit_store(w, read_pages)) != ERR_OK ||
+	    (e = restore_read(&r)) == ERR_OK)
+		return e;
+	if (e == ERR_UNAVAILABLE)
+		return fail_stopped(w);
+	return FAIL(w, e, "The copy failed verification: %s", r.why);
+}
+
+static enum err
+finish_backup(struct work *w)
+{
+	const char *dir = w->b->dir;
+	enum err e;
+
+	w->next.move = move_state_export(w->b->data);
+	if ((e = end_file(w, w->folder, files_give(w->folder))) != ERR_OK ||
+	    (e = end_file(w, w->folder, files_flush_names(w->folder))) !=
+		ERR_OK ||
+	    (e = end_file(w, dir, manifest_write(&w->next, dir))) != ERR_OK ||
+	    (e = end_file(w, dir, files_give(dir))) != ERR_OK)
+		return e;
+	return end_file(w, dir, tidy_dir(dir, &w->next));
+}
+
+/*
+ * A txn_body_f.  Each node has files and a log of its own, and gets new ones
+ * with a copy of the store, so only the cluster's id says that it is the same
+ * store.
+ */
+static enum err
+look_at_cluster(struct txn *tx, void *arg)
+{
+	struct work *w = arg;
+	struct log_point applied;
+	struct buf packed = {0};
+	Pb__Cluster *c = NULL;
+	enum err e;
+
+	if ((e = tbl_cluster_get_applied(tx, &applied)) == ERR_OK &&
+	    (e = tbl_cluster_get(tx, &packed)) == ERR_OK && packed.n > 0)
+		c = pb__cluster__unpack(NULL, packed.n, (uint8_t *)packed.p);
+	buf_fini(&packed);
+	if (c == NULL || c->origin == NULL) {
+		pb__cluster__free_unpacked(c, NULL);
+		return e;
+	}
+	w->next.cluster = c->id & INT64_MAX; /* as JSON takes it */
+	w->next.applied = applied.index;
+	if (w->old.cluster != 0)
+		w->continues_old = w->old.cluster == w->next.cluster &&
+				   w->old.applied <= applied.index;
+	else
+		w->continues_old =
+		    c->origin->kind == PB__STORE_VERSION__KIND__REPMGR &&
+		    strcmp(c->origin->id, w->old.id) == 0;
+	pb__cluster__free_unpacked(c, NULL);
+	return ERR_OK;
+}
+
+/* Find out which store it is, and what a full backup needs first. */
+static enum err
+look_at_store(struct work *w, struct env *env)
+{
+	enum err e = env_copy_id(env, w->next.id);
+	enum table t;
+
+	for (t = 0; t < tables_count(); t++)
+		w->next.tables[t] = env_table_bytes(env, t);
+	if (e == ERR_OK)
+		e = txn_run_once(env, TXN_READ, look_at_cluster, w);
+	return e == ERR_OK ? env_copy_first_log(env, &w->next.first_log) : e;
+}
+
+/*
+ * Make a full backup.  The log is copied after the tables, so that it has all
+ * changes that were made to them meanwhile.
+ */
+static enum err
+copy_all(struct work *w)
+{
+	struct manifest *m = &w->next;
+	enum table t;
+	enum err e;
+	int r;
+
+	w->b->is_increment = false;
+	for (t = 0; t < tables_count(); t++)
+		w->b->all += m->tables[t];
+	m->folder = w->has_old ? w->old.folder % 1000000 + 1 : 1;
+	w->folder = manifest_folder(m, w->b->dir);
+	r = tidy_dir(w->b->dir, w->has_old ? &w->old : NULL);
+	if (r != 0)
+		return end_file(w, w->b->dir, r);
+	if ((r = files_make_dir(w->folder)) != 0)
+		return end_file(w, w->folder, r);
+	if ((e = copy_tables(w)) != ERR_OK)
+		return e;
+	m->full_at = clock_now_ticks();
+	if ((e = copy_logs(w, m->first_log, 0)) == ERR_OK &&
+	    (e = check_copy(w, 0)) == ERR_OK)
+		e = finish_backup(w);
+	return e;
+}
+
+/* Whether the backup's file exists and has at least so many bytes. */
+static bool
+has_file(struct work *w, const char *name, uint64_t least)
+{
+	char *path = xasprintf("%s/%s", w->folder, name);
+	uint64_t n = 0;
+	int r = files_size(path, &n);
+
+	if (r != 0 || n < least)
+		snprintf(w->reason, sizeof(w->reason),
+		    "%s in the previous backup %s", path,
+		    r == 0 ? "is too short" : "cannot be read");
+	free(path);
+	return r == 0 && n >= least;
+}
+
+static bool
+has_all_files(struct work *w)
+{
+	const struct manifest *m = &w->old;
+	char name[ENV_LOG_NAME_SIZE];
+	uint32_t file;
+	enum table t;
+
+	for (t = 0; t < tables_count(); t++)
+		if (m->tables[t] > 0 &&
+		    !has_file(w, tables_kind(t)->file, m->tables[t]))
+			return false;
+	for (file = m->first_log; file <= m->last_log; file++) {
+		env_copy_log_name(name, file);
+		if (!has_file(w, name, file == m->last_log ? m->last_bytes : 1))
+			return false;
+	}
+	return true;
+}
+
+/* Whether the backup's last log file is unchanged. */
+static bool
+has_last_log(struct work *w, const char *path)
+{
+	struct files_part part = {
+	    .from = path, .end = w->old.last_bytes, .step = sum_up, .arg = w};
+
+	sha256_init(&w->sum);
+	if (files_read(&part) == 0 &&
+	    manifest_has_sum(&w->old, strrchr(path, '/') + 1, &w->sum))
+		return true;
+	snprintf(w->reason, sizeof(w->reason),
+	    "%s in the previous backup was modified", path);
+	return false;
+}
+
+/*
+ * Find out whether an increment fits: the store's log must go on where the
+ * backup's ends.  If it does not, and a full backup may be made instead,
+ * w->reason says why.
+ */
+static enum err
+find_reason(struct work *w)
+{
+	char *ours = log_path(w->b->data, w->old.last_log);
+	char *theirs = log_path(w->folder, w->old.last_log);
+	struct files_part part = {
+	    .from = ours, .to = theirs, .end = w->old.last_bytes};
+	uint64_t n;
+	enum err e = visit_store(w, find_log_end);
+
+	if (e != ERR_OK || files_are_same(&part) || !has_last_log(w, theirs))
+		goto out;
+	if (w->old.last_log < w->next.last_log && files_size(ours, &n) != 0)
+		snprintf(w->reason, sizeof(w->reason),
+		    "the log written since the previous backup is no longer "
+		    "available: it was purged, or exceeded backup_log_mb");
+	else if (w->continues_old)
+		snprintf(w->reason, sizeof(w->reason), OTHER_FILES);
+	else if (w->b->may_replace)
+		snprintf(w->reason, sizeof(w->reason),
+		    "the store has diverged from the previous backup");
+	else
+		e = FAIL(w, ERR_WRONG_VERSION,
+		    "The store has diverged from the backup in %s, or was "
+		    "restored: choose another folder, or replace the backup "
+		    "with --full.",
+		    w->b->dir);
+out:
+	free(ours);
+	free(theirs);
+	return e;
+}
+
+static enum err
+copy_since(struct work *w)
+{
+	enum err e;
+
+	w->b->is_increment = true;
+	w->folder = manifest_folder(&w->old, w->b->dir);
+	if (strcmp(w->old.id, w->next.id) != 0 && w->continues_old)
+		snprintf(w->reason, sizeof(w->reason), OTHER_FILES);
+	else if (strcmp(w->old.id, w->next.id) != 0)
+		return FAIL(w, ERR_WRONG_VERSION,
+		    "%s is the backup of another store: choose another folder, "
+		    "or replace it with --full.",
+		    w->b->dir);
+	else if (has_all_files(w) && (e = find_reason(w)) != ERR_OK)
+		return e;
+	if (w->reason[0] != '\0') {
+		free(w->folder);
+		return copy_all(w);
+	}
+	w->old.cluster = w->next.cluster;
+	w->old.applied = w->next.applied;
+	w->next = w->old;
+	w->next.sums = json_copy(w->old.sums);
+	w->next.move = NULL;
+	e = copy_logs(w, w->old.last_log, w->old.last_bytes);
+	if (e == ERR_OK && (e = check_copy(w, w->old.last_log)) == ERR_OK)
+		e = finish_backup(w);
+	return e;
+}
+
+static enum err
+open_dir(struct work *w)
+{
+	const char *dir = w->b->dir;
+	char why[MANIFEST_WHY_SIZE];
+	struct look l = {.dir = dir, .keep = ""};
+	int r = files_make_dir(dir);
+	enum err e;
+
+	if (r == 0)
+		r = files_each(dir, look_at_name, &l);
+	if (r != 0)
+		return end_file(w, dir, r);
+	e = manifest_read(&w->old, dir, why);
+	w->has_old = e == ERR_OK;
+	if (e != ERR_OK && e != ERR_NO_EVENT)
+		return FAIL(w, e,
+		    "%s: %s If you no longer need that backup, remove the "
+		    "file.",
+		    dir, why);
+	if (!w->has_old && l.has_others)
+		return FAIL(w, ERR_INVALID,
+		    "%s contains other files and no backup: choose a new or "
+		    "empty folder.",
+		    dir);
+	return ERR_OK;
+}
+
+enum err
+backup_run(struct backup *b)
+{
+	struct work w = {.b = b};
+	enum err e;
+
+	b->bytes = b->all = b->checked = 0;
+	b->is_increment = false;
+	b->why[0] = '\0';
+	if ((e = open_dir(&w)) == ERR_OK &&
+	    (e = visit_store(&w, look_at_store)) == ERR_OK)
+		e = w.has_old && !b->full ? copy_since(&w) : copy_all(&w);
+	if (e == ERR_OK)
+		snprintf(b->why, sizeof(b->why), "%s", w.reason);
+	manifest_fini(&w.old);
+	manifest_fini(&w.next);
+	free(w.folder);
+	return e;
+}

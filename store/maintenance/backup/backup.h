@@ -1,0 +1,65 @@
+/*
+ * backup - a copy of a store in use, and what was written since.
+ *
+ * Manifest.h says what a backup looks like.
+ *
+ * A full backup copies the tables first, page by page, and then the log from
+ * what recovery needed before on; recovery makes one state of them: that of
+ * when the log was copied.  An increment adds what was logged since.  What was
+ * copied is read again, from the disk, before the backup counts: see
+ * restore_read().  The agent must keep its log files meanwhile, see
+ * control_hold(), and only one backup of a store may be made at a time.
+ *
+ * The disk that the backup goes to may take its time, or hang: the store is
+ * only visited for moments, and nobody who uses it waits.
+ */
+#ifndef STORE_MAINTENANCE_BACKUP_BACKUP_H
+#define STORE_MAINTENANCE_BACKUP_BACKUP_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "lib/err.h"
+
+#define BACKUP_WHY_SIZE 1024
+
+struct backup;
+struct env;
+
+/* Open the store for a moment, and leave it again. */
+typedef enum err backup_enter_f(void *arg, struct env **);
+typedef void backup_leave_f(void *arg, enum err);
+
+/* Called now and then with the progress.  False: stop. */
+typedef bool backup_progress_f(void *arg, const struct backup *);
+
+struct backup {
+	backup_enter_f *enter;
+	backup_leave_f *leave;
+	const char *data; /* the data folder */
+	const char *dir;  /* where the backup is, or is to be */
+	bool full;        /* make a full one even if an increment would do */
+	bool may_replace; /* also one from before the store was restored */
+	backup_progress_f *on_progress;
+	void *arg;
+
+	/* How far it is, and what came of it. */
+	bool is_increment;
+	uint64_t bytes, all; /* copied, and about how many there are */
+	uint64_t checked;    /* read again */
+	char why[BACKUP_WHY_SIZE];
+};
+
+/*
+ * Make a backup.  If the folder holds none, it is a full one.  Else it is an
+ * increment, or a full one if an increment does not fit, and then why says the
+ * reason.  The old backup stays valid until the new one is complete.
+ *
+ * On an error why is a sentence for the user.  ERR_WRONG_VERSION: the folder
+ * has the backup of another store.  ERR_INVALID: the folder has other files.
+ * ERR_UNAVAILABLE: the store is not open, or on_progress said stop.
+ * ERR_DISK_FULL, ERR_RECOVERY, ERR_IO, ERR_CORRUPT.
+ */
+enum err backup_run(struct backup *);
+
+#endif

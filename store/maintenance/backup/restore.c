@@ -1,0 +1,527 @@
+#include "config.h"
+
+#include <errno.h>
+#include <inttypes.h>
+#include <nettle/sha2.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "lib/alloc.h"
+#include "lib/files/files.h"
+#include "store/bdb/env.h"
+#include "store/bdb/env_copy.h"
+#include "store/maintenance/backup/manifest.h"
+#include "store/maintenance/backup/restore.h"
+#include "store/maintenance/verify.h"
+#include "store/process/custody.h"
+#include "store/process/move_state.h"
+
+#define MARK       "restoring"
+#define GRACE_MS   1000
+#define HEAD_BYTES 12 /* of a record */
+
+/* Say in a sentence why it fails; e is the result. */
+#define FAIL(r, e, ...) (snprintf((r)->why, sizeof((r)->why), __VA_ARGS__), (e))
+
+/*
+ * Offsets in a page's head: the file and the offset of the log record that
+ * changed it last, and the page's own number.
+ */
+#define PAGE_LOG_FILE   0
+#define PAGE_LOG_OFFSET 4
+#define PAGE_NUMBER     8
+
+/* Offsets in a record's head.  The length includes the head. */
+#define RECORD_BEFORE 0
+#define RECORD_LENGTH 4
+#define RECORD_SUM    8
+
+/*
+ * Whether files are as Berkeley DB 5.3 wrote them; the library would take a
+ * changed bit, or a gap, for the end of the log.  A page of a table has its own
+ * number, and names the record of the log that changed it last: so a page in a
+ * wrong place is found, and a log that ends too early.  A record of the log has
+ * a checksum, and says where the record before it begins.
+ */
+struct table_check {
+	uint32_t last_log; /* where the log ends: file and byte */
+	uint64_t last_bytes;
+	uint64_t pages; /* pages that were right so far */
+};
+
+/* All zero before the first file. */
+struct log_check {
+	bool has_last; /* a record has been seen */
+	uint32_t last; /* where the last one begins */
+	uint64_t end;  /* behind it; 0: this file has none yet */
+	bool is_over;  /* nothing more is in this file */
+
+	/* The record that is being looked at. */
+	unsigned char head[HEAD_BYTES];
+	size_t nhead;
+	uint32_t left; /* bytes of it that are to come */
+	uint32_t sum;
+};
+
+static uint32_t
+number_at(const unsigned char *p)
+{
+	uint32_t n;
+
+	memcpy(&n, p, sizeof(n)); /* in the machine's byte order */
+	return n;
+}
+
+/* Whether it was never written, though a page behind it was: it is all zero. */
+static bool
+is_empty(const unsigned char *page)
+{
+	return page[0] == 0 && memcmp(page, page + 1, ENV_PAGE_BYTES - 1) == 0;
+}
+
+static bool
+is_right(const struct table_check *t, const unsigned char *page)
+{
+	uint32_t file = number_at(page + PAGE_LOG_FILE);
+	uint32_t offset = number_at(page + PAGE_LOG_OFFSET);
+
+	if (file > t->last_log ||
+	    (file == t->last_log && offset >= t->last_bytes))
+		return false;
+	return number_at(page + PAGE_NUMBER) == t->pages || is_empty(page);
+}
+
+/* Check the next pages, all of them whole.  False: one is damaged. */
+static bool
+check_pages(struct table_check *t, const void *bytes, size_t n)
+{
+	const unsigned char *page = bytes, *end = page + n;
+
+	for (; page < end; page += ENV_PAGE_BYTES, t->pages++)
+		if ((size_t)(end - page) < ENV_PAGE_BYTES || !is_right(t, page))
+			return false;
+	return true;
+}
+
+static size_t
+least(size_t a, size_t b)
+{
+	return a < b ? a : b;
+}
+
+static bool
+begin_record(struct log_check *l)
+{
+	uint32_t before = number_at(l->head + RECORD_BEFORE);
+	uint32_t length = number_at(l->head + RECORD_LENGTH);
+
+	l->is_over = before == 0 && length == 0 && l->head[RECORD_SUM] == 0;
+	if (l->is_over)
+		return true;
+	if (length <= HEAD_BYTES || (l->has_last && before != l->last))
+		return false;
+	l->left = length - HEAD_BYTES;
+	l->sum = 0;
+	return true;
+}
+
+/* Add to the checksum, as the library's __ham_func4() does. */
+static void
+sum_up(struct log_check *l, const unsigned char *bytes, size_t n)
+{
+	uint32_t sum = l->sum;
+	size_t i;
+
+	for (i = 0; i < n; i++)
+		sum = sum * 33 + bytes[i];
+	l->sum = sum;
+	l->left -= (uint32_t)n;
+}
+
+static bool
+end_record(struct log_check *l)
+{
+	uint32_t before = number_at(l->head + RECORD_BEFORE);
+	uint32_t length = number_at(l->head + RECORD_LENGTH);
+
+	if ((l->sum ^ before ^ length) != number_at(l->head + RECORD_SUM))
+		return false;
+	l->has_last = true;
+	l->last = (uint32_t)l->end;
+	l->end += length;
+	l->nhead = 0;
+	return true;
+}
+
+/*
+ * Check the file's next bytes.  False: the record behind end is damaged, or
+ * does not follow the one before it.  If the last records of a file are
+ * missing, the next file's first record shows it; for the last file, compare
+ * end.
+ */
+static bool
+check_records(struct log_check *l, const void *bytes, size_t n)
+{
+	const unsigned char *p = bytes, *end = p + n;
+	size_t some;
+
+	while (p < end && !l->is_over) {
+		if (l->nhead < HEAD_BYTES) {
+			some = least(HEAD_BYTES - l->nhead, (size_t)(end - p));
+			memcpy(l->head + l->nhead, p, some);
+			l->nhead += some;
+			if (l->nhead == HEAD_BYTES && !begin_record(l))
+				return false;
+		} else {
+			some = least(l->left, (size_t)(end - p));
+			sum_up(l, p, some);
+			if (l->left == 0 && !end_record(l))
+				return false;
+		}
+		p += some;
+	}
+	return true;
+}
+
+struct reading {
+	struct restore_reading *b;
+	char *folder;
+	struct table_check table;
+	struct log_check log;
+	bool is_log;
+	bool is_damaged; /* the file that is being read */
+	struct sha256_ctx sum;
+};
+
+/* A files_step_f. */
+static bool
+check_bytes(void *arg, const void *bytes, size_t n)
+{
+	struct reading *r = arg;
+
+	r->is_damaged = !(r->is_log ? check_records(&r->log, bytes, n)
+				    : check_pages(&r->table, bytes, n));
+	sha256_update(&r->sum, n, bytes);
+	return !r->is_damaged &&
+	       (r->b->step == NULL || r->b->step(r->b->arg, bytes, n));
+}
+
+static enum err
+fail_damaged(struct reading *r, const char *path)
+{
+	if (!r->is_log)
+		return FAIL(r->b, ERR_CORRUPT,
+		    "%s is damaged: page %" PRIu64 " has unexpected contents.",
+		    path, r->table.pages);
+	if (r->log.end == 0)
+		return FAIL(r->b, ERR_CORRUPT,
+		    "%s does not continue where the previous log file ends.",
+		    path);
+	return FAIL(r->b, ERR_CORRUPT,
+	    "%s: the data after byte %" PRIu64 " is incomplete or damaged.",
+	    path, r->log.end);
+}
+
+static enum err
+fail_part(struct reading *r, const struct files_part *part, int error)
+{
+	if (error == ECANCELED && r->is_damaged)
+		return fail_damaged(r, part->from);
+	if (error == ECANCELED)
+		return FAIL(
+		    r->b, ERR_UNAVAILABLE, "The operation was interrupted.");
+	if (part->fault == part->from && error == ENOENT)
+		return FAIL(r->b, ERR_CORRUPT, "%s is missing.", part->from);
+	if (part->fault == part->from && error == ENODATA)
+		return FAIL(r->b, ERR_CORRUPT, "%s is too short.", part->from);
+	return files_explain(r->b->why, sizeof(r->b->why), part->fault, error);
+}
+
+/* Read a file, and copy it if that is wanted: n bytes, or all if n is 0. */
+static enum err
+read_file(struct reading *r, const char *name, uint64_t n)
+{
+	char *from = xasprintf("%s/%s", r->folder, name);
+	char *to = r->b->to == NULL ? NULL : xasprintf("%s/%s", r->b->to, name);
+	struct files_part part = {.from = from,
+	    .to = to,
+	    .end = n,
+	    .step = check_bytes,
+	    .arg = r,
+	    .fault = from};
+	int error = n == 0 ? files_size(from, &part.end) : 0;
+	enum err e = ERR_OK;
+
+	r->is_damaged = false;
+	sha256_init(&r->sum);
+	if (error == 0)
+		error = to == NULL ? files_read(&part) : files_copy(&part);
+	if (error != 0)
+		e = fail_part(r, &part, error);
+	else if (!manifest_has_sum(r->b->manifest, name, &r->sum))
+		e = FAIL(r->b, ERR_CORRUPT,
+		    "%s has changed: its SHA-256 does not match.", from);
+	free(from);
+	free(to);
+	return e;
+}
+
+static enum err
+read_tables(struct reading *r)
+{
+	const struct manifest *m = r->b->manifest;
+	enum err e = ERR_OK;
+	enum table t;
+
+	r->is_log = false;
+	for (t = 0; t < tables_count() && e == ERR_OK; t++) {
+		r->table = (struct table_check){
+		    .last_log = m->last_log, .last_bytes = m->last_bytes};
+		if (m->tables[t] > 0)
+			e = read_file(r, tables_kind(t)->file, m->tables[t]);
+	}
+	return e;
+}
+
+static enum err
+read_log(struct reading *r, uint32_t file)
+{
+	const struct manifest *m = r->b->manifest;
+	uint64_t n = file == m->last_log ? m->last_bytes : 0;
+	char name[ENV_LOG_NAME_SIZE];
+	enum err e;
+
+	env_copy_log_name(name, file);
+	r->log = (struct log_check){
+	    .has_last = r->log.has_last, .last = r->log.last};
+	if ((e = read_file(r, name, n)) != ERR_OK)
+		return e;
+	if (r->log.end == 0 || (n > 0 && r->log.end != n))
+		return FAIL(r->b, ERR_CORRUPT,
+		    "%s/%s ends too early, after %" PRIu64 " bytes.", r->folder,
+		    name, r->log.end);
+	return ERR_OK;
+}
+
+static enum err
+read_logs(struct reading *r)
+{
+	const struct manifest *m = r->b->manifest;
+	uint32_t file = r->b->from_log > 0 ? r->b->from_log : m->first_log;
+	enum err e = ERR_OK;
+
+	r->is_log = true;
+	for (; file <= m->last_log && e == ERR_OK; file++)
+		e = read_log(r, file);
+	return e;
+}
+
+enum err
+restore_read(struct restore_reading *b)
+{
+	struct reading r = {
+	    .b = b, .folder = manifest_folder(b->manifest, b->dir)};
+	enum err e = ERR_OK;
+
+	b->why[0] = '\0';
+	if (b->from_log == 0)
+		e = read_tables(&r);
+	if (e == ERR_OK)
+		e = read_logs(&r);
+	free(r.folder);
+	return e;
+}
+
+static enum err
+fail_file(struct restore *r, const char *path, int error)
+{
+	return files_explain(r->why, sizeof(r->why), path, error);
+}
+
+/* A files_each_f: finds a file of a store, a cluster's member or a restore. */
+static bool
+look_for_store(void *arg, const char *name)
+{
+	const char *end = strrchr(name, '.');
+	bool *found = arg;
+
+	*found = (end != NULL && strcmp(end, ".db") == 0) ||
+		 strncmp(name, "log.", 4) == 0 ||
+		 strncmp(name, "__db.", 5) == 0 || strcmp(name, "group") == 0 ||
+		 strcmp(name, MARK) == 0;
+	return !*found;
+}
+
+/* Make sure that the folder has no store, and lock it against all others. */
+static enum err
+open_data(struct restore *r, struct custody **c)
+{
+	bool found = false;
+	int error;
+
+	if ((error = files_make_dir(r->data)) != 0 ||
+	    (error = files_each(r->data, look_for_store, &found)) != 0)
+		return fail_file(r, r->data, error);
+	if (found)
+		return FAIL(r, ERR_TAKEN,
+		    "%s already holds a store: restore into a new or empty "
+		    "folder.",
+		    r->data);
+	if (custody_open(c, r->data) != ERR_OK)
+		return fail_file(r, r->data, errno);
+	if (custody_claim(*c) != ERR_OK)
+		return FAIL(r, ERR_TAKEN,
+		    "An agent is running on %s: stop it first.", r->data);
+	if (custody_seize(*c, GRACE_MS) != ERR_OK)
+		return fail_file(r, r->data, errno);
+	if ((error = files_write(r->data, MARK, "")) != 0)
+		return fail_file(r, r->data, error);
+	return ERR_OK;
+}
+
+/* A files_step_f. */
+static bool
+count_bytes(void *arg, const void *bytes, size_t n)
+{
+	struct restore *r = arg;
+
+	(void)bytes;
+	r->bytes += n;
+	if (r->on_progress != NULL)
+		r->on_progress(r->arg, r);
+	return true;
+}
+
+static enum err
+copy_all(struct restore *r, const struct manifest *m)
+{
+	struct restore_reading b = {.dir = r->dir,
+	    .manifest = m,
+	    .to = r->data,
+	    .step = count_bytes,
+	    .arg = r};
+	enum err e;
+	enum table t;
+	int error;
+
+	for (t = 0; t < tables_count(); t++)
+		r->all += m->tables[t];
+	if ((e = restore_read(&b)) == ERR_CORRUPT)
+		return FAIL(r, e, "The backup is damaged: %s", b.why);
+	if (e != ERR_OK)
+		return FAIL(r, e, "%s", b.why);
+	if ((m->move != NULL &&
+		(error = move_state_import(r->data, m->move)) != 0) ||
+	    (error = files_flush_names(r->data)) != 0)
+		return fail_file(r, r->data, error);
+	return ERR_OK;
+}
+
+/* All of the log is applied: the tables' pages are of different moments. */
+static enum err
+recover_store(struct restore *r)
+{
+	struct env_options o = {.dir = r->data,
+	    .cache_bytes = r->cache_bytes,
+	    .recover = true,
+	    .from_backup = true,
+	    .sync = true};
+	enum err e;
+
+	if ((e = verify_closed(&o, r->verify)) == ERR_OK)
+		return ERR_OK;
+	return FAIL(r, e,
+	    r->verify->is_recovered
+		? "The restored store cannot be verified: %s."
+		: "The backup cannot be recovered: %s.",
+	    err_text(e));
+}
+
+/*
+ * Compare the restored log with the backup's.  If recovery took an earlier
+ * place for its end, it has written over the rest.
+ */
+static enum err
+check_log(struct restore *r, const struct manifest *m)
+{
+	char name[ENV_LOG_NAME_SIZE];
+	char *folder = manifest_folder(m, r->dir), *from, *to;
+	struct files_part part = {.end = m->last_bytes};
+	bool is_whole;
+
+	env_copy_log_name(name, m->last_log);
+	part.from = from = xasprintf("%s/%s", folder, name);
+	part.to = to = xasprintf("%s/%s", r->data, name);
+	is_whole = files_are_same(&part);
+	free(folder);
+	free(from);
+	free(to);
+	if (is_whole)
+		return ERR_OK;
+	return FAIL(r, ERR_CORRUPT,
+	    "The backup cannot be recovered: its log was not read to the end.");
+}
+
+/* A files_each_f.  Recovery may have made files of replication again. */
+static bool
+remove_group_file(void *arg, const char *name)
+{
+	const struct restore *r = arg;
+	char *path = xasprintf("%s/%s", r->data, name);
+
+	if (strncmp(name, "__db.rep", 8) == 0)
+		unlink(path);
+	free(path);
+	return true;
+}
+
+static enum err
+open_to_agents(struct restore *r)
+{
+	char *mark = xasprintf("%s/" MARK, r->data);
+	int error = files_each(r->data, remove_group_file, r);
+
+	if (error == 0)
+		error = files_give(r->data);
+	if (error == 0)
+		error = files_flush_names(r->data);
+	if (error == 0 && unlink(mark) != 0)
+		error = errno;
+	if (error == 0)
+		error = files_flush_names(r->data);
+	free(mark);
+	return error == 0 ? ERR_OK : fail_file(r, r->data, error);
+}
+
+enum err
+restore_run(struct restore *r)
+{
+	struct custody *c = NULL;
+	char why[MANIFEST_WHY_SIZE];
+	struct manifest m;
+	enum err e;
+
+	r->bytes = r->all = 0;
+	if ((e = manifest_read(&m, r->dir, why)) == ERR_NO_EVENT)
+		return FAIL(r, e,
+		    "%s holds no backup, or only an unfinished one.", r->dir);
+	if (e != ERR_OK)
+		return FAIL(r, e, "%s: %s", r->dir, why);
+	r->at = m.at;
+	if ((e = open_data(r, &c)) == ERR_OK &&
+	    (e = copy_all(r, &m)) == ERR_OK &&
+	    (e = recover_store(r)) == ERR_OK &&
+	    (e = check_log(r, &m)) == ERR_OK)
+		e = open_to_agents(r);
+	manifest_fini(&m);
+	custody_close(&c);
+	return e;
+}
+
+bool
+restore_is_unfinished(const char *data)
+{
+	return files_have(data, MARK);
+}

@@ -1,0 +1,294 @@
+#include "config.h"
+
+#include <inttypes.h>
+#include <stdlib.h>
+
+#include "lib/alloc.h"
+#include "lib/buf.h"
+#include "lib/identity.h"
+#include "lib/json/json.h"
+#include "store/bdb/tables/events.h"
+#include "store/bdb/tables/streams.h"
+#include "store/events/derived_name.h"
+#include "store/events/page.h"
+#include "store/events/tag.h"
+#include "store/maintenance/erasure/erase.h"
+#include "store/maintenance/erasure/partition_sweep.h"
+#include "store/process/transaction.h"
+#include "store/process/writer/submit.h"
+
+/* Few, since their sizes are not known. */
+#define COPIES_AT_ONCE 32
+
+struct progress {
+	struct store *store;
+	struct erase *asked;
+	struct erasure_scan scan;
+	struct erasure next;        /* what the next change erases */
+	struct erase_counts counts; /* with that change */
+	struct buf streams;         /* a bit for each id that was counted */
+	bool has_started;
+	uint64_t end; /* the position behind the last change */
+};
+
+static void
+count_stream(struct progress *p, uint64_t id)
+{
+	const char bit = (char)(1 << id % 8);
+
+	while (p->streams.n <= id / 8 && !buf_failed(&p->streams))
+		buf_add_char(&p->streams, 0);
+	if (buf_failed(&p->streams) || (p->streams.p[id / 8] & bit) != 0)
+		return;
+	p->streams.p[id / 8] |= bit;
+	p->counts.streams++;
+}
+
+static void
+plan_event(struct progress *p, const struct entry *entry, uint64_t stream_id)
+{
+	const struct erasure_item item = {entry->stream, entry->event.number};
+	const struct event *ev = &entry->event;
+	struct event after = *ev;
+
+	if (!erasure_is_allowed(&item))
+		return;
+	p->asked->each(p->asked->arg, entry);
+	if (erasure_is_done(entry->stream, ev)) {
+		p->counts.already_erased++;
+		return;
+	}
+	erasure_blank(entry->stream, &after);
+	p->next.items[p->next.n++] = item;
+	p->counts.events++;
+	p->counts.bytes += ev->data.n - after.data.n + ev->metadata.n;
+	count_stream(p, stream_id);
+}
+
+static enum err
+plan_change(struct progress *p)
+{
+	size_t i;
+	enum err e = run_read(p->store, erasure_scan_read, &p->scan);
+
+	if (e != ERR_OK)
+		return e;
+	p->scan.from = p->scan.next;
+	p->next.n = 0;
+	for (i = 0; i < page_count(p->scan.page); i++)
+		plan_event(
+		    p, page_entry(p->scan.page, i), p->scan.stream_ids[i]);
+	return buf_error(&p->streams);
+}
+
+static void
+add_text(struct buf *b, const char *name, struct slice text)
+{
+	buf_printf(b, ",\"%s\":", name);
+	json_quote(b, text);
+}
+
+/*
+ * Of a tag only the key is kept: its value may be what has to go.  The same
+ * holds for the partition in a system stream's name.
+ */
+static void
+print_record(struct buf *b, const struct progress *p)
+{
+	const struct erasure_choice *c = &p->asked->choice;
+
+	buf_printf(b, "{\"erasureId\":\"%s\"", p->asked->id);
+	add_text(b, "user", p->asked->login);
+	if (name_is_system(c->stream))
+		add_text(b, "streamCategory", name_category(c->stream));
+	else if (c->stream.n > 0)
+		add_text(b, "stream", c->stream);
+	else
+		add_text(b, "tagKey", tag_key(c->tag));
+	if (c->number != EVENT_NUMBER_NONE)
+		buf_printf(b, ",\"number\":%" PRId64, c->number);
+	if (p->asked->reason.n > 0)
+		add_text(b, "reason", p->asked->reason);
+	if (p->scan.is_over)
+		buf_printf(b,
+		    ",\"events\":%" PRIu64 ",\"bytes\":%" PRIu64
+		    ",\"streams\":%" PRIu64 ",\"alreadyErased\":%" PRIu64,
+		    p->counts.events, p->counts.bytes, p->counts.streams,
+		    p->counts.already_erased);
+	buf_add_char(b, '}');
+}
+
+static enum err
+make_record(struct new_event *ne, const char *type, const struct buf *data)
+{
+	struct event ev = {.flags = EVENT_DATA_IS_JSON,
+	    .type = slice_str(type),
+	    .data = buf_slice(data)};
+
+	guid_random(&ev.id);
+	return buf_failed(data) ? ERR_NO_MEMORY : new_event_init(ne, &ev);
+}
+
+/* Erase p->next, with a record unless the type is NULL. */
+static enum err
+submit_erasure(struct progress *p, const char *type, const struct buf *data)
+{
+	struct new_event record = {.record = NULL};
+	struct append a = {.kind = APPEND_EMPTY,
+	    .stream = slice_str(ERASURE_STREAM),
+	    .expected = EXPECT_ANY,
+	    .who = identity_server()};
+	enum err e;
+
+	if (type != NULL) {
+		if ((e = make_record(&record, type, data)) != ERR_OK)
+			return e;
+		a.kind = APPEND_EVENTS;
+		a.events = &record;
+		a.n = 1;
+	}
+	e = submit_change(
+	    p->store, &(struct change){.appends = &a, .erasure = &p->next});
+	new_event_fini(&record);
+	p->has_started = true;
+	if (e == ERR_OK && a.has_position)
+		p->end = a.position + 1;
+	return e;
+}
+
+static enum err
+submit_next(struct progress *p)
+{
+	const char *type = p->has_started ? NULL : "$ErasureStarted";
+	struct buf data = {0};
+	enum err e;
+
+	print_record(&data, p);
+	e = submit_erasure(
+	    p, p->scan.is_over ? "$ErasureCompleted" : type, &data);
+	buf_fini(&data);
+	return e;
+}
+
+static enum err
+erase_next(struct progress *p)
+{
+	enum err e = plan_change(p);
+
+	if (e == ERR_OK && !p->asked->is_dry_run &&
+	    (p->next.n > 0 || (p->has_started && p->scan.is_over)))
+		e = submit_next(p);
+	if (e == ERR_OK)
+		p->asked->counts = p->counts;
+	return e;
+}
+
+enum err
+erase_run(struct store *st, struct erase *asked)
+{
+	struct progress *p = xcalloc(1, sizeof(*p));
+	struct guid id;
+	enum err e;
+
+	asked->counts = p->counts;
+	p->store = st;
+	p->asked = asked;
+	p->scan.choice = asked->choice;
+	p->scan.page = page_new();
+	guid_random(&id);
+	guid_print(asked->id, &id);
+	if ((e = submit_catch_up(st)) == ERR_OK)
+		e = run_read_end(st, &p->scan.end);
+	while (e == ERR_OK && !p->scan.is_over)
+		e = erase_next(p);
+	if (e == ERR_OK)
+		e = run_await_end(st, p->end);
+	page_free(&p->scan.page);
+	buf_fini(&p->streams);
+	free(p);
+	return e;
+}
+
+static enum err
+submit_copies(struct progress *p, const struct erase *asked)
+{
+	struct buf data = {0};
+	enum err e;
+
+	buf_printf(&data, "{\"erasureId\":\"%s\"", asked->id);
+	add_text(&data, "user", asked->login);
+	buf_printf(&data, ",\"events\":%zu}", p->next.n);
+	e = submit_erasure(p, "$CopiesErased", &data);
+	buf_fini(&data);
+	p->next.n = 0;
+	return e;
+}
+
+/*
+ * Whether to carry out a deletion, whose expected version is that of an erased
+ * result.  ERR_TAKEN: the stream is no partition's, or it shows other results.
+ */
+static enum err
+check_emptied(struct txn *tx, void *deletion)
+{
+	const struct append *a = deletion;
+	struct stream_record r;
+	unsigned int flags;
+	int64_t number;
+	bool is_partition;
+	enum err e = partition_sweep_covers(tx, a->stream, &is_partition);
+
+	if (e != ERR_OK || (e = tbl_streams_get(tx, a->stream, &r)) != ERR_OK)
+		return e;
+	if (!is_partition || r.last != a->expected || r.is_deleted ||
+	    settings_soft_deleted(&r.settings))
+		return ERR_TAKEN;
+	for (number = r.last; e == ERR_OK && number >= r.first &&
+			      number >= r.settings.truncate_before;
+	     number--)
+		if ((e = tbl_events_flags(tx, r.id, number, &flags)) ==
+			ERR_OK &&
+		    (flags & EVENT_ERASED) == 0)
+			return ERR_TAKEN;
+	return e == ERR_NO_EVENT ? ERR_TAKEN : e;
+}
+
+static enum err
+delete_if_emptied(struct store *st, const struct erasure_item *result)
+{
+	struct append a = {.kind = APPEND_SOFT_DELETE,
+	    .stream = result->stream,
+	    .expected = result->number,
+	    .who = identity_server()};
+	enum err e = run_read(st, check_emptied, &a);
+
+	if (e == ERR_OK)
+		e = submit_change(st, &(struct change){.appends = &a});
+	return e == ERR_TAKEN || e == ERR_NO_STREAM || e == ERR_WRONG_VERSION
+		   ? ERR_OK
+		   : e;
+}
+
+enum err
+erase_copies(struct store *st, const struct erase *asked,
+    const struct erasure_item *items, size_t n)
+{
+	struct progress *p = xcalloc(1, sizeof(*p));
+	size_t i;
+	enum err e = ERR_OK;
+
+	p->store = st;
+	/* Newest first: only a copy that is still whole leads to its copies. */
+	for (i = n; i > 0 && e == ERR_OK; i--) {
+		p->next.items[p->next.n++] = items[i - 1];
+		if (i == 1 || p->next.n == COPIES_AT_ONCE)
+			e = submit_copies(p, asked);
+	}
+	if (e == ERR_OK)
+		e = run_await_end(st, p->end);
+	for (i = 0; i < n && e == ERR_OK; i++)
+		if (derived_name_is_result(items[i].stream))
+			e = delete_if_emptied(st, &items[i]);
+	free(p);
+	return e;
+}

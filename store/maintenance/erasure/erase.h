@@ -1,0 +1,64 @@
+/*
+ * erase - erasing one event, those of a stream, or those with a tag.
+ *
+ * It works on any node: it reads there, and submits small changes to the master
+ * (store/write/erasure.h).  Events that are appended meanwhile stay.
+ *
+ * The last change writes $ErasureCompleted to $erasures.  If there are several,
+ * the first writes $ErasureStarted, so that nothing is erased without a record.
+ * If nothing is left to erase, nothing is written.  docs/erasure.md says what
+ * these events hold.
+ */
+#ifndef STORE_MAINTENANCE_ERASURE_ERASE_H
+#define STORE_MAINTENANCE_ERASURE_ERASE_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "lib/err.h"
+#include "lib/guid.h"
+#include "lib/slice.h"
+#include "store/maintenance/erasure/scan.h"
+
+struct entry;
+struct store;
+
+/* Two erasures that run at the same time may both count an event. */
+struct erase_counts {
+	uint64_t events, streams;
+	uint64_t bytes; /* of data and metadata */
+	uint64_t already_erased;
+};
+
+/* Is shown each chosen event as it was, also one that was erased already. */
+typedef void erase_each_f(void *arg, const struct entry *);
+
+struct erase {
+	struct erasure_choice choice; /* see erasure_is_allowed() */
+	struct slice login, reason;   /* for the record; may be empty */
+	bool is_dry_run;
+	bool with_copies; /* what projections wrote is to be erased too */
+	erase_each_f *each;
+	void *arg;
+	char id[GUID_TEXT_LEN + 1]; /* out: of its records */
+	struct erase_counts counts; /* out; after a failure, up to there */
+};
+
+/*
+ * Checks no right.  When it returns ERR_OK, this node has applied all of it.
+ * After a failure a part may be erased, and it is safe to repeat.
+ *
+ * ERR_DELETED: $erasures is deleted for good.  Else as erasure_scan_read(),
+ * run_read(), submit_catch_up() and submit_change().
+ */
+enum err erase_run(struct store *, struct erase *);
+
+/*
+ * Erase the copies that were found after erase_run(); all must be allowed. Each
+ * change writes $CopiesErased.  A partition's result stream with nothing else
+ * in it is deleted, so that a purge removes its name.  Errors as above.
+ */
+enum err erase_copies(struct store *, const struct erase *,
+    const struct erasure_item *, size_t n);
+
+#endif

@@ -1,0 +1,28 @@
+/*
+ * index_sweep - retire the indexes whose events are all erased or scavenged.
+ *
+ * The key of a tag's or a correlation id's index holds that value, so it must
+ * go with the last event that had it.  The count of its numbers stays, under a
+ * digest (store/bdb/tables/indexes.h).  A rule that has been replaced is
+ * treated like any other, so it still has its numbers if it is set again.
+ *
+ * Only the master can sweep.  Its transactions are small, and it rests between
+ * them while others append.  A sweep may be broken off after any of them.
+ */
+#ifndef STORE_MAINTENANCE_ERASURE_INDEX_SWEEP_H
+#define STORE_MAINTENANCE_ERASURE_INDEX_SWEEP_H
+
+#include <stdbool.h>
+
+#include "lib/err.h"
+
+struct env;
+
+/*
+ * Look at every such index once.  go_on is asked before each transaction.
+ * ERR_UNAVAILABLE: it said no.  ERR_CORRUPT: a row of the indexes is damaged.
+ * ERR_DISK_FULL, and the errors of txn_run_once().
+ */
+enum err index_sweep_run(struct env *, bool (*go_on)(void *), void *arg);
+
+#endif

@@ -1,0 +1,33 @@
+/*
+ * partition_sweep - take the names of partitions out of the table of streams.
+ *
+ * Projections name streams after partitions, which are values from events.
+ * Once such a stream is soft-deleted and scavenged, its last metadata is
+ * removed, and it and its metastream get random names.  Their records have to
+ * stay: counters add them up, and index entries lead to their ids.  If the old
+ * name is written to again, its numbers start at 0; so a stream that has a
+ * consumer group keeps its name.
+ *
+ * Only the master can sweep.  A sweep may be stopped after any transaction.
+ */
+#ifndef STORE_MAINTENANCE_ERASURE_PARTITION_SWEEP_H
+#define STORE_MAINTENANCE_ERASURE_PARTITION_SWEEP_H
+
+#include <stdbool.h>
+
+#include "lib/err.h"
+#include "lib/slice.h"
+
+struct env;
+struct txn;
+
+/*
+ * Whether a stream holds the state, results or checkpoints of one partition.
+ * The errors of tbl_streams_get(), but for ERR_NO_STREAM.
+ */
+enum err partition_sweep_covers(struct txn *, struct slice stream, bool *does);
+
+/* Parameters and errors as for index_sweep_run(). */
+enum err partition_sweep_run(struct env *, bool (*go_on)(void *), void *arg);
+
+#endif

@@ -1,0 +1,89 @@
+/*
+ * import - the lines of an export, written to a store in use.
+ *
+ * An event keeps its stream, number, id, time and bytes, and gets a new
+ * position; metadata has the effect that it had when it was appended.  What is
+ * there already is passed over, so an import that was broken off is simply made
+ * again.  An export that starts with the header of numbering.h keeps its
+ * positions and index numbers, if the store has no applications' streams or has
+ * only taken exports of the same store.
+ *
+ * Lines may have been through an editor: a byte order mark before them, UTF-16,
+ * blank lines, CRLF or no end of the last one make no difference.  An event
+ * whose line has no time gets that of the import.
+ *
+ * A stream that begins with a number other than 0, or has a line that says
+ * where its numbers go on, gets that number as the first one that is there,
+ * as if scavenging had removed those before; their ids are not known.  Numbers
+ * that are missing between events stay missing.  Of two events of a stream with
+ * the same id both are written, and the first is known by it.
+ */
+#ifndef STORE_MAINTENANCE_EXPORT_IMPORT_H
+#define STORE_MAINTENANCE_EXPORT_IMPORT_H
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include "lib/buf.h"
+#include "lib/err.h"
+#include "lib/slice.h"
+
+#define IMPORT_WHY_SIZE 1400 /* a sentence with a stream's name */
+
+struct import;
+struct import_batch;
+struct store;
+
+struct import_counts {
+	uint64_t written;   /* events */
+	uint64_t skipped;   /* lines whose event was there already */
+	uint64_t missing;   /* numbers between events, which no line has */
+	uint64_t displaced; /* applications' events that lost their position */
+	uint64_t end;       /* the position behind the last event */
+};
+
+/* Called after each batch that was written. */
+typedef void import_progress_f(void *arg, const struct import *);
+
+struct import {
+	struct store *store;
+	int fd;                 /* to read from */
+	size_t max_event_bytes; /* data and metadata of an event */
+	import_progress_f *on_progress;
+	void (*on_warning)(
+	    const char *sentence); /* before anything is written */
+	void *arg;
+
+	/* How far it is. */
+	uint64_t lines; /* looked at */
+	uint64_t bytes; /* read */
+	struct import_counts counts;
+	struct buf groups; /* the lines of consumer groups */
+	struct buf group;  /* of one whose line is not complete */
+	char why[IMPORT_WHY_SIZE];
+};
+
+/*
+ * Read all lines, and write their events in batches.  On an error why is a
+ * sentence for the user, and all before the faulty line is written.
+ *
+ * ERR_INVALID: a line cannot be understood, or contradicts what is in the
+ * store.  ERR_IO: the lines cannot be read.  Else the errors of txn.h.
+ */
+enum err import_run(struct import *);
+
+/*
+ * The same for events that come otherwise.  Wait until the store is ready;
+ * write a batch, wait until a quorum of nodes has it, and add to the counts.
+ * Returns the errors of txn.h, ERR_NOT_MASTER, and ERR_INVALID if a line
+ * contradicts the store; then why is a sentence for the user.
+ */
+enum err import_begin(struct store *, char why[IMPORT_WHY_SIZE]);
+enum err import_write(struct store *, struct import_batch *,
+    struct import_counts *, char why[IMPORT_WHY_SIZE]);
+
+/* Wait for nothing any more once this says true.  Long waits are logged. */
+void import_heed(bool (*is_wanted)(void));
+
+#endif

@@ -1,0 +1,667 @@
+#include "config.h"
+
+#include <inttypes.h>
+#include <stdarg.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "lib/alloc.h"
+#include "lib/buf.h"
+#include "lib/json/json.h"
+#include "lib/log.h"
+#include "store/access/login_conflict.h"
+#include "store/bdb/tables/event_ids.h"
+#include "store/bdb/tables/events.h"
+#include "store/bdb/txn.h"
+#include "store/events/name.h"
+#include "store/events/page.h"
+#include "store/index/indexing.h"
+#include "store/index/numbering.h"
+#include "store/maintenance/export/event_line.h"
+#include "store/maintenance/export/first_events.h"
+#include "store/maintenance/export/import.h"
+#include "store/maintenance/export/import_batch.h"
+#include "store/maintenance/export/import_positions.h"
+#include "store/process/store.h"
+#include "store/process/transaction.h"
+#include "store/process/wakeup.h"
+#include "store/read/link.h"
+#include "store/settings/stream.h"
+#include "store/write/metadata.h"
+#include "store/write/pending_rows.h"
+#include "store/write/rows.h"
+#include "store/write/target.h"
+#include "store/write/target_cache.h"
+
+/*
+ * Positions have 48 bits in role.c, and a gap in the numbers of a stream takes
+ * up as many positions.
+ */
+#define MOST_POSITIONS (UINT64_C(1) << 47)
+#define NO_POSITION    UINT64_MAX
+
+/* What a transaction writes: others who write wait meanwhile. */
+#define FULL_EVENTS 2048
+#define FULL_BYTES  ((size_t)4 << 20)
+
+/*
+ * The same where ids are deferred.  Each event or link may lock a page of an
+ * index, and each stream may take a copy of a page in the cache (env_tables.c).
+ */
+#define BULK_ITEMS   65536
+#define BULK_BYTES   ((size_t)24 << 20)
+#define BULK_STREAMS (TARGET_CACHE_SLOTS / 3)
+
+struct item {
+	uint64_t line;
+	struct slice stream; /* allocated */
+	bool is_next;
+	bool yields;           /* its number, if another event has that */
+	bool is_apart;         /* see event_line.h */
+	int64_t given, number; /* each try of the transaction finds number */
+	int64_t created;
+	uint64_t position;   /* the source's, or NO_POSITION */
+	struct new_event ne; /* without a record if is_next */
+	bool has_namesake;   /* the account that it made: see
+				store/access/login_conflict.h */
+	char *refusal;       /* why it was left out; NULL: it was not */
+};
+
+struct import_batch {
+	struct item *items;
+	size_t n, size;
+	size_t bytes, links;
+	size_t streams; /* an estimate: how many slots their names have hit */
+	bool is_hit[TARGET_CACHE_SLOTS];
+	bool leaves_out; /* what contradicts the store */
+	bool preserves;
+	struct preserving preserving;
+
+	/* The state of the transaction; each try begins anew. */
+	struct wakeup *wakeup;
+	struct rows rows;
+	struct pending_rows pending;
+	struct target_cache targets;
+	struct target *target; /* the one that is written to */
+	struct page *page;     /* for reading an event that exists */
+	struct import_counts counts;
+	const struct item *bad; /* NULL: all fit */
+	char fault[IMPORT_WHY_SIZE];
+};
+
+struct import_batch *
+import_batch_new(bool leaves_out)
+{
+	struct import_batch *b = xcalloc(1, sizeof(*b));
+
+	b->leaves_out = leaves_out;
+	b->page = page_new();
+	b->rows.indexing = indexing_new();
+	return b;
+}
+
+void
+import_batch_free(struct import_batch **bp)
+{
+	struct import_batch *b = *bp;
+	size_t i;
+
+	if (b == NULL)
+		return;
+	for (i = 0; i < b->n; i++) {
+		free((char *)(uintptr_t)b->items[i].stream.p);
+		free(b->items[i].refusal);
+		new_event_fini(&b->items[i].ne);
+	}
+	free(b->items);
+	pending_rows_fini(&b->pending);
+	target_cache_clear(&b->targets);
+	preserving_fini(&b->preserving);
+	page_free(&b->page);
+	indexing_free(&b->rows.indexing);
+	free(b);
+	*bp = NULL;
+}
+
+enum err
+import_batch_add(struct import_batch *b, const struct event_line *l,
+    uint64_t line, bool yields)
+{
+	bool *is_hit = &b->is_hit[slice_hash(l->stream) % TARGET_CACHE_SLOTS];
+	struct item *it;
+	enum err e = ERR_OK;
+
+	if (b->n == b->size) {
+		b->size = b->size == 0 ? 64 : 2 * b->size;
+		b->items = xrealloc(b->items, b->size * sizeof(*b->items));
+	}
+	it = &b->items[b->n];
+	*it = (struct item){.line = line,
+	    .yields = yields,
+	    .is_next = l->is_next,
+	    .is_apart = l->is_apart,
+	    .given = l->event.number,
+	    .position = l->has_position ? l->event.position : NO_POSITION,
+	    .created = l->event.created};
+	if (!l->is_next)
+		e = new_event_init(&it->ne, &l->event);
+	if (e != ERR_OK)
+		return e;
+	it->stream = slice(xstrndup(l->stream.p, l->stream.n), l->stream.n);
+	b->bytes += it->stream.n + it->ne.record_len;
+	b->streams += !*is_hit;
+	*is_hit = true;
+	b->n++;
+	return ERR_OK;
+}
+
+void
+import_batch_preserve(struct import_batch *b, const struct import_move *move)
+{
+	b->preserves = true;
+	b->preserving.wanted = *move;
+}
+
+enum err
+import_batch_add_link(struct import_batch *b, const struct index_link *link)
+{
+	b->links++;
+	b->bytes += sizeof(*link) + link->stream.n;
+	return preserving_add_link(&b->preserving, link);
+}
+
+void
+import_batch_defer_ids(struct import_batch *b)
+{
+	b->preserving.defers_ids = true;
+	b->rows.pending = &b->pending;
+}
+
+size_t
+import_batch_count(const struct import_batch *b)
+{
+	return b->n;
+}
+
+bool
+import_batch_is_full(const struct import_batch *b)
+{
+	if (b->preserving.defers_ids)
+		return b->n + b->links >= BULK_ITEMS ||
+		       b->bytes >= BULK_BYTES || b->streams >= BULK_STREAMS;
+	return b->n >= FULL_EVENTS || b->bytes >= FULL_BYTES;
+}
+
+/* Refuse an item in a sentence: its stream's name, and then what fmt says. */
+static enum err __attribute__((format(printf, 3, 4)))
+refuse_item(struct import_batch *b, const struct item *it, const char *fmt, ...)
+{
+	char quoted[LOG_QUOTE_SIZE];
+	va_list ap;
+	int n = 0;
+
+	if (it->line > 0)
+		n = snprintf(
+		    b->fault, sizeof(b->fault), "Line %" PRIu64 ": ", it->line);
+	n += snprintf(b->fault + n, sizeof(b->fault) - (size_t)n, "stream %s ",
+	    log_quote(quoted, it->stream));
+	va_start(ap, fmt);
+	vsnprintf(b->fault + n, sizeof(b->fault) - (size_t)n, fmt, ap);
+	va_end(ap);
+	b->bad = it;
+	return ERR_OK;
+}
+
+static enum err
+go_to(struct import_batch *b, struct slice name)
+{
+	return target_cache_get(&b->targets, &b->rows, name, &b->target);
+}
+
+/* Accounts and links are checked against the records of other streams. */
+static enum err
+save_consulted(struct import_batch *b, const struct item *it)
+{
+	struct slice name;
+	struct event ev;
+	int64_t number;
+	enum err e;
+
+	if (name_is_account(it->stream))
+		return target_cache_save_all(&b->targets, &b->rows);
+	e = event_decode(&ev, slice(it->ne.record, it->ne.record_len));
+	if (e == ERR_OK && link_parse(&ev, &number, &name))
+		e = target_cache_save(&b->targets, &b->rows, name);
+	return e;
+}
+
+/*
+ * Let the stream go on with this number: as if scavenging had removed what is
+ * before it, or, where the stream has events, behind a gap.
+ */
+static enum err
+go_on_at(struct import_batch *b, const struct item *it)
+{
+	const struct stream_record *r = &b->target->record;
+	uint64_t gap = (uint64_t)(it->number - r->last - 1);
+
+	if (gap > MOST_POSITIONS ||
+	    b->rows.next.position > MOST_POSITIONS - gap)
+		return refuse_item(
+		    b, it, "continues at an event number that is too large.");
+	if (r->last >= r->first) {
+		b->counts.missing += gap;
+		return rows_leave_gap(&b->rows, b->target, it->number);
+	}
+	rows_begin_at(&b->rows, b->target, it->number);
+	return ERR_OK;
+}
+
+/*
+ * Look whether an account has a namesake.  It is imported all the same, since
+ * the export of a store that has such accounts must be importable as a whole,
+ * but the user is told.
+ */
+static enum err
+look_for_namesake(struct import_batch *b, struct item *it)
+{
+	char why[NAMESAKE_WHY_SIZE];
+	enum err e;
+
+	it->has_namesake = false;
+	if (!name_is_account(b->target->name) ||
+	    it->number == EVENT_NUMBER_TOMB ||
+	    b->target->record.last >= b->target->record.first)
+		return ERR_OK;
+	e = namesake_check(b->rows.tx, b->target->name, why);
+	it->has_namesake = e == ERR_TAKEN;
+	return e == ERR_TAKEN ? ERR_OK : e;
+}
+
+static void
+tell_of_namesakes(const struct import_batch *b)
+{
+	char quoted[LOG_QUOTE_SIZE];
+	size_t i;
+
+	for (i = 0; i < b->n; i++)
+		if (b->items[i].has_namesake)
+			log_warn("import",
+			    "stream=%s is an account whose login differs from "
+			    "another only in case: each has the permissions of "
+			    "both",
+			    log_quote(quoted, b->items[i].stream));
+}
+
+/*
+ * Events of system streams are recognized by their ids while they move in.
+ * After a soft deletion, an id must lead to its newer event (target.h).
+ */
+static bool
+defers_id(const struct import_batch *b, const struct item *it)
+{
+	return b->preserving.defers_ids &&
+	       b->target->record.settings.truncate_before == 0 &&
+	       !name_is_system(it->stream) && it->number != EVENT_NUMBER_TOMB;
+}
+
+/* It changes a copy of the event, since the transaction may run again. */
+static enum err
+add_event(struct import_batch *b, struct item *it, bool is_double)
+{
+	struct new_event ne = it->ne;
+	struct rows_event re = {
+	    &ne, it->number, it->created, is_double, it->is_apart};
+	enum err e;
+
+	if ((e = save_consulted(b, it)) != ERR_OK ||
+	    (e = look_for_namesake(b, it)) != ERR_OK)
+		return e;
+	if (defers_id(b, it))
+		rows_defer_id(b->target, it->number);
+	/* An account that replaces the store's own counts as already present.
+	 */
+	if (it->position < b->preserving.vacated &&
+	    first_events_are_in(it->stream))
+		b->counts.skipped++;
+	else
+		b->counts.written++;
+	if (b->preserves && it->position != NO_POSITION &&
+	    !preserving_seek(
+		&b->preserving, &b->rows, it->stream, it->position))
+		b->counts.displaced += index_entry_may_be_of(it->stream);
+	return rows_add(&b->rows, b->target, &re);
+}
+
+/* Let the newest metadata take effect on its stream. */
+static enum err
+adopt_settings(struct import_batch *b, const struct item *it)
+{
+	struct slice name = it->stream;
+	struct json_fault fault;
+	struct settings settings;
+	struct event ev;
+	enum err e;
+
+	if (!name_is_meta(name) || name_is_meta(name_base(name)) ||
+	    it->number == EVENT_NUMBER_TOMB)
+		return ERR_OK;
+	e = event_decode(&ev, slice(it->ne.record, it->ne.record_len));
+	if (e == ERR_OK)
+		e = go_to(b, name_base(name));
+	if (e != ERR_OK)
+		return e;
+	if (!settings_read_leniently(&settings, &ev, &fault))
+		return ERR_CORRUPT;
+	rows_give_id(&b->rows, b->target);
+	b->target->record.settings = settings;
+	return ERR_OK;
+}
+
+static enum err
+skip_item(struct import_batch *b)
+{
+	b->counts.skipped++;
+	return ERR_OK;
+}
+
+/*
+ * Whether an event that was removed here was this one.  Only its id may be
+ * left, and that may lead to another event that had it: see rows_add().
+ */
+static enum err
+was_same(struct import_batch *b, const struct item *it, bool *same)
+{
+	const struct stream_record *r = &b->target->record;
+	int64_t known = EVENT_NUMBER_NONE;
+	enum err e = tbl_event_ids_get(b->rows.tx, r->id, &it->ne.id, &known);
+
+	*same = known == it->number || r->forgotten > 0;
+	return e == ERR_NO_EVENT ? ERR_OK : e;
+}
+
+/* Whether the event that has, or had, this number here is that of the line. */
+static enum err
+is_same(struct import_batch *b, const struct item *it, bool *same)
+{
+	const struct stream_record *r = &b->target->record;
+	struct event ev = {.number = it->number};
+	enum err e;
+
+	if (it->number < r->first)
+		return was_same(b, it, same);
+	page_reset(b->page);
+	if ((e = rows_flush(&b->rows)) == ERR_OK)
+		e = tbl_events_get(b->rows.tx, b->page, r->id, &ev);
+	*same = e == ERR_OK && guid_cmp(&ev.id, &it->ne.id) == 0;
+	return e;
+}
+
+/* There is no event with the item's number, which is not the stream's next. */
+static enum err
+refuse_late(struct import_batch *b, const struct item *it)
+{
+	struct events_gap gap;
+	enum err e = tbl_events_find_gap(
+	    b->rows.tx, b->target->record.id, it->number, &gap);
+
+	if (e != ERR_OK)
+		return e == ERR_NO_EVENT ? ERR_CORRUPT : e;
+	return refuse_item(b, it,
+	    "is already past number %" PRId64
+	    ", which was missing; lines must be in event number order.",
+	    it->number);
+}
+
+static enum err
+refuse_document(struct import_batch *b, const struct item *it)
+{
+	struct buf why = {0};
+	enum err e = ERR_NO_MEMORY;
+
+	document_explain(&why, it->stream, &it->ne);
+	buf_add_char(&why, '\0');
+	if (!buf_failed(&why))
+		e = refuse_item(
+		    b, it, "would get an invalid document: %s.", why.p);
+	buf_fini(&why);
+	return e;
+}
+
+/*
+ * Whether another event of the stream has the item's id.  Hardly any has, so
+ * the id of the next event is written without a search before: that saves a
+ * tenth of an import's time.
+ */
+static enum err
+look_for_double(struct import_batch *b, const struct item *it, bool *is_double)
+{
+	const struct stream_record *r = &b->target->record;
+	char meta[STREAM_MAX_META_NAME];
+	int64_t known;
+	enum err e = ERR_TAKEN;
+
+	*is_double = false;
+	if (defers_id(b, it))
+		return ERR_OK;
+	if (r->id != 0 && it->number == r->last + 1)
+		e = rows_claim_ids(&b->rows, b->target, &it->ne, 1);
+	if (e != ERR_TAKEN)
+		return e;
+	/* That asks the metastream whether the stream was deleted. */
+	if (r->settings.truncate_before > 0 && !name_is_meta(it->stream) &&
+	    (e = target_cache_save(
+		 &b->targets, &b->rows, name_meta(meta, it->stream))) != ERR_OK)
+		return e;
+	e = target_find_id(b->rows.tx, b->target, &it->ne.id, &known);
+	*is_double = e == ERR_OK;
+	return e == ERR_NO_EVENT ? ERR_OK : e;
+}
+
+static enum err
+place_event(struct import_batch *b, struct item *it)
+{
+	const struct stream_record *r = &b->target->record;
+	bool is_tomb = it->number == EVENT_NUMBER_TOMB, is_double;
+	enum err e;
+
+	if (r->is_deleted)
+		return refuse_item(b, it, "is hard-deleted in this store.");
+	if (b->preserves && it->position != NO_POSITION &&
+	    it->position > MOST_POSITIONS)
+		return refuse_item(b, it, "has a position that is too large.");
+	if (!is_tomb && !document_is_usable(it->stream, &it->ne))
+		return refuse_document(b, it);
+	e = look_for_double(b, it, &is_double);
+	if (e == ERR_OK && !is_tomb && it->number > r->last + 1)
+		e = go_on_at(b, it);
+	if (e == ERR_OK && b->bad == NULL)
+		e = add_event(b, it, is_double);
+	return e == ERR_OK && b->bad == NULL ? adopt_settings(b, it) : e;
+}
+
+/* Do what the source's scavenger has done since these events were copied. */
+static enum err
+remove_events(struct import_batch *b)
+{
+	const struct stream_record *r = &b->target->record;
+	struct event ev;
+	enum err e = rows_flush(&b->rows);
+
+	while (e == ERR_OK && r->first <= r->last) {
+		ev.number = r->first;
+		page_reset(b->page);
+		e = tbl_events_get(b->rows.tx, b->page, r->id, &ev);
+		if (e == ERR_OK)
+			e = rows_remove_first(&b->rows, b->target, ev.position,
+			    event_record_size(&ev));
+		else if (e == ERR_NO_EVENT)
+			e = rows_remove_gap(&b->rows, b->target);
+	}
+	return e == ERR_NO_EVENT ? ERR_CORRUPT : e;
+}
+
+static enum err
+place_next(struct import_batch *b, const struct item *it)
+{
+	const struct stream_record *r = &b->target->record;
+	enum err e;
+
+	if (r->last >= it->number - 1 || r->is_deleted)
+		return skip_item(b);
+	if (b->rows.is_preserving && !name_is_system(it->stream) &&
+	    (e = remove_events(b)) != ERR_OK)
+		return e;
+	if (r->last >= r->first)
+		return refuse_item(b, it,
+		    "ends at number %" PRId64 " and cannot continue at %" PRId64
+		    ".",
+		    r->last, it->number);
+	return go_on_at(b, it);
+}
+
+static enum err
+place_last(struct import_batch *b, struct item *it)
+{
+	const struct stream_record *r = &b->target->record;
+	enum err e = ERR_NO_EVENT;
+
+	if (r->last != EVENT_NUMBER_NONE)
+		e = tbl_event_ids_get(
+		    b->rows.tx, r->id, &it->ne.id, &it->number);
+	if (e != ERR_NO_EVENT)
+		return e == ERR_OK ? skip_item(b) : e;
+	it->number = r->last + 1;
+	return place_event(b, it);
+}
+
+/* Skip the same event; refuse the item if its number belongs to another. */
+static enum err
+skip_or_refuse(struct import_batch *b, struct item *it)
+{
+	bool same;
+	enum err e = is_same(b, it, &same);
+
+	if (e != ERR_OK && e != ERR_NO_EVENT)
+		return e;
+	if (e == ERR_OK && same)
+		return skip_item(b);
+	if (it->yields)
+		return place_last(b, it);
+	if (e == ERR_NO_EVENT)
+		return refuse_late(b, it);
+	if (it->number == EVENT_NUMBER_TOMB)
+		return refuse_item(
+		    b, it, "was deleted in this store by a different event.");
+	return refuse_item(b, it,
+	    "already has a different event with number %" PRId64 ".",
+	    it->number);
+}
+
+static enum err
+place_item(struct import_batch *b, struct item *it)
+{
+	const struct stream_record *r;
+	bool is_tomb = it->given == EVENT_NUMBER_TOMB;
+	enum err e;
+
+	it->number = it->given;
+	if ((e = go_to(b, it->stream)) != ERR_OK)
+		return e;
+	r = &b->target->record;
+	if (it->given == EVENT_NUMBER_NONE)
+		return place_last(b, it);
+	if (it->is_next)
+		return place_next(b, it);
+	if (b->preserves && !is_tomb && r->last != EVENT_NUMBER_NONE &&
+	    first_events_are_in(it->stream))
+		return place_last(b, it);
+	if (is_tomb ? r->is_deleted : it->number <= r->last)
+		return skip_or_refuse(b, it);
+	return place_event(b, it);
+}
+
+/* Apply an item, and go on as if it had not been there if it is refused. */
+static enum err
+apply_or_leave_out(struct import_batch *b, struct item *it)
+{
+	enum err e = place_item(b, it);
+
+	free(it->refusal);
+	it->refusal = b->bad == NULL ? NULL : xstrdup(b->fault);
+	if (b->leaves_out)
+		b->bad = NULL;
+	return e;
+}
+
+/* The first position of a batch that brings an administrator. */
+static uint64_t
+position_to_vacate(const struct import_batch *b)
+{
+	uint64_t first = NO_POSITION;
+	const struct item *it;
+	size_t i;
+
+	for (i = 0; i < b->n; i++) {
+		it = &b->items[i];
+		if (it->position < first)
+			first = it->position;
+		if (!it->is_next && slice_is(it->stream, "$user-admin"))
+			return first;
+	}
+	return NO_POSITION;
+}
+
+static enum err
+write_items(struct txn *tx, void *arg)
+{
+	struct import_batch *b = arg;
+	size_t i;
+	enum err e;
+
+	target_cache_clear(&b->targets);
+	b->counts = (struct import_counts){0};
+	b->bad = NULL;
+	if (b->preserving.defers_ids)
+		tx->kind = TXN_WRITE_HELD;
+	if ((e = rows_begin(&b->rows, tx)) != ERR_OK)
+		return e;
+	if (b->preserves)
+		e = preserving_begin(
+		    &b->preserving, &b->rows, position_to_vacate(b));
+	for (i = 0; i < b->n && e == ERR_OK && b->bad == NULL; i++)
+		e = apply_or_leave_out(b, &b->items[i]);
+	if (b->bad != NULL) /* the lines after it will need their positions */
+		b->preserving.wanted.move.end = 0;
+	if (e == ERR_OK && (e = rows_flush(&b->rows)) == ERR_OK)
+		e = target_cache_save_all(&b->targets, &b->rows);
+	if (e == ERR_OK && b->preserves)
+		e = preserving_end(&b->preserving, &b->rows);
+	for (i = 0; i < b->n && e == ERR_OK; i++)
+		wakeup_announce(
+		    b->wakeup, b->items[i].stream, b->rows.next.position);
+	return e == ERR_OK ? rows_end(&b->rows) : e;
+}
+
+enum err
+import_batch_write(struct import_batch *b, struct store *st,
+    struct import_counts *counts, const char **fault)
+{
+	enum err e;
+
+	b->wakeup = store_wakeup(st);
+	if ((e = run_write(st, write_items, b)) == ERR_OK) {
+		indexing_confirm(b->rows.indexing);
+		tell_of_namesakes(b);
+	}
+	*counts = b->counts;
+	counts->end = b->rows.next.position;
+	*fault = b->bad == NULL ? NULL : b->fault;
+	return e;
+}
+
+const char *
+import_batch_refusal(const struct import_batch *b, size_t i)
+{
+	return b->items[i].refusal;
+}

@@ -1,0 +1,67 @@
+/*
+ * import_positions - the part of an import's transaction that keeps the
+ * source's positions and index numbers.
+ *
+ * An event whose position is taken gets the next free one, so a reader may see
+ * it twice but never misses it.  Once an application has appended to the store,
+ * nothing more can be preserved: events then go to the end, and are counted.
+ */
+#ifndef STORE_MAINTENANCE_EXPORT_IMPORT_POSITIONS_H
+#define STORE_MAINTENANCE_EXPORT_IMPORT_POSITIONS_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "lib/buf.h"
+#include "store/bdb/tables/move.h"
+
+struct index_link;
+struct page;
+struct rows;
+
+/*
+ * What holds once a batch is written.  Ends and the floor only ever rise, and
+ * the next position is at least the move's end.
+ */
+struct import_move {
+	struct move move; /* without a source, the stored place stays */
+	uint64_t floor;   /* see store/bdb/tables/counters.h; 0: just the end */
+};
+
+/* ERR_TAKEN: the store has a stream of an application.  Else as txn.h. */
+enum err preserving_check_empty(struct txn *);
+
+/* All zero at first. */
+struct preserving {
+	struct import_move wanted;
+	bool defers_ids;    /* see id_backfill.h */
+	struct buf links;   /* of struct index_link */
+	struct page *names; /* of their targets */
+
+	/* Each try of the transaction sets these. */
+	struct move move;
+	uint64_t least_end;
+	uint64_t vacated; /* how many first events made way */
+};
+void preserving_fini(struct preserving *);
+
+/* Keep a copy until the transaction ends.  ERR_NO_MEMORY, ERR_TOO_LARGE. */
+enum err preserving_add_link(struct preserving *, const struct index_link *);
+
+/*
+ * Call it after rows_begin().  If the first batch of a move brings an
+ * administrator, the store's first events make way for an event at
+ * first_position; otherwise pass UINT64_MAX.  ERR_BEHIND: the agent is still
+ * building an index.  Else the errors of txn.h.
+ */
+enum err preserving_begin(
+    struct preserving *, struct rows *, uint64_t first_position);
+
+/* Go to the position of a stream's next event.  False: it gets a later one. */
+bool preserving_seek(
+    struct preserving *, struct rows *, struct slice stream, uint64_t position);
+
+/* Call it before rows_end(), when all streams are saved.  As txn.h. */
+enum err preserving_end(struct preserving *, struct rows *);
+
+#endif

@@ -1,0 +1,129 @@
+#include "config.h"
+
+#include "lib/clock.h"
+#include "lib/log.h"
+#include "store/bdb/compact.h"
+#include "store/bdb/tables/all.h"
+#include "store/bdb/tables/backfill.h"
+#include "store/maintenance/upgrade.h"
+#include "store/write/rows.h"
+
+#define EVENTS_AT_ONCE 500 /* takes some milliseconds */
+
+/* While others append: how much longer a pause is than the work before it. */
+#define REST_FACTOR  3
+#define LONGEST_REST 200 /* ms */
+
+struct work {
+	struct upgrade *u;
+	const struct upgrade_step *step;
+	size_t n;
+	int64_t begun; /* ms: when it got its first lock */
+	struct all_row rows[EVENTS_AT_ONCE];
+};
+
+/* The transaction has locked the counters, so nobody appends meanwhile. */
+static enum err
+add_rows(struct work *w, struct txn *tx)
+{
+	struct upgrade *u = w->u;
+	enum err e;
+
+	w->n = EVENTS_AT_ONCE;
+	if ((e = tbl_all_read(tx, u->position, w->rows, &w->n)) != ERR_OK ||
+	    (w->n > 0 && (e = w->step->add(tx, w->rows, w->n)) != ERR_OK))
+		return e;
+	u->position =
+	    w->n < EVENTS_AT_ONCE ? u->end : w->rows[w->n - 1].position + 1;
+	if (w->step->put_mark != NULL)
+		return w->step->put_mark(tx, u->position);
+	return tbl_mark_put(tx, w->step->table, u->position);
+}
+
+static enum err
+advance(struct txn *tx, void *arg)
+{
+	struct work *w = arg;
+	struct upgrade *u = w->u;
+	struct rows rows = {.indexing = NULL};
+	enum err e;
+
+	w->n = 0;
+	if ((e = rows_begin(&rows, tx)) != ERR_OK)
+		return e;
+	w->begun = clock_mono_ms();
+	u->position = u->end = rows.next.position;
+	e = w->step->get_mark != NULL
+		? w->step->get_mark(tx, &u->position)
+		: tbl_mark_get(tx, w->step->table, &u->position);
+	if (e != ERR_OK)
+		return e;
+	if (u->position > u->end)
+		return ERR_CORRUPT;
+	return u->position == u->end ? ERR_OK : add_rows(w, tx);
+}
+
+/* Pause if others appended since the last time. */
+static void
+rest_if_others_append(const struct work *w, uint64_t last_end)
+{
+	int64_t ms = REST_FACTOR * (clock_mono_ms() - w->begun) + 1;
+
+	if (w->u->end != last_end)
+		clock_sleep_ms(ms < LONGEST_REST ? ms : LONGEST_REST);
+}
+
+static enum err
+run_step(struct env *env, struct work *w)
+{
+	struct upgrade *u = w->u;
+	uint64_t last_end, before = u->events;
+	enum err e;
+
+	u->table = w->step->table;
+	u->end = 0;
+	do {
+		last_end = u->end;
+		if (!compact_has_room(env))
+			return ERR_DISK_FULL;
+		/* If a crash loses the transaction, it is just done again. */
+		e = txn_run_once(env, TXN_WRITE_LATER, advance, w);
+		if (e != ERR_OK)
+			return e;
+		u->events += w->n;
+		if (!u->go_on(u->arg, u))
+			return ERR_UNAVAILABLE;
+		rest_if_others_append(w, last_end);
+	} while (u->position < u->end);
+	if (u->events > before)
+		log_info("upgrade", "table=%s events=%llu",
+		    tables_kind(u->table)->file,
+		    (unsigned long long)(u->events - before));
+	return ERR_OK;
+}
+
+/* Also those that no step fills. */
+static enum err
+make_tables(struct env *env)
+{
+	enum table t;
+	enum err e = ERR_OK;
+
+	for (t = 0; t < tables_count() && e == ERR_OK; t++)
+		if (tables_kind(t)->is_later)
+			e = env_make_table(env, t);
+	return e;
+}
+
+enum err
+upgrade_run(struct env *env, struct upgrade *u)
+{
+	struct work w = {.u = u};
+	enum err e = make_tables(env);
+
+	u->events = 0;
+	for (w.step = upgrade_steps; w.step->add != NULL && e == ERR_OK;
+	     w.step++)
+		e = run_step(env, &w);
+	return e;
+}

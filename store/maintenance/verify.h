@@ -1,0 +1,80 @@
+/*
+ * verify - whether what is in the tables fits together.
+ *
+ * Checked are: every position below the end has an event, but for as many as
+ * scavenging says it removed; the event stands in its stream under that
+ * number, knows the position, and its id leads back to it; no number is
+ * before the stream's first or beyond its last; the stream's id leads to its
+ * name and back, and has been given to one; the streams' numbers add up to
+ * the positions, and what was removed of them to what was removed in all; and
+ * each stream has as many event ids as it must have.  Together that means
+ * that each stream's events from first to last are there, but for the numbers
+ * that it was brought without, and every one of them is in $all exactly once.
+ * The indexes have exactly the events that belong there.  Consumer groups count
+ * their messages right.  And no table has a row beside those: verify_rows.h.
+ */
+#ifndef STORE_MAINTENANCE_VERIFY_H
+#define STORE_MAINTENANCE_VERIFY_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "lib/err.h"
+
+struct env;
+struct env_options;
+struct store;
+
+/* Called with each fault, as a sentence. */
+typedef void verify_fault_f(void *arg, const char *sentence);
+
+struct verify;
+typedef void verify_progress_f(void *arg, const struct verify *);
+
+struct verify {
+	verify_fault_f *on_fault;
+	verify_progress_f *on_progress; /* or NULL */
+	void *arg;
+	bool is_alone; /* nobody else uses the store, so rows can be counted */
+	bool is_recovered; /* set by verify_closed() */
+	uint64_t events;   /* events looked at */
+	uint64_t streams;
+	uint64_t faults;
+	uint64_t rows, all; /* rows looked at, and about how many there are */
+
+	/* What is checked; for verify alone. */
+	struct store *store;
+	struct env *env; /* if store is NULL */
+};
+
+/*
+ * Check a store in use, on snapshots of some thousand events each.
+ * ERR_UNAVAILABLE and the other errors of txn.h: the check was not finished.
+ */
+enum err verify_store(struct store *, struct verify *);
+
+/* Check a store that nobody but the caller uses. */
+enum err verify_env(struct env *, struct verify *);
+
+/*
+ * Report each table whose file is missing from dir, and return whether all are
+ * there.  Call it before a recovery, which would create them empty.
+ */
+bool verify_tables_exist(const char *dir, struct verify *);
+
+/* Check the pages of the tables' files in dir, which nobody has open. */
+enum err verify_files(const char *dir, struct verify *);
+
+/*
+ * Recover a store that nobody has open, with these options.  Then check the
+ * pages of its files and, unless one is damaged, the rows.  Returns the error
+ * of env_open(), or of the check; v->is_recovered tells which.
+ */
+enum err verify_closed(const struct env_options *, struct verify *);
+
+/* For the checks: report a fault, in a sentence, and count rows looked at. */
+void verify_fault(struct verify *, const char *fmt, ...)
+    __attribute__((format(printf, 2, 3)));
+void verify_add(struct verify *, uint64_t rows);
+
+#endif

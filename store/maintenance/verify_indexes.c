@@ -1,0 +1,380 @@
+#include "config.h"
+
+#include <inttypes.h>
+#include <stdlib.h>
+
+#include "lib/alloc.h"
+#include "lib/buf.h"
+#include "store/bdb/tables/all.h"
+#include "store/bdb/tables/counters.h"
+#include "store/bdb/tables/events.h"
+#include "store/bdb/tables/indexes.h"
+#include "store/bdb/tables/move.h"
+#include "store/bdb/tables/retired.h"
+#include "store/bdb/tables/streams.h"
+#include "store/events/page.h"
+#include "store/index/entry.h"
+#include "store/index/settings.h"
+#include "store/maintenance/verify_rows.h"
+
+#define ROWS_AT_ONCE   2000
+#define BLOCKS_AT_ONCE 200
+
+/* How many entries, and a sum over them that does not depend on their order. */
+struct sum {
+	uint64_t n, hash;
+};
+
+struct check {
+	struct verify *v;
+	struct txn *tx;
+	struct index_rules rules;
+	uint64_t end; /* the greatest of their marks */
+	uint64_t removed, revision;
+	bool is_scavenged, is_revised; /* since the start */
+	struct move move;
+	struct sum wanted[INDEX_MOST_RULES], found[INDEX_MOST_RULES];
+
+	/* Events. */
+	uint64_t from;
+	struct page *page;
+	struct buf text;
+
+	/* Blocks. */
+	struct index_key key;
+	uint64_t number;
+	unsigned int n; /* of the last block's entries */
+	bool ends_with_hole;
+	size_t looked_at;
+};
+
+/* FNV-1a, and mixed so that sums of them are hard to meet by chance. */
+static void
+add_to_sum(
+    struct sum *s, const struct index_key *k, const struct index_entry *e)
+{
+	uint64_t sum = UINT64_C(14695981039346656037);
+	size_t i;
+
+	for (i = 0; i < k->n; i++)
+		sum = (sum ^ k->raw[i]) * UINT64_C(1099511628211);
+	sum = (sum ^ e->position) * UINT64_C(0x9e3779b97f4a7c15);
+	sum = (sum ^ sum >> 29 ^ e->stream_id) * UINT64_C(0xbf58476d1ce4e5b9);
+	sum = (sum ^ sum >> 32 ^ (uint64_t)e->number) *
+	      UINT64_C(0x94d049bb133111eb);
+	s->hash += sum ^ sum >> 31;
+	s->n++;
+}
+
+static enum err
+find_end(struct txn *tx, void *arg)
+{
+	struct check *c = arg;
+	struct counters counters;
+	size_t i;
+	enum err e;
+
+	if ((e = tbl_counters_get(tx, &counters)) != ERR_OK)
+		return e;
+	if ((e = tbl_move_get(tx, &c->move)) != ERR_OK && e != ERR_NO_EVENT)
+		return e;
+	if ((e = index_settings_read(tx, &c->rules)) == ERR_OK)
+		e = tbl_indexes_get_revision(tx, &c->revision);
+	if (e == ERR_UNAVAILABLE)
+		e = ERR_OK; /* the agent has not made the table yet */
+	c->end = 0;
+	for (i = 0; i < c->rules.n && e == ERR_OK; i++)
+		if (c->rules.marks[i] > c->end)
+			c->end = c->rules.marks[i];
+	if (e == ERR_OK && c->v->is_alone && c->end > counters.position)
+		verify_fault(c->v,
+		    "The indexes extend to position %" PRIu64
+		    ", which is past the last position.",
+		    c->end);
+	if (c->end > counters.position)
+		c->end = counters.position;
+	c->removed = counters.removed;
+	return e;
+}
+
+/*
+ * In a move, the source decides which links and notices have entries, and the
+ * events do not show that.  is_direct: the entry names the event at its
+ * position.
+ */
+static bool
+is_checked(
+    const struct check *c, const struct index_entry *entry, bool is_direct)
+{
+	if (index_entry_is_hole(entry) ||
+	    entry->position < c->move.irregular_end)
+		return false;
+	return (entry->position >= c->move.end &&
+		   entry->position >= c->move.displaced_end) ||
+	       (is_direct && !index_entry_is_notice(entry));
+}
+
+static enum err
+want_entries(struct check *c, const struct indexing_event *ie)
+{
+	struct index_placing p = {
+	    .text = &c->text, .tag_rules = &c->rules.tag_rules};
+	size_t i;
+	enum err e;
+
+	for (i = 0; i < c->rules.n; i++) {
+		if (ie->event->position >= c->rules.marks[i])
+			continue;
+		e = index_entry_find(c->tx, &c->rules.rules[i], ie, &p);
+		if (e != ERR_OK && e != ERR_NO_EVENT)
+			return e;
+		if (e != ERR_OK || !is_checked(c, &p.entry,
+				       p.entry.stream_id == ie->stream_id &&
+					   p.entry.number == ie->event->number))
+			continue;
+		do
+			add_to_sum(&c->wanted[i], &p.key, &p.entry);
+		while (index_entry_next(&c->rules.rules[i], &p));
+	}
+	return ERR_OK;
+}
+
+/* Damaged events are told of elsewhere. */
+static enum err
+want_event(struct check *c, const struct all_row *row)
+{
+	char name[STREAM_MAX_META_NAME];
+	struct event ev = {.number = row->number};
+	struct indexing_event ie = {.stream_id = row->stream_id, .event = &ev};
+	size_t n;
+	enum err e;
+
+	page_reset(c->page);
+	e = tbl_streams_name(c->tx, row->stream_id, name, &n);
+	if (e == ERR_OK)
+		e = tbl_events_get(c->tx, c->page, row->stream_id, &ev);
+	if (e != ERR_OK)
+		return e == ERR_NO_EVENT || e == ERR_CORRUPT ? ERR_OK : e;
+	ie.stream = slice(name, n);
+	ev.position = row->position;
+	return want_entries(c, &ie);
+}
+
+static enum err
+want_events(struct txn *tx, void *arg)
+{
+	struct check *c = arg;
+	struct all_row *rows = xmalloc(ROWS_AT_ONCE * sizeof(*rows));
+	struct sum before[INDEX_MOST_RULES];
+	size_t i, n = ROWS_AT_ONCE;
+	enum err e;
+
+	memcpy(before, c->wanted, sizeof(before));
+	c->tx = tx;
+	e = tbl_all_read(tx, c->from, rows, &n);
+	for (i = 0; i < n && e == ERR_OK && rows[i].position < c->end; i++)
+		e = want_event(c, &rows[i]);
+	if (e == ERR_OK) {
+		c->from = i == ROWS_AT_ONCE ? rows[i - 1].position + 1 : c->end;
+		c->looked_at = i;
+	} else {
+		memcpy(c->wanted, before, sizeof(before));
+	}
+	free(rows);
+	return e;
+}
+
+/* Find out whether events or entries have been taken away since the start. */
+static enum err
+find_changes(struct txn *tx, void *arg)
+{
+	struct check *c = arg;
+	struct counters now;
+	uint64_t revision;
+	enum err e;
+
+	if ((e = tbl_counters_get(tx, &now)) != ERR_OK ||
+	    (e = tbl_indexes_get_revision(tx, &revision)) != ERR_OK)
+		return e;
+	c->is_scavenged = now.removed != c->removed;
+	c->is_revised = revision != c->revision;
+	return ERR_OK;
+}
+
+/* The block before it in its index, if there is one, must be full. */
+static enum err
+check_order(struct check *c, const struct index_key *k, uint64_t number)
+{
+	bool goes_on =
+	    slice_eq(slice(c->key.raw, c->key.n), slice(k->raw, k->n));
+	enum err e;
+
+	if (goes_on ? c->n == INDEX_BLOCK &&
+			  (number == c->number + 1 || c->ends_with_hole)
+		    : number == 0)
+		return ERR_OK;
+	if ((e = find_changes(c->tx, c)) == ERR_OK && !c->is_revised)
+		verify_fault(c->v,
+		    "An index of kind %d is missing entries before its block "
+		    "%" PRIu64 ".",
+		    k->raw[0], number);
+	return e;
+}
+
+/* ERR_NO_EVENT: its event may have been erased while the rule was not set. */
+static enum err
+check_not_erased(const struct check *c, const struct index_rule *rule,
+    const struct index_entry *entry)
+{
+	unsigned int flags;
+	enum err e;
+
+	if (rule->id == 0 || !index_is_of_content(rule->kind))
+		return ERR_OK;
+	e = tbl_events_flags(c->tx, entry->stream_id, entry->number, &flags);
+	if (e == ERR_OK && (flags & EVENT_ERASED) != 0)
+		return ERR_NO_EVENT;
+	return e == ERR_NO_EVENT ? ERR_OK : e;
+}
+
+/*
+ * Entries whose events were removed stay, and count for nothing.  Nor do those
+ * of a rule that has been replaced.
+ */
+static enum err
+count_entry(
+    struct check *c, const struct index_key *k, const struct index_entry *entry)
+{
+	struct all_row row;
+	size_t i = 0;
+	enum err e;
+
+	while (
+	    i < c->rules.n && !tbl_indexes_key_has_rule(k, &c->rules.rules[i]))
+		i++;
+	if (i == c->rules.n || entry->position >= c->rules.marks[i] ||
+	    entry->position >= c->end)
+		return ERR_OK;
+	if ((e = check_not_erased(c, &c->rules.rules[i], entry)) == ERR_OK)
+		e = tbl_all_get(c->tx, entry->position, &row);
+	if (e == ERR_OK && is_checked(c, entry,
+			       entry->stream_id == row.stream_id &&
+				   entry->number == row.number))
+		add_to_sum(&c->found[i], k, entry);
+	return e == ERR_NO_EVENT ? ERR_OK : e;
+}
+
+/* A tbl_indexes_each_f.  ERR_TOO_LARGE ends the look. */
+static enum err
+look_at_block(void *arg, const struct index_key *k, const struct index_block *b)
+{
+	struct index_entry entries[INDEX_BLOCK];
+	struct check *c = arg;
+	unsigned int i;
+	enum err e;
+
+	if (!tbl_indexes_key_has_kind(k))
+		return ERR_CORRUPT;
+	e = check_order(c, k, b->number);
+	index_block_read(b, entries);
+	for (i = 0; i < b->n && e == ERR_OK; i++)
+		e = count_entry(c, k, &entries[i]);
+	if (e != ERR_OK)
+		return e;
+	c->key = *k;
+	c->number = b->number;
+	c->n = b->n;
+	c->ends_with_hole = index_entry_is_hole(&entries[b->n - 1]);
+	return ++c->looked_at < BLOCKS_AT_ONCE ? ERR_OK : ERR_TOO_LARGE;
+}
+
+static enum err
+look_at_blocks(struct txn *tx, void *arg)
+{
+	struct check *c = arg, before = *c;
+	struct tbl_indexes_walk walk = {.key = c->key,
+	    .number = c->number,
+	    .each = look_at_block,
+	    .arg = c};
+	uint64_t faults = c->v->faults;
+	enum err e;
+
+	c->tx = tx;
+	c->looked_at = 0;
+	e = tbl_indexes_each(tx, &walk);
+	if (e == ERR_OK || e == ERR_TOO_LARGE)
+		return ERR_OK;
+	*c = before;
+	c->v->faults = faults;
+	return e;
+}
+
+static void
+compare_sums(struct check *c)
+{
+	static const char *const names[INDEX_KINDS] = {
+	    [INDEX_CATEGORY] = "$ce-",
+	    [INDEX_TYPE] = "$et-",
+	    [INDEX_CORRELATION] = "$bc-",
+	    [INDEX_CATEGORY_STREAMS] = "$category-",
+	    [INDEX_STREAMS] = "$streams",
+	    [INDEX_TAG] = "$tag-"};
+	const struct sum *wanted, *found;
+	size_t i;
+
+	for (i = 0; i < c->rules.n; i++) {
+		wanted = &c->wanted[i];
+		found = &c->found[i];
+		if (wanted->n == found->n && wanted->hash == found->hash)
+			continue;
+		verify_fault(c->v,
+		    "The %s indexes have %" PRIu64
+		    " entries for existing events, but %s %" PRIu64 ".",
+		    index_entry_is_supplement(&c->rules.rules[i])
+			? "supplementary"
+			: names[c->rules.rules[i].kind],
+		    found->n,
+		    wanted->n == found->n ? "they are not the expected"
+					  : "there should be",
+		    wanted->n);
+	}
+}
+
+static enum err
+count_both(struct check *c)
+{
+	enum err e = ERR_OK;
+
+	while (e == ERR_OK && c->from < c->end) {
+		e = verify_run(c->v, want_events, c);
+		verify_add(c->v, c->looked_at);
+	}
+	if (e != ERR_OK || c->end == 0)
+		return e;
+	do
+		e = verify_run(c->v, look_at_blocks, c);
+	while (e == ERR_OK && c->looked_at == BLOCKS_AT_ONCE);
+	if (e == ERR_CORRUPT) {
+		verify_fault(c->v, "A row of the indexes is damaged.");
+		return ERR_OK;
+	}
+	if (e == ERR_OK)
+		e = verify_run(c->v, find_changes, c);
+	if (e == ERR_OK && !c->is_scavenged && !c->is_revised)
+		compare_sums(c);
+	return e;
+}
+
+enum err
+verify_indexes(struct verify *v)
+{
+	struct check c = {.v = v};
+	enum err e = verify_run(v, find_end, &c);
+
+	c.page = page_new();
+	if (e == ERR_OK)
+		e = count_both(&c);
+	page_free(&c.page);
+	buf_fini(&c.text);
+	return e;
+}

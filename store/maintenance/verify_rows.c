@@ -1,0 +1,602 @@
+#include "config.h"
+
+#include <inttypes.h>
+#include <stdlib.h>
+
+#include "lib/alloc.h"
+#include "lib/clock.h"
+#include "lib/log.h"
+#include "store/bdb/tables/all.h"
+#include "store/bdb/tables/consumers.h"
+#include "store/bdb/tables/counters.h"
+#include "store/bdb/tables/event_ids.h"
+#include "store/bdb/tables/events.h"
+#include "store/bdb/tables/messages.h"
+#include "store/bdb/tables/streams.h"
+#include "store/maintenance/verify_rows.h"
+
+#define ROWS_AT_ONCE 2000
+
+/*
+ * A row may be newer than the snapshot, which then does not explain it.  A
+ * later snapshot does, or the row is gone.  If it is still unexplained after so
+ * many looks, it is a fault.
+ */
+#define LOOKS      5
+#define LOOK_AGAIN 20 /* ms */
+
+/* A row that is not explained yet. */
+struct row {
+	uint64_t stream_id;
+	int64_t number;
+	struct guid id; /* for a row of event ids */
+};
+
+/* The count of the event ids of one stream. */
+struct id_count {
+	uint64_t stream_id; /* 0: no stream yet */
+	int64_t last; /* ids of later events are not counted; -1: none is */
+	bool is_deleted;
+	uint64_t most; /* that there may be */
+	uint64_t n;
+};
+
+struct search {
+	struct verify *v;
+	struct row doubts[ROWS_AT_ONCE];
+	size_t ndoubts;
+	size_t looked_at;
+	uint64_t rows;   /* that were looked at so far */
+	struct row last; /* the last row that was looked at */
+
+	/* The stream of the last row, and the bytes of its events so far. */
+	uint64_t stream_id;
+	struct stream_record stream;
+	enum err found; /* ERR_NO_STREAM: there is none */
+	uint64_t bytes;
+	bool is_partial;  /* the sum lacks some of the events */
+	uint64_t in_gaps; /* numbers, of all streams so far */
+	struct id_count ids;
+	uint64_t next_id; /* no stream has that, or a later one */
+
+	struct txn *tx;
+	bool is_explained; /* the row in question has been explained */
+};
+
+enum err
+verify_find_stream(struct txn *tx, uint64_t id, struct stream_record *s)
+{
+	char name[STREAM_MAX_META_NAME];
+	size_t n;
+	enum err e = tbl_streams_name(tx, id, name, &n);
+
+	if (e == ERR_OK)
+		e = tbl_streams_get(tx, slice(name, n), s);
+	return e == ERR_CORRUPT ? ERR_NO_STREAM : e;
+}
+
+static bool
+has_number(const struct stream_record *s, int64_t number, int64_t first)
+{
+	if (number == EVENT_NUMBER_TOMB)
+		return s->is_deleted;
+	return number >= first && number <= s->last;
+}
+
+/* r->found tells whether there is such a stream; other errors are returned. */
+static enum err
+go_to_stream(struct search *r, uint64_t stream_id)
+{
+	r->is_partial = r->last.stream_id == stream_id;
+	r->stream_id = stream_id;
+	r->bytes = 0;
+	r->found = verify_find_stream(r->tx, stream_id, &r->stream);
+	return r->found == ERR_NO_STREAM ? ERR_OK : r->found;
+}
+
+/* If nobody writes, the events must have the bytes that their stream counts. */
+static void
+check_bytes(struct search *r)
+{
+	if (r->v->is_alone && !r->is_partial && r->stream_id != 0 &&
+	    r->found == ERR_OK && r->bytes != r->stream.bytes)
+		verify_fault(r->v,
+		    "The events of stream %" PRIu64 " have %" PRIu64
+		    " bytes, but its record says %" PRIu64 ".",
+		    r->stream_id, r->bytes, r->stream.bytes);
+}
+
+/* A tbl_events_each_f.  ERR_TOO_LARGE: enough rows for one snapshot. */
+static enum err
+look_at_event(void *arg, const struct events_row *row)
+{
+	struct search *r = arg;
+	struct events_gap gap;
+	struct event ev;
+	bool is_gap = tbl_events_is_gap(row, &gap);
+	enum err e = ERR_OK;
+
+	if (row->stream_id != r->stream_id) {
+		check_bytes(r);
+		e = go_to_stream(r, row->stream_id);
+	}
+	if (e != ERR_OK)
+		return e;
+	if (is_gap)
+		r->in_gaps += (uint64_t)(gap.to - gap.from) + 1;
+	else
+		r->bytes += row->record.n;
+	r->last = (struct row){row->stream_id, row->number, {{0}}};
+	if (r->found == ERR_NO_STREAM ||
+	    !has_number(&r->stream, row->number, r->stream.first))
+		r->doubts[r->ndoubts++] = r->last;
+	else if (!is_gap && event_decode(&ev, row->record) != ERR_OK)
+		verify_fault(r->v,
+		    "Event %" PRId64 " of stream %" PRIu64 " is damaged.",
+		    row->number, row->stream_id);
+	return ++r->looked_at < ROWS_AT_ONCE ? ERR_OK : ERR_TOO_LARGE;
+}
+
+/* Begin the snapshot by a first read, before any rows are looked at. */
+static enum err
+begin(struct search *r, struct txn *tx)
+{
+	struct counters counters;
+
+	r->tx = tx;
+	r->ndoubts = r->looked_at = 0;
+	return tbl_counters_get(tx, &counters);
+}
+
+/*
+ * Look at the next events.  If the transaction is repeated, it begins in the
+ * middle of a stream, whose bytes are then not compared.
+ */
+static enum err
+look_at_events(struct txn *tx, void *arg)
+{
+	struct search *r = arg;
+	struct row last = r->last;
+	uint64_t in_gaps = r->in_gaps;
+	struct tbl_events_walk walk = {.stream_id = last.stream_id,
+	    .number = last.number,
+	    .each = look_at_event,
+	    .arg = r};
+	enum err e = begin(r, tx);
+
+	if (e == ERR_OK && !r->v->is_alone)
+		r->stream_id = 0; /* the record is from an older snapshot */
+	if (e == ERR_OK)
+		e = tbl_events_each(tx, &walk);
+	if (e == ERR_OK || e == ERR_TOO_LARGE)
+		return ERR_OK;
+	r->last = last;
+	r->in_gaps = in_gaps;
+	r->stream_id = 0;
+	return e;
+}
+
+static enum err
+look_at_event_again(struct txn *tx, void *arg)
+{
+	struct search *r = arg;
+	const struct row *row = &r->last;
+	struct stream_record s = {.first = 0};
+	uint64_t position;
+	enum err e;
+
+	e = tbl_events_position(tx, row->stream_id, row->number, &position);
+	if (e == ERR_OK)
+		e = verify_find_stream(tx, row->stream_id, &s);
+	r->is_explained = e == ERR_NO_EVENT ||
+			  (e == ERR_OK && has_number(&s, row->number, s.first));
+	return e == ERR_NO_EVENT || e == ERR_NO_STREAM || e == ERR_CORRUPT
+		   ? ERR_OK
+		   : e;
+}
+
+static enum err
+look_at_id_again(struct txn *tx, void *arg)
+{
+	struct search *r = arg;
+	const struct row *row = &r->last;
+	struct stream_record s;
+	int64_t number;
+	enum err e = tbl_event_ids_get(tx, row->stream_id, &row->id, &number);
+
+	if (e == ERR_OK)
+		e = verify_find_stream(tx, row->stream_id, &s);
+	r->is_explained =
+	    e == ERR_NO_EVENT || (e == ERR_OK && has_number(&s, number, 0));
+	return e == ERR_NO_EVENT || e == ERR_NO_STREAM ? ERR_OK : e;
+}
+
+/* Look at the row r->last again until it is explained, or is a fault. */
+static enum err
+await_explanation(struct search *r, txn_body_f *again)
+{
+	int looks = r->v->is_alone ? 1 : LOOKS;
+	enum err e;
+
+	for (;;) {
+		e = verify_run(r->v, again, r);
+		if (e != ERR_OK || r->is_explained || --looks == 0)
+			return e;
+		clock_sleep_ms(LOOK_AGAIN);
+	}
+}
+
+/* Look again at the rows that the last snapshot did not explain. */
+static enum err
+settle_doubts(struct search *r, txn_body_f *again, const char *what)
+{
+	struct row last = r->last;
+	enum err e = ERR_OK;
+	size_t i;
+
+	for (i = 0; i < r->ndoubts && e == ERR_OK; i++) {
+		r->last = r->doubts[i];
+		e = await_explanation(r, again);
+		if (e == ERR_OK && !r->is_explained)
+			verify_fault(r->v,
+			    "There is %s with number %" PRId64
+			    " in stream %" PRIu64
+			    ", but the stream has no such number.",
+			    what, r->last.number, r->last.stream_id);
+	}
+	r->last = last;
+	return e;
+}
+
+/* Look at all rows, some in each snapshot. */
+struct walk {
+	txn_body_f *look, *look_again;
+	const char *what; /* stands in a row */
+};
+
+static enum err
+walk_over_rows(struct search *r, const struct walk *walk)
+{
+	enum err e;
+
+	do {
+		e = verify_run(r->v, walk->look, r);
+		if (e == ERR_OK)
+			e = settle_doubts(r, walk->look_again, walk->what);
+		r->rows += r->looked_at;
+		verify_add(r->v, r->looked_at);
+	} while (e == ERR_OK && r->looked_at == ROWS_AT_ONCE);
+	return e;
+}
+
+static struct search *
+search_new(struct verify *v)
+{
+	struct search *r = xcalloc(1, sizeof(*r));
+
+	r->v = v;
+	return r;
+}
+
+enum err
+verify_events(struct verify *v, uint64_t *in_gaps)
+{
+	static const struct walk walk = {
+	    look_at_events, look_at_event_again, "an event"};
+	struct search *r = search_new(v);
+	enum err e = walk_over_rows(r, &walk);
+
+	if (e == ERR_OK)
+		check_bytes(r);
+	*in_gaps = r->in_gaps;
+	free(r);
+	return e;
+}
+
+/* Find out how many ids the stream that is looked at must have. */
+static void
+begin_count(struct search *r)
+{
+	const struct stream_record *s = &r->stream;
+
+	r->ids = (struct id_count){.stream_id = r->stream_id, .last = -1};
+	if (r->found == ERR_OK) {
+		r->ids.last = s->last;
+		r->ids.is_deleted = s->is_deleted;
+		r->ids.most =
+		    (uint64_t)s->last + 1 - s->forgotten + s->is_deleted;
+	} else if (r->stream_id < r->next_id) {
+		verify_fault(r->v,
+		    "There are event ids for stream %" PRIu64
+		    ", which does not exist.",
+		    r->stream_id);
+	}
+}
+
+/* Compare the count with what must be; scavenging may have removed some ids. */
+static enum err
+end_count(struct search *r)
+{
+	const struct id_count *ids = &r->ids;
+	struct stream_record s = {0};
+	uint64_t least;
+	enum err e;
+
+	if (ids->stream_id == 0)
+		return ERR_OK;
+	e = verify_find_stream(r->tx, ids->stream_id, &s);
+	if (e != ERR_OK && e != ERR_NO_STREAM)
+		return e;
+	least = (uint64_t)ids->last + 1 - s.forgotten + ids->is_deleted;
+	if (ids->n < least || ids->n > ids->most)
+		verify_fault(r->v,
+		    "Stream %" PRIu64 " has %" PRIu64
+		    " event ids, but there should be %" PRIu64 ".",
+		    ids->stream_id, ids->n, least);
+	return ERR_OK;
+}
+
+static enum err
+look_at_id(struct search *r, const struct id_row *row)
+{
+	enum err e = ERR_OK;
+
+	if (row->stream_id != r->stream_id)
+		e = go_to_stream(r, row->stream_id);
+	if (e == ERR_OK && row->stream_id != r->ids.stream_id &&
+	    (e = end_count(r)) == ERR_OK)
+		begin_count(r);
+	if (e != ERR_OK)
+		return e;
+	/* Ids that were added since are not counted. */
+	r->ids.n += row->number <= r->ids.last ||
+		    (r->ids.is_deleted && row->number == EVENT_NUMBER_TOMB);
+	if (r->found == ERR_NO_STREAM ||
+	    !has_number(&r->stream, row->number, 0))
+		r->doubts[r->ndoubts++] =
+		    (struct row){row->stream_id, row->number, row->id};
+	return ERR_OK;
+}
+
+static enum err
+look_at_ids(struct txn *tx, void *arg)
+{
+	struct search *r = arg;
+	struct id_row *rows = xmalloc(ROWS_AT_ONCE * sizeof(*rows));
+	struct id_row last = {r->last.stream_id, r->last.id, 0};
+	struct id_count ids = r->ids;
+	size_t i, n = ROWS_AT_ONCE;
+	enum err e = begin(r, tx);
+
+	r->stream_id = 0;
+	if (e == ERR_OK)
+		e = tbl_event_ids_read(tx, &last, rows, &n);
+	for (i = 0; e == ERR_OK && i < n; i++)
+		e = look_at_id(r, &rows[i]);
+	if (e == ERR_OK && n < ROWS_AT_ONCE)
+		e = end_count(r);
+	if (e == ERR_OK) {
+		r->last = (struct row){last.stream_id, 0, last.id};
+		r->looked_at = n;
+	} else {
+		r->ids = ids;
+	}
+	free(rows);
+	return e;
+}
+
+enum err
+verify_ids(struct verify *v, uint64_t next_id, uint64_t *n)
+{
+	static const struct walk walk = {
+	    look_at_ids, look_at_id_again, "an event id"};
+	struct search *r = search_new(v);
+	enum err e;
+
+	r->next_id = next_id;
+	e = walk_over_rows(r, &walk);
+	*n = r->rows;
+	free(r);
+	return e;
+}
+
+/* A tbl_streams_each_name_f. */
+static enum err
+look_at_name(void *arg, uint64_t id, struct slice name)
+{
+	struct search *r = arg;
+	char quoted[LOG_QUOTE_SIZE];
+	struct stream_record s;
+	enum err e = tbl_streams_get(r->tx, name, &s);
+
+	if (e != ERR_OK && e != ERR_NO_STREAM && e != ERR_CORRUPT)
+		return e;
+	if (e != ERR_OK || s.id != id)
+		verify_fault(r->v,
+		    "The id %" PRIu64 " maps to the name %s, but no stream "
+		    "with that name has this id.",
+		    id, log_quote(quoted, name));
+	r->last.stream_id = id;
+	return ++r->looked_at < ROWS_AT_ONCE ? ERR_OK : ERR_TOO_LARGE;
+}
+
+static enum err
+look_at_names(struct txn *tx, void *arg)
+{
+	struct search *r = arg;
+	uint64_t last = r->last.stream_id, faults = r->v->faults;
+	struct tbl_streams_name_walk walk = {
+	    .after = last, .each = look_at_name, .arg = r};
+	enum err e = begin(r, tx);
+
+	if (e == ERR_OK)
+		e = tbl_streams_each_name(tx, &walk);
+	if (e == ERR_OK || e == ERR_TOO_LARGE)
+		return ERR_OK;
+	r->last.stream_id = last;
+	r->v->faults = faults;
+	return e;
+}
+
+enum err
+verify_names(struct verify *v)
+{
+	struct search *r = search_new(v);
+	enum err e;
+
+	do
+		e = verify_run(v, look_at_names, r);
+	while (e == ERR_OK && r->looked_at == ROWS_AT_ONCE);
+	free(r);
+	return e;
+}
+
+/* What the ends of tables say. */
+struct ends {
+	struct counters next;
+	struct all_row last; /* in $all */
+	size_t n;            /* 0: nothing is there */
+	uint64_t counters;   /* rows */
+};
+
+static enum err
+look_at_ends(struct txn *tx, void *arg)
+{
+	struct ends *ends = arg;
+	enum err e;
+
+	ends->n = 1;
+	if ((e = tbl_counters_count(tx, &ends->counters)) != ERR_OK ||
+	    (e = tbl_counters_get(tx, &ends->next)) != ERR_OK)
+		return e;
+	return tbl_all_read_back(tx, UINT64_MAX, &ends->last, &ends->n);
+}
+
+enum err
+verify_counters(struct verify *v)
+{
+	struct ends ends;
+	enum err e = verify_run(v, look_at_ends, &ends);
+
+	if (e != ERR_OK)
+		return e;
+	if (ends.counters > 1)
+		verify_fault(v,
+		    "There are %" PRIu64
+		    " rows of counters, but there should be only one.",
+		    ends.counters);
+	/* Rows are written before the counters. */
+	if (v->is_alone && ends.n > 0 &&
+	    ends.last.position >= ends.next.position)
+		verify_fault(v,
+		    "Position %" PRIu64 " is past the last position.",
+		    ends.last.position);
+	return ERR_OK;
+}
+
+/* What the blocks of a group have. */
+struct sum {
+	uint64_t blocks, out, waiting;
+	int64_t last; /* place */
+};
+
+static enum err
+add_up(struct txn *tx, const struct subscription_key *k, struct sum *sum)
+{
+	struct message_block b;
+	uint64_t number = 0;
+	unsigned int i;
+	enum err e;
+
+	*sum = (struct sum){.last = -1};
+	while ((e = tbl_messages_next(tx, k, number, &b)) == ERR_OK) {
+		for (i = 0; i < b.n; i++)
+			if (b.messages[i].state == MESSAGE_OUT)
+				sum->out++;
+			else
+				sum->waiting++;
+		sum->last = b.messages[b.n - 1].place;
+		number = b.number + 1;
+		sum->blocks++;
+	}
+	return e == ERR_NO_EVENT ? ERR_OK : e;
+}
+
+static void
+compare_group(struct verify *v, const struct subscription_key *k,
+    const struct subscription *s, const struct sum *sum)
+{
+	char quoted[LOG_QUOTE_SIZE];
+
+	log_quote(quoted, slice(k->raw, k->n));
+	if (sum->out != s->out || sum->waiting != s->waiting)
+		verify_fault(v,
+		    "The group %s has %" PRIu64
+		    " messages in flight and %" PRIu64
+		    " waiting, but its counters say %" PRIu32 " and %" PRIu32
+		    ".",
+		    quoted, sum->out, sum->waiting, s->out, s->waiting);
+	if (sum->last >= s->next)
+		verify_fault(v,
+		    "The group %s has a message at position %" PRId64
+		    ", but has only read up to %" PRId64 ".",
+		    quoted, sum->last, s->next);
+}
+
+/* ERR_CORRUPT: a row of the connected consumers is missing or malformed. */
+static enum err
+check_roster(struct txn *tx, const struct subscription_key *k)
+{
+	struct consumer_record unused;
+	struct roster r;
+	enum err e = tbl_roster_get(tx, k, &r);
+	size_t i;
+
+	for (i = 0; i < r.n && e == ERR_OK; i++)
+		e = tbl_consumers_get(tx, k, r.seats[i].number, &unused);
+	free(r.seats);
+	return e == ERR_NO_EVENT ? ERR_CORRUPT : e;
+}
+
+static enum err
+check_groups(struct txn *tx, void *arg)
+{
+	struct verify *v = arg;
+	struct subscription_key k = {.n = 0};
+	struct subscription s;
+	struct sum sum;
+	uint64_t n, blocks = 0;
+	enum err e;
+
+	while (
+	    (e = tbl_subscriptions_next(tx, slice("", 0), &k, &s)) == ERR_OK) {
+		verify_add(v, 1);
+		if ((e = add_up(tx, &k, &sum)) != ERR_OK ||
+		    (v->is_alone && s.has_roster &&
+			(e = check_roster(tx, &k)) != ERR_OK))
+			return e;
+		blocks += sum.blocks;
+		if (v->is_alone)
+			compare_group(v, &k, &s, &sum);
+	}
+	if (e != ERR_NO_EVENT || (e = tbl_messages_count(tx, &n)) != ERR_OK)
+		return e;
+	if (v->is_alone && n != blocks)
+		verify_fault(v,
+		    "There are %" PRIu64
+		    " blocks of messages, but groups have %" PRIu64 ".",
+		    n, blocks);
+	return ERR_OK;
+}
+
+enum err
+verify_subscriptions(struct verify *v)
+{
+	enum err e = verify_run(v, check_groups, v);
+
+	if (e == ERR_CORRUPT) {
+		verify_fault(v, "A row of the consumer groups is damaged.");
+		return ERR_OK;
+	}
+	return e == ERR_UNAVAILABLE ? ERR_OK : e;
+}

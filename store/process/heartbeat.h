@@ -1,0 +1,54 @@
+/*
+ * heartbeat - a process shows that it runs, and others see when it stands
+ * still.
+ *
+ * Knows locks, nothing of who beats.
+ *
+ * A thread has a lock wander over a range of a file's bytes.  Whoever wants to
+ * know asks the kernel where it is.  It stays where it is while the process is
+ * stopped, by a signal or a debugger, or waits for memory that was swapped out,
+ * but not for a long request, nor for a slow disk: locks are not written.
+ */
+#ifndef STORE_PROCESS_HEARTBEAT_H
+#define STORE_PROCESS_HEARTBEAT_H
+
+#include <stdint.h>
+#include <sys/types.h>
+
+#include "lib/err.h"
+
+#define BEAT_MS    100
+#define BEAT_BYTES 4096 /* of a range */
+
+/* A process that has made no progress for so long counts as dead. */
+#define BEAT_STILL_MS 5000
+
+struct beat;
+
+/*
+ * Beat over the range from a byte of a file, which need not be so long, until
+ * beat_stop().  fd stays the caller's, and open.  ERR_IO: errno says why.
+ */
+enum err beat_start(struct beat **, int fd, off_t from);
+
+/* Accepts NULL inside. */
+void beat_stop(struct beat **);
+
+/* A number that changes with each beat there; 0: nobody beats. */
+uint64_t beat_look(int fd, off_t from);
+
+/* Someone's progress, as somebody else sees it.  All zero at first. */
+struct beat_watch {
+	uint64_t mark;
+	int64_t looked_ms, still_ms;
+};
+
+/*
+ * For how long somebody's progress, a number such as beat_look() returns, has
+ * not changed; now_ms is of clock_mono_ms().  The time counts only while the
+ * watcher itself gets on, which has to look every few milliseconds: where a
+ * whole machine is slow, or sleeps, nobody stands still.
+ */
+int64_t beat_still_ms(struct beat_watch *, uint64_t mark, int64_t now_ms);
+
+#endif

@@ -1,0 +1,180 @@
+#include "config.h"
+
+#include <stdlib.h>
+#include <unistd.h>
+
+#include "lib/alloc.h"
+#include "lib/be.h"
+#include "lib/clock.h"
+#include "lib/mutex.h"
+#include "store/bdb/txn.h"
+#include "store/process/ipc/agent_link.h"
+#include "store/process/ipc/channel.h"
+#include "store/process/ipc/control.h"
+#include "store/process/ipc/forward_msg.h"
+
+#define MAX_IDLE     16   /* connections that are kept open */
+#define PATIENCE_MS  3000 /* for a small request */
+#define BYTES_PER_MS 1024 /* the slowest that is waited for: tiny events */
+#define SLACK_MS     1000 /* for the agent to say that it has given up */
+#define INDEX_SIZE   8
+#define OUTCOME_SIZE 17
+
+/* The index is the number on the wire. */
+static const enum err outcomes[] = {
+    ERR_NOT_ACKED, ERR_OK, ERR_NOT_MASTER, ERR_DEADLOCK};
+#define OUTCOMES (sizeof(outcomes) / sizeof(outcomes[0]))
+
+struct agent_link {
+	const char *dir;
+	struct mutex mutex;
+	struct channel idle[MAX_IDLE];
+	size_t nidle;
+};
+
+struct agent_link *
+agent_link_new(const char *dir)
+{
+	struct agent_link *l = xcalloc(1, sizeof(*l));
+
+	l->dir = dir;
+	mutex_init(&l->mutex);
+	return l;
+}
+
+void
+agent_link_free(struct agent_link **lp)
+{
+	struct agent_link *l = *lp;
+
+	while (l->nidle > 0)
+		channel_close(&l->idle[--l->nidle]);
+	mutex_fini(&l->mutex);
+	free(l);
+	*lp = NULL;
+}
+
+int64_t
+agent_link_patience(size_t bytes)
+{
+	return PATIENCE_MS + (int64_t)(bytes / BYTES_PER_MS);
+}
+
+/* False: no agent listens. */
+static bool
+take_channel(struct agent_link *l, struct channel *c)
+{
+	*c = (struct channel){.fd = -1};
+	mutex_lock(&l->mutex);
+	while (c->fd < 0 && l->nidle > 0) {
+		*c = l->idle[--l->nidle];
+		if (!channel_is_idle(c))
+			channel_close(c); /* that agent has exited */
+	}
+	mutex_unlock(&l->mutex);
+	if (c->fd < 0)
+		c->fd = control_connect(l->dir, AGENT_LINK_SOCKET, true);
+	c->max_bytes = FORWARD_MSG_MAX;
+	return c->fd >= 0;
+}
+
+static void
+return_channel(struct agent_link *l, struct channel *c)
+{
+	mutex_lock(&l->mutex);
+	if (l->nidle < MAX_IDLE)
+		l->idle[l->nidle++] = *c;
+	else
+		channel_close(c);
+	mutex_unlock(&l->mutex);
+}
+
+/* The errors are those of agent_link_forward(). */
+static enum err
+ask_agent(struct agent_link *l, struct frame request, struct buf *answer)
+{
+	const int64_t deadline =
+	    clock_mono_ms() + agent_link_patience(request.bytes.n) + SLACK_MS;
+	struct channel c;
+	struct frame f;
+
+	if (!take_channel(l, &c))
+		return ERR_NO_MASTER;
+	if (channel_send(&c, request, deadline) != ERR_OK) {
+		channel_close(&c);
+		return ERR_NO_MASTER; /* part of a frame has no effect */
+	}
+	if (channel_receive(&c, &f, deadline) != ERR_OK) {
+		channel_close(&c);
+		return ERR_NOT_ACKED;
+	}
+	buf_add_slice(answer, f.bytes);
+	channel_release(&c);
+	return_channel(l, &c);
+	if (f.kind == FRAME_ANSWER)
+		return buf_error(answer);
+	return f.kind == FRAME_REFUSED ? ERR_NO_MASTER : ERR_NOT_ACKED;
+}
+
+enum err
+agent_link_forward(
+    struct agent_link *l, struct slice request, struct buf *answer)
+{
+	return ask_agent(l, (struct frame){FRAME_FORWARD, request}, answer);
+}
+
+static enum err
+read_outcome(struct txn_proposal *p, const struct buf *answer)
+{
+	const unsigned char *raw = (const unsigned char *)answer->p;
+
+	if (answer->n != OUTCOME_SIZE || raw[0] >= OUTCOMES)
+		return ERR_NOT_ACKED;
+	p->entry = (struct log_point){be_get64(raw + 1), be_get64(raw + 9)};
+	return outcomes[raw[0]];
+}
+
+enum err
+agent_link_propose(void *link, struct txn_proposal *p)
+{
+	struct buf request = {0}, answer = {0};
+	unsigned char index[INDEX_SIZE];
+	enum err e;
+
+	be_put64(index, p->entry.index);
+	buf_add(&request, index, sizeof(index));
+	buf_add_slice(&request, p->rows);
+	if ((e = buf_error(&request)) == ERR_OK) {
+		e = ask_agent(link,
+		    (struct frame){FRAME_PROPOSE, buf_slice(&request)},
+		    &answer);
+		e = e == ERR_NO_MASTER ? ERR_NOT_MASTER
+				       : read_outcome(p, &answer);
+	}
+	buf_fini(&request);
+	buf_fini(&answer);
+	return e;
+}
+
+bool
+agent_link_read_proposal(struct txn_proposal *p, struct slice request)
+{
+	if (request.n < INDEX_SIZE)
+		return false;
+	*p = (struct txn_proposal){.rows = slice_from(request, INDEX_SIZE),
+	    .entry.index = be_get64((const unsigned char *)request.p)};
+	return true;
+}
+
+void
+agent_link_add_outcome(
+    struct buf *answer, const struct txn_proposal *p, enum err e)
+{
+	unsigned char raw[OUTCOME_SIZE] = {OUTCOMES - 1};
+
+	while (raw[0] > 0 && outcomes[raw[0]] != e)
+		raw[0]--;
+	be_put64(raw + 1, p->entry.index);
+	be_put64(raw + 9, p->entry.term);
+	buf_add(answer, raw, sizeof(raw));
+}

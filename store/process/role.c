@@ -1,0 +1,264 @@
+#include "config.h"
+
+#include <assert.h>
+#include <stdatomic.h>
+#include <string.h>
+#include <sys/mman.h>
+
+#include "lib/clock.h"
+#include "lib/files/mapped.h"
+#include "store/process/role.h"
+
+#define FILE_SIZE 4096
+
+/*
+ * The word "acked" has the position in so many bits.  Above them stand the
+ * lowest bits of the tenure, which only workers of 0.2 and 0.3 look at: they
+ * may still be running on a lone node whose agent was upgraded.
+ */
+#define END_BITS 48
+#define END_MASK ((UINT64_C(1) << END_BITS) - 1)
+
+enum peers_kind { NO_PEERS, REPMGR_PEERS, RAFT_PEERS };
+
+#define URL_WORDS ((CONF_TEXT_MAX + 1) / sizeof(uint64_t))
+
+/*
+ * What stands in the file.  Kind, tenure and url belong together: sequence
+ * is odd while they change, and another when they have.  Older versions read
+ * the same file, so members keep their places, and unused ones stay 0.
+ */
+struct role {
+	_Atomic uint64_t sequence;
+	_Atomic uint64_t kind;
+	_Atomic uint64_t tenure;
+	_Atomic uint64_t peers;        /* enum peers_kind */
+	_Atomic int64_t until_mono_ms; /* the lease, as 0.2 reads it */
+	uint64_t unused_1;
+	_Atomic uint64_t acked;
+	uint64_t unused_2[2];
+	_Atomic uint64_t master_position;
+	_Atomic uint64_t url[URL_WORDS];
+	uint64_t unused_3;
+	_Atomic int64_t until_ms;
+	_Atomic int64_t promise_ms;
+	_Atomic uint64_t is_closing;
+	uint64_t unused_4;
+	_Atomic uint64_t node;
+	_Atomic uint64_t has_served;
+	_Atomic uint64_t lag;
+};
+
+_Static_assert(sizeof(struct role) <= FILE_SIZE, "it fits into the file");
+
+enum err
+role_open(struct role **out, const char *dir)
+{
+	*out = mapped_open(dir, "role", FILE_SIZE, NULL);
+	return *out == NULL ? ERR_IO : ERR_OK;
+}
+
+void
+role_close(struct role **rp)
+{
+	if (*rp != NULL)
+		munmap(*rp, FILE_SIZE);
+	*rp = NULL;
+}
+
+static bool
+is_time_left(struct role *r)
+{
+	int64_t until = atomic_load(&r->until_ms);
+
+	if (until != 0)
+		return clock_boot_ms() < until;
+	return clock_mono_ms() < atomic_load(&r->until_mono_ms);
+}
+
+static enum role_kind
+kind_now(struct role *r)
+{
+	uint64_t kind = atomic_load(&r->kind);
+
+	if (kind == ROLE_REPLICA)
+		return ROLE_REPLICA;
+	if (kind == ROLE_MASTER && is_time_left(r))
+		return ROLE_MASTER;
+	return ROLE_NONE;
+}
+
+/* The node may have caught up since the agent counted. */
+static uint64_t
+lag_now(struct role *r, const struct role_view *v)
+{
+	uint64_t counted = atomic_load(&r->lag),
+		 most = v->master_position > v->position
+			    ? v->master_position - v->position
+			    : 0;
+
+	return counted < most ? counted : most;
+}
+
+void
+role_look(struct role *r, struct role_view *v)
+{
+	uint64_t before, url[URL_WORDS];
+	size_t i;
+
+	do {
+		before = atomic_load(&r->sequence);
+		v->kind = kind_now(r);
+		v->tenure = atomic_load(&r->tenure);
+		for (i = 0; i < URL_WORDS; i++)
+			url[i] = atomic_load(&r->url[i]);
+	} while (before % 2 != 0 || atomic_load(&r->sequence) != before);
+	memcpy(v->url, url, sizeof(url));
+	v->url[CONF_TEXT_MAX] = '\0';
+	v->position = role_acked(r);
+	v->master_position = atomic_load(&r->master_position);
+	v->lag = lag_now(r, v);
+	if (v->kind == ROLE_NONE)
+		v->url[0] = '\0';
+}
+
+bool
+role_is_master(struct role *r, uint64_t *tenure)
+{
+	struct role_view now;
+
+	role_look(r, &now);
+	if (tenure != NULL)
+		*tenure = now.tenure;
+	return now.kind == ROLE_MASTER;
+}
+
+bool
+role_has_served(struct role *r)
+{
+	return atomic_load(&r->has_served) != 0;
+}
+
+bool
+role_has_peers(struct role *r)
+{
+	return atomic_load(&r->peers) != NO_PEERS;
+}
+
+bool
+role_has_older_agent(struct role *r)
+{
+	return atomic_load(&r->peers) == REPMGR_PEERS;
+}
+
+uint64_t
+role_acked(struct role *r)
+{
+	return atomic_load(&r->acked) & END_MASK;
+}
+
+void
+role_raise_acked(struct role *r, uint64_t end)
+{
+	uint64_t now = atomic_load(&r->acked);
+	uint64_t word = atomic_load(&r->tenure) << END_BITS | (end & END_MASK);
+
+	while ((now & END_MASK) < end &&
+	       !atomic_compare_exchange_weak(&r->acked, &now, word))
+		continue;
+}
+
+void
+role_assume(struct role *r, enum role_kind kind, const char *url)
+{
+	uint64_t words[URL_WORDS] = {0};
+	size_t i, n = strlen(url);
+
+	assert((kind == ROLE_NONE) == (n == 0) && n <= CONF_TEXT_MAX);
+	memcpy(words, url, n);
+	/* An agent that died here left it odd. */
+	atomic_store(&r->sequence, atomic_load(&r->sequence) | 1);
+	atomic_store(&r->until_mono_ms, 0); /* first: see is_time_left() */
+	atomic_store(&r->until_ms, 0);
+	atomic_store(&r->kind, (uint64_t)kind);
+	atomic_fetch_add(&r->tenure, 1);
+	for (i = 0; i < URL_WORDS; i++)
+		atomic_store(&r->url[i], words[i]);
+	atomic_fetch_add(&r->sequence, 1);
+	if (kind != ROLE_NONE)
+		atomic_store(&r->has_served, true);
+}
+
+void
+role_reset(struct role *r, bool has_peers)
+{
+	atomic_store(&r->peers, has_peers ? RAFT_PEERS : NO_PEERS);
+	role_assume(r, ROLE_NONE, "");
+	atomic_store(&r->acked, 0);
+	role_set_master_position(r, 0, 0);
+	atomic_store(&r->has_served, false);
+	atomic_store(&r->is_closing, false);
+}
+
+void
+role_set_lease(struct role *r, int64_t until_ms)
+{
+	atomic_store(&r->until_ms, until_ms);
+	atomic_store(
+	    &r->until_mono_ms, until_ms == ROLE_FOR_EVER ? until_ms : 0);
+}
+
+void
+role_note_closing(struct role *r)
+{
+	atomic_store(&r->is_closing, true);
+}
+
+bool
+role_is_closing(struct role *r)
+{
+	return atomic_load(&r->is_closing) != 0;
+}
+
+int64_t
+role_promise(struct role *r)
+{
+	return atomic_load(&r->promise_ms);
+}
+
+void
+role_set_promise(struct role *r, int64_t until_ms)
+{
+	atomic_store(&r->promise_ms, until_ms);
+}
+
+void
+role_set_master_position(struct role *r, uint64_t position, uint64_t lag)
+{
+	atomic_store(&r->lag, lag);
+	atomic_store(&r->master_position, position);
+}
+
+const char *
+role_text(enum role_kind kind)
+{
+	static const char *const texts[] = {
+	    [ROLE_NONE] = "none",
+	    [ROLE_REPLICA] = "replica",
+	    [ROLE_MASTER] = "master",
+	};
+
+	return texts[kind];
+}
+
+uint64_t
+role_node(struct role *r)
+{
+	return atomic_load(&r->node);
+}
+
+void
+role_set_node(struct role *r, uint64_t id)
+{
+	atomic_store(&r->node, id);
+}

@@ -1,0 +1,105 @@
+/*
+ * role - what this node is in its cluster, for all of its processes.
+ *
+ * A small mapped file in the data folder, `role`, which only the agent writes
+ * (but see role_raise_acked()), so that whoever asks needs no system call.
+ * What it says holds while the agent vouches for the environment: see
+ * custody.h.  All that Rill decides it decides by this file; others are told by
+ * the file `master`, see cluster-agent/master_file.h.
+ *
+ * A master is one until its lease ends, which the agent extends again and again
+ * (see cluster-agent/raft/lease.h).  When the agent hangs or cannot reach the
+ * other nodes, or the machine sleeps, the lease ends, and every process notices
+ * that by itself.
+ */
+#ifndef STORE_PROCESS_ROLE_H
+#define STORE_PROCESS_ROLE_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "lib/config/text.h"
+#include "lib/err.h"
+
+enum role_kind { ROLE_NONE, ROLE_REPLICA, ROLE_MASTER };
+
+/* The lease of a node that is alone. */
+#define ROLE_FOR_EVER INT64_MAX
+
+struct role_view {
+	enum role_kind kind;
+	uint64_t tenure; /* grows with every change of role or master */
+	char url[CONF_TEXT_MAX + 1]; /* the master's, "" when nobody is */
+	uint64_t position;           /* the next event's here */
+	uint64_t master_position;    /* likewise at the master, a moment ago */
+	uint64_t lag;                /* the events between the two */
+};
+
+struct role;
+
+/* ERR_IO: errno says why. */
+enum err role_open(struct role **, const char *dir);
+void role_close(struct role **);
+
+/* What the node is now; a master whose lease has ended is none. */
+void role_look(struct role *, struct role_view *);
+
+/*
+ * Whether the node is master at this moment, in *tenure unless NULL.
+ * Whoever answers in the master's name asks when the answer is complete.
+ */
+bool role_is_master(struct role *, uint64_t *tenure);
+
+/* Whether it has been master or replica since its agent started. */
+bool role_has_served(struct role *);
+
+/* Whether the node is in a cluster. */
+bool role_has_peers(struct role *);
+
+/*
+ * Whether the agent is one of 0.2 or 0.3 in a cluster, whose environment this
+ * version must not open.
+ */
+bool role_has_older_agent(struct role *);
+
+/* All events below this position are committed on this node, and durable. */
+uint64_t role_acked(struct role *);
+
+/* For whoever has committed events: all below end are. */
+void role_raise_acked(struct role *, uint64_t end);
+
+/* The id that the node last had in a cluster. */
+uint64_t role_node(struct role *);
+
+/* For the agent. */
+
+/* At its start, before anybody else is let in. */
+void role_reset(struct role *, bool has_peers);
+
+/* A new tenure, without a lease yet.  url as in struct role_view. */
+void role_assume(struct role *, enum role_kind, const char *url);
+
+/* Set the end of the master's lease, in clock_boot_ms(). */
+void role_set_lease(struct role *, int64_t until_ms);
+
+/*
+ * Until when the node has promised not to vote, in clock_boot_ms().  It
+ * outlives the agent.
+ */
+int64_t role_promise(struct role *);
+void role_set_promise(struct role *, int64_t until_ms);
+
+/*
+ * The agent ends in good order: who is inside closes the environment, and does
+ * not leave it to be recovered.  Holds until role_reset().
+ */
+void role_note_closing(struct role *);
+bool role_is_closing(struct role *);
+
+void role_set_node(struct role *, uint64_t id);
+void role_set_master_position(struct role *, uint64_t position, uint64_t lag);
+
+/* "master", "replica", "none". */
+const char *role_text(enum role_kind);
+
+#endif

@@ -1,0 +1,326 @@
+#include "config.h"
+
+#include <fcntl.h>
+#include <stdatomic.h>
+#include <stdbool.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/mman.h>
+#include <unistd.h>
+
+#include "lib/alloc.h"
+#include "lib/clock.h"
+#include "lib/files/files.h"
+#include "lib/files/mapped.h"
+#include "store/process/stats/tally.h"
+
+/* The number is that of the layout, as with wakeup's file. */
+#define FILE_NAME "tally.2"
+
+#define WORDS      (sizeof(struct tally_sums) / sizeof(uint64_t))
+#define WORD(name) (offsetof(struct tally_sums, name) / sizeof(uint64_t))
+
+#define SLOT_WORDS WORD(events_read)
+
+/*
+ * A peak has a word for each of the latest periods: the value, and above it the
+ * low bits of the period's number.
+ */
+#define PERIOD_US  4000000
+#define PERIODS    5
+#define VALUE_BITS 40
+#define VALUE_MASK ((UINT64_C(1) << VALUE_BITS) - 1)
+
+/* Slots do not share cache lines. */
+struct slot {
+	_Alignas(128) _Atomic uint64_t words[SLOT_WORDS]; /* as in tally_sums */
+	_Atomic int64_t gauges[TALLY_GAUGES];
+	_Atomic int64_t pid;
+};
+
+_Static_assert(SLOT_WORDS == 68 && TALLY_GAUGES == 2, "a slot is as in 0.3");
+
+struct extension {
+	_Alignas(128) _Atomic uint64_t words[WORDS - SLOT_WORDS];
+	_Atomic int64_t open_calls;
+	_Atomic uint64_t peaks[TALLY_PEAKS][PERIODS];
+	_Atomic int64_t pid; /* not the slot's, if a process of 0.3 has that */
+};
+
+struct layout {
+	struct slot slots[TALLY_SLOTS];
+	struct extension extensions[TALLY_SLOTS];
+};
+
+struct tally {
+	struct layout *file;
+	struct slot *own;
+	struct extension *extension; /* of that slot */
+	int fd;                      /* has the lock of our slot */
+};
+
+const uint32_t tally_limits_us[TALLY_LIMITS] = {100, 250, 500, 1000, 2500, 5000,
+    10000, 25000, 50000, 100000, 250000, 500000, 1000000, 2500000};
+
+static void
+take_extension(struct extension *x)
+{
+	size_t i, k;
+
+	atomic_store(&x->open_calls, 0);
+	for (i = 0; i < TALLY_PEAKS; i++)
+		for (k = 0; k < PERIODS; k++)
+			atomic_store(&x->peaks[i][k], 0);
+	atomic_store(&x->pid, getpid());
+}
+
+/* The lock of a slot is on the byte of its number. */
+static void
+take_slot(struct tally *t)
+{
+	struct flock lock;
+	size_t i;
+
+	for (i = 0; i < TALLY_SLOTS; i++) {
+		lock = files_range(F_WRLCK, (off_t)i, 1);
+		if (fcntl(t->fd, F_OFD_SETLK, &lock) == 0)
+			break;
+	}
+	if (i == TALLY_SLOTS) {
+		t->own = &t->file->slots[TALLY_SLOTS - 1];
+		t->extension = &t->file->extensions[TALLY_SLOTS - 1];
+		return;
+	}
+	t->own = &t->file->slots[i];
+	t->extension = &t->file->extensions[i];
+	take_extension(t->extension);
+	for (i = 0; i < TALLY_GAUGES; i++)
+		atomic_store(&t->own->gauges[i], 0);
+	atomic_store(&t->own->pid, getpid());
+}
+
+enum err
+tally_open(struct tally **out, const char *dir)
+{
+	int fd;
+	struct layout *file = mapped_open(dir, FILE_NAME, sizeof(*file), &fd);
+
+	if (file == NULL)
+		return ERR_IO;
+	*out = xmalloc(sizeof(**out));
+	**out = (struct tally){.file = file, .fd = fd};
+	take_slot(*out);
+	return ERR_OK;
+}
+
+void
+tally_close(struct tally **tp)
+{
+	if (*tp == NULL)
+		return;
+	munmap((*tp)->file, sizeof(struct layout));
+	close((*tp)->fd);
+	free(*tp);
+	*tp = NULL;
+}
+
+static _Atomic uint64_t *
+find_word(struct slot *s, struct extension *x, size_t word)
+{
+	return word < SLOT_WORDS ? &s->words[word]
+				 : &x->words[word - SLOT_WORDS];
+}
+
+static void
+add_to(struct tally *t, size_t word, uint64_t n)
+{
+	atomic_fetch_add_explicit(
+	    find_word(t->own, t->extension, word), n, memory_order_relaxed);
+}
+
+void
+tally_add(struct tally *t, enum tally_count count, uint64_t n)
+{
+	add_to(t, WORD(counts) + count, n);
+}
+
+void
+tally_move(struct tally *t, enum tally_gauge gauge, int64_t by)
+{
+	atomic_fetch_add_explicit(
+	    &t->own->gauges[gauge], by, memory_order_relaxed);
+}
+
+void
+tally_request(struct tally *t, enum tally_method method, enum tally_class class)
+{
+	add_to(t, WORD(requests) + method * TALLY_CLASSES + class, 1);
+}
+
+static size_t
+bucket_of(uint64_t us)
+{
+	size_t bucket = 0;
+
+	while (bucket < TALLY_LIMITS && us > tally_limits_us[bucket])
+		bucket++;
+	return bucket;
+}
+
+void
+tally_time(struct tally *t, enum tally_timed timed, uint64_t us)
+{
+	add_to(
+	    t, WORD(buckets) + timed * (TALLY_LIMITS + 1) + bucket_of(us), 1);
+	add_to(t, WORD(timed_us) + timed, us);
+}
+
+void
+tally_read(struct tally *t, uint64_t events, uint64_t bytes)
+{
+	add_to(t, WORD(events_read), events);
+	add_to(t, WORD(bytes_read), bytes);
+}
+
+void
+tally_begin_call(struct tally *t)
+{
+	atomic_fetch_add_explicit(
+	    &t->extension->open_calls, 1, memory_order_relaxed);
+}
+
+void
+tally_end_call(struct tally *t, enum tally_call end)
+{
+	atomic_fetch_sub_explicit(
+	    &t->extension->open_calls, 1, memory_order_relaxed);
+	if (end < TALLY_CALL_ENDS)
+		add_to(t, WORD(calls) + end, 1);
+}
+
+void
+tally_time_call(
+    struct tally *t, enum tally_timed timed, bool failed, uint64_t us)
+{
+	size_t word = failed ? WORD(failed_calls) : WORD(good_calls);
+
+	word += timed * sizeof(struct tally_times) / sizeof(uint64_t);
+	add_to(t, word + bucket_of(us), 1);
+	add_to(
+	    t, word + offsetof(struct tally_times, us) / sizeof(uint64_t), us);
+}
+
+/* 0 if the word is from another period. */
+static uint64_t
+value_in(uint64_t word, uint64_t period)
+{
+	return (word & ~VALUE_MASK) == period << VALUE_BITS ? word & VALUE_MASK
+							    : 0;
+}
+
+void
+tally_peak(struct tally *t, enum tally_peak peak, uint64_t value, int64_t at_us)
+{
+	uint64_t period = (uint64_t)at_us / PERIOD_US;
+	_Atomic uint64_t *word = &t->extension->peaks[peak][period % PERIODS];
+	uint64_t old = atomic_load_explicit(word, memory_order_relaxed);
+
+	if (value > VALUE_MASK)
+		value = VALUE_MASK;
+	while (value_in(old, period) < value &&
+	       !atomic_compare_exchange_weak(
+		   word, &old, period << VALUE_BITS | value))
+		continue;
+}
+
+void
+tally_sum(struct tally *t, struct tally_sums *sums)
+{
+	uint64_t words[WORDS] = {0};
+	size_t i, k;
+
+	for (i = 0; i < TALLY_SLOTS; i++)
+		for (k = 0; k < WORDS; k++)
+			words[k] += atomic_load_explicit(
+			    find_word(
+				&t->file->slots[i], &t->file->extensions[i], k),
+			    memory_order_relaxed);
+	memcpy(sums, words, sizeof(words));
+}
+
+/* F_OFD_GETLK does not report a lock of our own. */
+static bool
+is_alive(struct tally *t, size_t slot)
+{
+	struct flock lock = files_range(F_WRLCK, (off_t)slot, 1);
+
+	if (&t->file->slots[slot] == t->own)
+		return true;
+	return fcntl(t->fd, F_OFD_GETLK, &lock) == 0 && lock.l_type != F_UNLCK;
+}
+
+/* Once: the agent of a cluster has two slots. */
+static void
+add_pid(struct tally_living *living, pid_t pid)
+{
+	size_t i;
+
+	for (i = 0; i < living->npids; i++)
+		if (living->pids[i] == pid)
+			return;
+	living->pids[living->npids++] = pid;
+}
+
+uint64_t
+tally_requests(struct tally *t)
+{
+	struct tally_sums sums;
+	uint64_t n = 0;
+	size_t i, k;
+
+	tally_sum(t, &sums);
+	for (i = 0; i < TALLY_METHODS; i++)
+		for (k = 0; k < TALLY_CLASSES; k++)
+			n += sums.requests[i][k];
+	return n;
+}
+
+static void
+add_extension(struct tally_living *living, struct extension *x)
+{
+	uint64_t now = (uint64_t)clock_mono_us() / PERIOD_US, period, value;
+	size_t i, age;
+
+	living->open_calls += atomic_load(&x->open_calls);
+	for (i = 0; i < TALLY_PEAKS; i++) {
+		for (age = 0; age < PERIODS; age++) {
+			period = now - age;
+			value = value_in(
+			    atomic_load(&x->peaks[i][period % PERIODS]),
+			    period);
+			if (value > living->peaks[i])
+				living->peaks[i] = value;
+		}
+	}
+}
+
+void
+tally_look(struct tally *t, struct tally_living *living)
+{
+	struct slot *s;
+	size_t i, k;
+
+	*living = (struct tally_living){.npids = 0};
+	for (i = 0; i < TALLY_SLOTS; i++) {
+		s = &t->file->slots[i];
+		if (!is_alive(t, i))
+			continue;
+		add_pid(living, (pid_t)atomic_load(&s->pid));
+		if (atomic_load(&t->file->extensions[i].pid) ==
+		    atomic_load(&s->pid))
+			add_extension(living, &t->file->extensions[i]);
+		for (k = 0; k < TALLY_GAUGES; k++)
+			living->gauges[k] += atomic_load_explicit(
+			    &s->gauges[k], memory_order_relaxed);
+	}
+}

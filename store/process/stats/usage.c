@@ -1,0 +1,82 @@
+#include "config.h"
+
+#include <dirent.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <sys/statvfs.h>
+
+#include "lib/alloc.h"
+#include "lib/clock.h"
+#include "store/bdb/tables/schema.h"
+#include "store/process/stats/usage.h"
+#include "store/process/store.h"
+
+static void
+look_at_disk(struct usage *u, const char *dir)
+{
+	struct statvfs fs;
+
+	if (statvfs(dir, &fs) != 0)
+		return;
+	u->disk_bytes = (uint64_t)fs.f_blocks * fs.f_frsize;
+	u->disk_free_bytes = (uint64_t)fs.f_bavail * fs.f_frsize;
+}
+
+static uint64_t
+log_bytes(const char *dir)
+{
+	DIR *d = opendir(dir);
+	const struct dirent *entry;
+	struct stat st;
+	uint64_t n = 0;
+
+	if (d == NULL)
+		return 0;
+	while ((entry = readdir(d)) != NULL)
+		if (strncmp(entry->d_name, "log.", 4) == 0 &&
+		    fstatat(dirfd(d), entry->d_name, &st, 0) == 0)
+			n += (uint64_t)st.st_size;
+	closedir(d);
+	return n;
+}
+
+void
+usage_look_at_files(struct usage *u, const char *dir)
+{
+	char *path;
+	struct stat st;
+	enum table t;
+
+	*u = (struct usage){.log_bytes = log_bytes(dir)};
+	look_at_disk(u, dir);
+	for (t = 0; t < tables_count(); t++) {
+		path = xasprintf("%s/%s", dir, tables_kind(t)->file);
+		if (stat(path, &st) == 0)
+			u->table_bytes += (uint64_t)st.st_size;
+		free(path);
+	}
+}
+
+enum err
+usage_read(struct store *st, const char *dir, struct usage *u)
+{
+	struct env *env;
+	enum table t;
+	enum err e;
+
+	*u = (struct usage){.table_bytes = 0};
+	look_at_disk(u, dir);
+	if (!store_is_open(st))
+		return ERR_UNAVAILABLE;
+	if ((e = store_enter(st, clock_mono_ms(), &env)) != ERR_OK)
+		return e;
+	for (t = 0; t < tables_count(); t++)
+		u->table_bytes += env_table_bytes(env, t);
+	e = env_stat(env, &u->library);
+	store_exit(st, e);
+	if (e != ERR_OK)
+		return ERR_UNAVAILABLE;
+	u->log_bytes = log_bytes(dir);
+	return ERR_OK;
+}

@@ -1,0 +1,151 @@
+#include "config.h"
+
+#include "lib/clock.h"
+#include "store/bdb/disk_space.h"
+#include "store/bdb/txn.h"
+#include "store/process/role.h"
+#include "store/process/store.h"
+#include "store/process/transaction.h"
+#include "store/read/stream.h"
+
+#define DURABLE_LOOK_MS 1 /* whether what was read is on the disk */
+#define ARRIVAL_LOOK_MS 1 /* for what the master has sent */
+
+/*
+ * The library shows a commit to snapshots as soon as its record is in the log's
+ * buffer (5.3.28: __log_put sets visible_lsn), before it is on the disk. If the
+ * process that was flushing has died, it never gets there.  So what was read is
+ * not told to anybody before its writer knows that it stays.  In a cluster it
+ * is on the disks of a majority before the transaction commits.
+ */
+static enum err
+await_durable(struct store *st, const struct txn *tx, int64_t deadline)
+{
+	struct role *role = store_role(st);
+
+	if (tx->kind != TXN_READ || tx->seen == 0 || role_has_peers(role) ||
+	    role_acked(role) == 0)
+		return ERR_OK;
+	while (role_acked(role) < tx->seen) {
+		if (env_panicked(tx->env) || !store_vouched(st))
+			return ERR_RECOVERY;
+		if (clock_mono_ms() >= deadline)
+			return ERR_UNAVAILABLE;
+		clock_sleep_ms(DURABLE_LOOK_MS);
+	}
+	return ERR_OK;
+}
+
+static enum err
+run_txn(struct store *st, enum txn_kind kind, txn_body_f *body, void *arg)
+{
+	int64_t deadline = store_deadline(st);
+	struct role *role = store_role(st);
+	const bool is_replicated = kind != TXN_READ && role_has_peers(role);
+	struct txn tx = {.kind = kind};
+	struct env *env;
+	enum err e;
+
+	for (;;) {
+		if ((e = store_enter(st, deadline, &env)) != ERR_OK)
+			return e;
+		tx.env = env;
+		tx.seen = 0;
+		/*
+		 * Up to where a reader of $all may go: below it, all is
+		 * committed.  Asked for before the snapshot is made, so that
+		 * that has all of it.  It does not stand in a table: a row that
+		 * every commit writes and every reader looks at would keep the
+		 * writers waiting, since the library's latches let readers pass
+		 * first.
+		 */
+		tx.end = kind == TXN_READ ? role_acked(role) : 0;
+		/* Within the library a write to a full disk fails halfway. */
+		if (kind != TXN_READ && env_disk_is_full(env))
+			e = ERR_DISK_FULL;
+		else
+			e = txn_repeat(&tx, body, arg);
+		if (e == ERR_OK)
+			e = await_durable(st, &tx, deadline);
+		if (e != ERR_OK && env_panicked(env))
+			e = ERR_RECOVERY;
+		if ((e == ERR_NO_MEMORY || e == ERR_IO) &&
+		    env_disk_is_full(env))
+			e = ERR_DISK_FULL;
+		if (e == ERR_OK && kind != TXN_READ && !is_replicated &&
+		    !(env_is_sound(env) && store_vouched(st)))
+			e = ERR_RECOVERY;
+		store_exit(st, e);
+		/* The cluster may have committed it, and chosen a new master.
+		 */
+		if (e == ERR_RECOVERY && is_replicated)
+			return ERR_NOT_ACKED;
+		if (e != ERR_RECOVERY)
+			return e;
+	}
+}
+
+enum err
+run_read(struct store *st, run_body_f *body, void *arg)
+{
+	return run_txn(st, TXN_READ, body, arg);
+}
+
+enum err
+run_write(struct store *st, run_body_f *body, void *arg)
+{
+	return run_txn(st, TXN_WRITE, body, arg);
+}
+
+static enum err
+why_not_master(struct role *role)
+{
+	struct role_view now;
+
+	role_look(role, &now);
+	return now.kind == ROLE_REPLICA ? ERR_NOT_MASTER : ERR_NO_MASTER;
+}
+
+enum err
+run_as_master(struct store *st, run_body_f *body, void *arg)
+{
+	struct role *role = store_role(st);
+	uint64_t began, now;
+	enum err e;
+
+	if (!role_has_peers(role))
+		return run_read(st, body, arg);
+	if (!role_is_master(role, &began))
+		return why_not_master(role);
+	e = run_read(st, body, arg);
+	if (!role_is_master(role, &now) || now != began)
+		return why_not_master(role);
+	return e;
+}
+
+static enum err
+read_end(struct txn *tx, void *arg)
+{
+	return stream_end(tx, arg);
+}
+
+enum err
+run_read_end(struct store *st, uint64_t *position)
+{
+	return run_read(st, read_end, position);
+}
+
+enum err
+run_await_end(struct store *st, uint64_t position)
+{
+	int64_t deadline = store_deadline(st);
+	uint64_t end = 0;
+	enum err e;
+
+	while ((e = run_read_end(st, &end)) == ERR_OK && end < position) {
+		if (clock_mono_ms() >= deadline)
+			return ERR_BEHIND;
+		clock_sleep_ms(ARRIVAL_LOOK_MS);
+	}
+	return e;
+}

@@ -1,0 +1,48 @@
+/*
+ * transaction - a transaction on a store that may be recovered meanwhile.
+ *
+ * It comes in through the store's gate, and repeats when the store had to be
+ * recovered.
+ */
+#ifndef STORE_PROCESS_TRANSACTION_H
+#define STORE_PROCESS_TRANSACTION_H
+
+#include <stdint.h>
+
+#include "lib/err.h"
+
+struct store;
+struct txn;
+
+typedef enum err run_body_f(struct txn *, void *arg);
+
+/*
+ * Run body on a snapshot, or in a transaction that is committed.  It may run
+ * more than once, see txn.h: repeats on a deadlock, with a growing, random
+ * pause, up to a bound; waits for a store that is being recovered and then
+ * repeats, up to the store's patience. ERR_BUSY: deadlocked too often.
+ * ERR_UNAVAILABLE: the store did not come back in time.  ERR_NOT_MASTER: a
+ * write on a replica.  ERR_NOT_ACKED: the cluster may or may not have
+ * committed it.  ERR_DISK_FULL, ERR_NO_MEMORY, ERR_IO, ERR_CORRUPT: logged.
+ * Else what body returned.
+ */
+enum err run_read(struct store *, run_body_f *body, void *arg);
+enum err run_write(struct store *, run_body_f *body, void *arg);
+
+/*
+ * The same for a read in the master's name: the node was master from its start
+ * to its end, so it saw everything that was acknowledged.  ERR_NOT_MASTER,
+ * ERR_NO_MASTER: it was not.
+ */
+enum err run_as_master(struct store *, run_body_f *body, void *arg);
+
+/* Behind the last event that is committed, see stream_end(). */
+enum err run_read_end(struct store *, uint64_t *position);
+
+/*
+ * Wait until a replica has all events below a position.  ERR_BEHIND: it does
+ * not within the store's patience.
+ */
+enum err run_await_end(struct store *, uint64_t position);
+
+#endif

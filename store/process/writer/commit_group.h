@@ -1,0 +1,75 @@
+/*
+ * commit_group - jobs of the writer that share a transaction, and what becomes
+ * of each.
+ *
+ * Private to writer.c, which decides what goes into a lot, and when.
+ */
+#ifndef STORE_PROCESS_WRITER_COMMIT_GROUP_H
+#define STORE_PROCESS_WRITER_COMMIT_GROUP_H
+
+#include <stdatomic.h>
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include "lib/err.h"
+#include "store/process/writer/writer.h"
+
+#define LOT_MAX_JOBS 1024 /* a tenth faster for BatchAppend than 256 */
+
+struct indexing;
+
+struct job {
+	const struct change *change;
+	struct job *next;
+	size_t bytes;
+	size_t events; /* and conditions, tasks, and those erased */
+	int64_t queued_us;
+	enum err result;
+	bool is_unfinished; /* it has no result: its condition needs another lot
+			     */
+	bool was_deferred;
+	/* Called with the result; NULL: a thread waits for it. */
+	writer_done_f *done;
+	void *arg;
+	_Atomic uint32_t round; /* of its lot; may grow while it is queued */
+	atomic_bool is_done;
+};
+
+struct job lot_job_of(const struct change *);
+
+struct lot {
+	struct store *store;
+	struct indexing *indexing;
+	struct job **jobs; /* the caller's memory */
+	size_t n, events, bytes, conditions;
+	/*
+	 * Called when lot_write() has committed, before the flush; may be NULL.
+	 * From then on, another lot may use the indexing.
+	 */
+	void (*committed)(void *arg);
+	void *arg;
+	uint64_t opening; /* the env_opening() of its latest try */
+	/*
+	 * The opening of the lot before it, if that is not finished; else 0.
+	 * A recovery may undo that lot, and it must then be written again
+	 * first.
+	 */
+	uint64_t follows;
+	bool is_early; /* out: it was not written, because of such a recovery */
+};
+
+/* Add a job.  False: the lot is full; an empty one takes any job. */
+bool lot_add(struct lot *, struct job *);
+
+/* Carry out all jobs in one transaction.  The errors of writer_write(). */
+enum err lot_write(struct lot *);
+
+/*
+ * Give each job its result or mark it unfinished, after lot_write() has
+ * returned e, and wake the readers.  If one job may have failed them all, each
+ * is tried alone.
+ */
+void lot_settle(struct lot *, enum err e);
+
+#endif

@@ -1,0 +1,504 @@
+#include "config.h"
+
+#include <stdlib.h>
+
+#include "lib/alloc.h"
+#include "lib/clock.h"
+#include "lib/log.h"
+#include "lib/mutex.h"
+#include "store/events/page.h"
+#include "store/process/ipc/agent_link.h"
+#include "store/process/ipc/forward_msg.h"
+#include "store/process/ipc/status_msg.h"
+#include "store/process/role.h"
+#include "store/process/store.h"
+#include "store/process/transaction.h"
+#include "store/process/writer/submit.h"
+#include "store/read/stream.h"
+#include "store/write/refusal.h"
+
+#define LOOK_AGAIN_MS 10
+
+/*
+ * Make a change ready, which nobody has tried to carry out.  False: it cannot
+ * be, whatever is in the store.
+ */
+static bool
+prepare(const struct change *c)
+{
+	struct append *a;
+
+	if (refusal_is_certain(c->appends))
+		return false;
+	for (a = c->appends; a != NULL; a = a->next) {
+		a->was_allowed = a->was_there = false;
+		if (!a->has_deletion && append_is_deletion(a))
+			guid_random(&a->deletion);
+	}
+	return true;
+}
+
+/*
+ * Ask the master.  ERR_NO_MASTER: it was not asked.  ERR_NOT_ACKED: it may have
+ * been, and did not answer in time.
+ */
+static enum err
+exchange(struct store *st, const struct buf *request, struct buf *answer)
+{
+	if (buf_failed(request))
+		return ERR_NO_MEMORY;
+	return agent_link_forward(
+	    store_agent_link(st), buf_slice(request), answer);
+}
+
+/* Whether nobody began what was asked, since there was no master to do it. */
+static bool
+is_nobodys(enum err e)
+{
+	return e == ERR_NOT_MASTER || e == ERR_NO_MASTER;
+}
+
+static enum err
+ask_master(struct store *st, const struct change *c)
+{
+	struct buf request = {0}, answer = {0};
+	enum err e, came;
+
+	forward_msg_encode(&request, c);
+	if ((e = exchange(st, &request, &answer)) == ERR_OK)
+		e = forward_msg_decode_answer(buf_slice(&answer), c, &came);
+	if (e == ERR_OK)
+		e = came;
+	else if (e == ERR_CORRUPT)
+		e = ERR_NOT_ACKED; /* no answer: it may be written */
+	buf_fini(&request);
+	buf_fini(&answer);
+	return e;
+}
+
+static enum err
+try_once(struct store *st, const struct change *c)
+{
+	struct role_view view;
+
+	role_look(store_role(st), &view);
+	switch (view.kind) {
+	case ROLE_MASTER:
+		return writer_write(store_writer(st), c);
+	case ROLE_REPLICA:
+		return ask_master(st, c);
+	case ROLE_NONE:
+		break;
+	}
+	return ERR_NO_MASTER;
+}
+
+/* An event of the request, and its time. */
+struct found {
+	uint64_t position;
+	bool is_here;    /* a replica may get it in a moment */
+	int64_t created; /* 0: it was removed since */
+};
+
+static enum err
+find_event(struct txn *tx, void *arg)
+{
+	struct found *f = arg;
+	struct page *page = page_new();
+	enum err e = stream_all(tx, f->position, 1, page);
+
+	f->is_here = e == ERR_OK && page_count(page) == 1;
+	if (f->is_here && page_entry(page, 0)->event.position == f->position)
+		f->created = page_entry(page, 0)->event.created;
+	page_free(&page);
+	return e;
+}
+
+static bool
+was_before(
+    struct store *st, uint64_t position, const struct submit_start *began)
+{
+	int64_t deadline = store_deadline(st);
+	struct found f = {.position = position};
+
+	if (position < began->acked)
+		return true;
+	while (run_read(st, find_event, &f) == ERR_OK && !f.is_here &&
+	       clock_mono_ms() < deadline)
+		clock_sleep_ms(LOOK_AGAIN_MS);
+	return f.is_here && f.created < began->ticks;
+}
+
+/*
+ * A request was tried before, and nobody knows what came of that.  So the
+ * master cannot tell whether its events were there before it, or are its own.
+ */
+static void
+find_repeats(
+    struct store *st, struct append *a, const struct submit_start *began)
+{
+	for (; a != NULL; a = a->next)
+		if (a->kind == APPEND_EVENTS && a->outcome == ERR_OK)
+			a->was_there = !a->has_position ||
+				       was_before(st, a->position, began);
+}
+
+static void
+note_doubt(struct append *a)
+{
+	for (; a != NULL; a = a->next)
+		a->is_in_doubt = true;
+}
+
+/* Try until there is a master, and until it answers. */
+static enum err
+write_in_cluster(struct store *st, const struct change *c,
+    const struct submit_start *began, bool in_doubt)
+{
+	/* Messages that were handed out come again when their time is up. */
+	const bool may_repeat = c->tasks == NULL || c->tasks->kind != TASK_TAKE;
+	bool was_judged;
+	enum err e;
+
+	for (;;) {
+		if (store_is_lost(st))
+			return ERR_UNAVAILABLE;
+		was_judged = c->appends != NULL && c->appends->was_allowed;
+		e = try_once(st, c);
+		if (e == ERR_OK && (in_doubt || was_judged))
+			find_repeats(st, c->appends, began);
+		if (!is_nobodys(e) && (e != ERR_NOT_ACKED || !may_repeat))
+			return e;
+		in_doubt = in_doubt || e == ERR_NOT_ACKED;
+		if (in_doubt)
+			note_doubt(c->appends);
+		if (clock_mono_ms() >= began->deadline)
+			return in_doubt ? ERR_NOT_ACKED : ERR_NO_MASTER;
+		clock_sleep_ms(LOOK_AGAIN_MS);
+	}
+}
+
+struct submit_start
+submit_start_now(struct store *st)
+{
+	return (struct submit_start){clock_now_ticks(),
+	    role_acked(store_role(st)), store_write_deadline(st)};
+}
+
+enum err
+submit_change(struct store *st, const struct change *c)
+{
+	struct submit_start began;
+
+	if (!prepare(c))
+		return ERR_INVALID;
+	if (!role_has_peers(store_role(st)))
+		return writer_write(store_writer(st), c);
+	began = submit_start_now(st);
+	return write_in_cluster(st, c, &began, false);
+}
+
+enum err
+submit_change_again(struct store *st, const struct change *c,
+    const struct submit_start *began, enum err told)
+{
+	bool in_doubt = told == ERR_NOT_ACKED;
+
+	if (clock_mono_ms() >= began->deadline)
+		return in_doubt ? ERR_NOT_ACKED : ERR_NO_MASTER;
+	if (in_doubt)
+		note_doubt(c->appends);
+	return write_in_cluster(st, c, began, in_doubt);
+}
+
+/* Appends that the writer has, and that one thread waits for. */
+struct awaited {
+	struct mutex mutex;
+	pthread_cond_t none_left;
+	size_t left;
+};
+
+/* One of them. */
+struct handed {
+	struct change change;
+	struct awaited *all;
+};
+
+/* A writer_done_f. */
+static void
+note_done(void *arg, enum err e)
+{
+	const struct handed *h = arg;
+	struct awaited *all = h->all;
+
+	h->change.appends->outcome = e;
+	mutex_lock(&all->mutex);
+	if (--all->left == 0)
+		pthread_cond_signal(&all->none_left);
+	mutex_unlock(&all->mutex);
+}
+
+/* Hand all to this process's writer, and only then wait. */
+static void
+write_batch(struct store *st, struct append *const *appends, size_t n)
+{
+	struct handed *h = xcalloc(n, sizeof(*h));
+	struct awaited all = {.left = n};
+	size_t i;
+
+	mutex_init(&all.mutex);
+	clock_cond_init(&all.none_left);
+	for (i = 0; i < n; i++) {
+		h[i] = (struct handed){{.appends = appends[i]}, &all};
+		if (refusal_is_certain(appends[i]))
+			note_done(&h[i], ERR_INVALID);
+		else
+			writer_write_later(
+			    store_writer(st), &h[i].change, note_done, &h[i]);
+	}
+	mutex_lock(&all.mutex);
+	while (all.left > 0)
+		mutex_wait(&all.mutex, &all.none_left);
+	mutex_unlock(&all.mutex);
+	pthread_cond_destroy(&all.none_left);
+	mutex_fini(&all.mutex);
+	free(h);
+}
+
+static void
+fail_all(enum err e, struct append *const *appends, size_t n)
+{
+	while (n > 0)
+		appends[--n]->outcome = e;
+}
+
+/* Send as many as fit into a message.  Returns how many have an outcome. */
+static size_t
+forward_batch(struct store *st, struct append *const *appends, size_t n)
+{
+	struct buf request = {0}, answer = {0};
+	enum err e;
+
+	n = forward_msg_encode_batch(&request, appends, n);
+	if ((e = exchange(st, &request, &answer)) == ERR_OK)
+		e = forward_msg_decode_outcomes(buf_slice(&answer), appends, n);
+	if (e != ERR_OK) /* without an answer they may be written */
+		fail_all(e == ERR_CORRUPT ? ERR_NOT_ACKED : e, appends, n);
+	buf_fini(&request);
+	buf_fini(&answer);
+	return n;
+}
+
+/* Try the first ones.  Returns how many have an outcome. */
+static size_t
+try_batch(struct store *st, struct append *const *appends, size_t n)
+{
+	struct role_view view;
+
+	role_look(store_role(st), &view);
+	if (view.kind == ROLE_REPLICA)
+		return forward_batch(st, appends, n);
+	if (view.kind == ROLE_MASTER || !role_has_peers(store_role(st)))
+		write_batch(st, appends, n);
+	else
+		fail_all(ERR_NO_MASTER, appends, n);
+	return n;
+}
+
+/* How many of the first need not be tried again. */
+static size_t
+count_settled(struct append *const *appends, size_t n)
+{
+	size_t i = 0;
+
+	while (i < n && !is_nobodys(appends[i]->outcome) &&
+	       appends[i]->outcome != ERR_NOT_ACKED)
+		i++;
+	return i;
+}
+
+/*
+ * As write_in_cluster().  To keep their order, all are tried again from the
+ * first that has to be.  One whose outcome is unknown is always waited for.
+ */
+static void
+write_in_order(
+    struct store *st, struct append *const *appends, size_t n, bool waits)
+{
+	int64_t deadline = store_write_deadline(st);
+	size_t tried, settled, i;
+	enum err outage = ERR_NO_MASTER;
+
+	while (n > 0 && !store_is_lost(st)) {
+		tried = try_batch(st, appends, n);
+		settled = count_settled(appends, tried);
+		for (i = settled; i < tried; i++)
+			if (!is_nobodys(appends[i]->outcome)) {
+				outage = ERR_NOT_ACKED;
+				note_doubt(appends[i]);
+			}
+		appends += settled;
+		n -= settled;
+		if (settled > 0)
+			deadline = store_write_deadline(st);
+		else if (clock_mono_ms() < deadline &&
+			 (waits || outage == ERR_NOT_ACKED))
+			clock_sleep_ms(LOOK_AGAIN_MS);
+		else
+			break;
+	}
+	fail_all(store_is_lost(st) ? ERR_UNAVAILABLE : outage, appends, n);
+}
+
+void
+submit_appends(
+    struct store *st, struct append *const *appends, size_t n, bool waits)
+{
+	struct append **valid;
+	bool is_lone = n == 1 && !role_has_peers(store_role(st));
+	size_t i, nvalid = 0;
+
+	if (is_lone) /* this thread may write it: see writer.h */
+		appends[0]->outcome =
+		    submit_change(st, &(struct change){.appends = appends[0]});
+	if (is_lone || n == 0)
+		return;
+	valid = xcalloc(n, sizeof(struct append *));
+	for (i = 0; i < n; i++)
+		if (prepare(&(struct change){.appends = appends[i]}))
+			valid[nvalid++] = appends[i];
+		else
+			appends[i]->outcome = ERR_INVALID;
+	write_in_order(st, valid, nvalid, waits);
+	free(valid);
+}
+
+bool
+submit_would_wait(struct store *st)
+{
+	return !role_has_peers(store_role(st)) &&
+	       writer_is_busy(store_writer(st));
+}
+
+bool
+submit_may_leave(struct store *st)
+{
+	return !role_has_peers(store_role(st)) ||
+	       role_is_master(store_role(st), NULL);
+}
+
+enum err
+submit_change_later(
+    struct store *st, const struct change *c, writer_done_f *done, void *arg)
+{
+	if (!prepare(c))
+		return ERR_INVALID;
+	writer_write_later(store_writer(st), c, done, arg);
+	return ERR_OK;
+}
+
+static enum err
+ask_for_status(struct store *st, const struct status_query *q)
+{
+	struct buf request = {0}, answer = {0};
+	enum err e;
+
+	status_msg_encode_query(&request, q);
+	if ((e = exchange(st, &request, &answer)) == ERR_OK)
+		e = status_msg_read(buf_slice(&answer), q);
+	buf_fini(&request);
+	buf_fini(&answer);
+	return e;
+}
+
+enum err
+submit_query(struct store *st, struct status_query *q)
+{
+	int64_t deadline = store_deadline(st);
+	struct role_view view;
+	enum err e;
+
+	if (!role_has_peers(store_role(st)))
+		return run_read(st, status_read, q);
+	do {
+		role_look(store_role(st), &view);
+		if (view.kind == ROLE_MASTER)
+			e = run_as_master(st, status_read, q);
+		else if (view.kind == ROLE_REPLICA)
+			e = ask_for_status(st, q);
+		else
+			e = ERR_NO_MASTER;
+		if (!is_nobodys(e) && e != ERR_NOT_ACKED)
+			return e;
+		clock_sleep_ms(LOOK_AGAIN_MS);
+	} while (clock_mono_ms() < deadline && !store_is_lost(st));
+	return ERR_NO_MASTER;
+}
+
+enum err
+submit_catch_up(struct store *st)
+{
+	/* It settles nothing, but the answer says what is acked. */
+	struct task t = {.kind = TASK_SETTLE, .stream = slice_str("$all")};
+	enum err e;
+
+	if (role_is_master(store_role(st), NULL))
+		return ERR_OK;
+	e = submit_change(st, &(struct change){.tasks = &t});
+	if (e != ERR_OK && e != ERR_NO_EVENT)
+		return e;
+	return run_await_end(st, t.acked);
+}
+
+/* Carry it out on this node only, and with the ids that it has. */
+static enum err
+write_here(struct store *st, const struct change *c)
+{
+	enum err e = ERR_NOT_MASTER;
+
+	if (role_is_master(store_role(st), NULL))
+		e = refusal_is_certain(c->appends)
+			? ERR_INVALID
+			: writer_write(store_writer(st), c);
+	if (c->appends == NULL)
+		c->tasks->acked = role_acked(store_role(st));
+	return e;
+}
+
+static void
+serve_batch(struct store *st, struct forward_request *f, struct buf *answer)
+{
+	if (role_is_master(store_role(st), NULL))
+		write_batch(st, f->batch, f->nbatch);
+	else
+		fail_all(ERR_NOT_MASTER, f->batch, f->nbatch);
+	forward_msg_encode_outcomes(answer, f->batch, f->nbatch);
+}
+
+void
+submit_serve(struct store *st, struct slice request, struct buf *answer)
+{
+	struct forward_request *f;
+	enum err e = forward_msg_decode(&f, request);
+	struct status_query *q = &f->query;
+
+	if (e != ERR_OK)
+		log_warn(
+		    "forward", "a request from another node: %s", err_text(e));
+	if (f->is_query) {
+		q->begin = status_msg_begin;
+		q->each = status_msg_add;
+		q->arg = answer;
+		if (e == ERR_OK)
+			e = run_as_master(st, status_read, q);
+		if (e != ERR_OK)
+			status_msg_refuse(answer, e);
+	} else if (f->nbatch > 0) {
+		serve_batch(st, f, answer);
+	} else {
+		if (e == ERR_OK)
+			e = write_here(st, &f->change);
+		forward_msg_encode_answer(answer, &f->change, e);
+	}
+	forward_request_free(&f);
+}

@@ -1,0 +1,491 @@
+#include "config.h"
+
+#include <assert.h>
+#include <limits.h>
+#include <linux/futex.h>
+#include <sched.h>
+#include <stdatomic.h>
+#include <stdlib.h>
+#include <sys/syscall.h>
+#include <unistd.h>
+
+#include "lib/alloc.h"
+#include "lib/clock.h"
+#include "lib/loop.h"
+#include "store/index/indexing.h"
+#include "store/process/role.h"
+#include "store/process/stats/tally.h"
+#include "store/process/store.h"
+#include "store/process/writer/commit_group.h"
+#include "store/process/writer/writer.h"
+
+/*
+ * A lot begins while the one before it is flushed only if so many events wait.
+ * For fewer, the extra commit costs more than the wait.
+ */
+#define OVERLAP_EVENTS 32
+
+#define MAX_RESUMED \
+	4 /* deferred jobs that are back in the queue, or in a lot */
+
+#define FUTEXES 4 /* more than the two lots under way and the next */
+
+/* How often, and how long, the writer leaves its processor to others. */
+#define YIELDS   5
+#define YIELD_US 100
+
+struct writer {
+	struct store *store;
+	struct indexing *indexing;
+	struct loop second; /* only for its thread */
+	struct loop loop;   /* its mutex is of what follows */
+	struct job *first, **last;
+	size_t queued; /* events of those jobs */
+	struct job *deferred,
+	    **last_deferred; /* none unless MAX_RESUMED are resumed */
+	size_t resumed;
+	uint32_t round;    /* of the next lot */
+	uint32_t finished; /* the round of the oldest lot under way */
+	uint64_t opening;  /* of the lot that was committed last */
+	/*
+	 * The futexes of threads that wait for the end of a lot, by its round:
+	 * a change wakes all of them at once, and no others.
+	 */
+	_Atomic uint32_t ended[FUTEXES];
+	atomic_uint waiting; /* threads in writer_write() */
+	bool has_leader;  /* a caller's thread is carrying out its own change */
+	bool is_applying; /* a lot is not committed yet: no other may begin */
+};
+
+/* One of the writer's two threads. */
+struct lane {
+	struct writer *writer;
+	struct lot lot;
+	uint32_t round;
+	bool is_applying;
+	struct job *jobs[LOT_MAX_JOBS];
+};
+
+static void
+note_wait(struct writer *w, const struct job *j)
+{
+	int64_t now = clock_mono_us();
+
+	tally_peak(store_tally(w->store), TALLY_PEAK_WRITER_WAIT_US,
+	    (uint64_t)(now - j->queued_us), now);
+}
+
+static bool
+may_begin(const struct writer *w)
+{
+	assert(mutex_is_held(&w->loop.mutex));
+	return w->first != NULL && !w->has_leader && !w->is_applying &&
+	       (w->finished == w->round || w->queued >= OVERLAP_EVENTS);
+}
+
+/* Let the other lane begin, if this one has not done so yet. */
+static void
+end_applying(void *arg)
+{
+	struct lane *l = arg;
+	struct writer *w = l->writer;
+
+	if (!l->is_applying)
+		return;
+	mutex_lock(&w->loop.mutex);
+	l->is_applying = w->is_applying = false;
+	w->opening = l->lot.opening;
+	if (may_begin(w))
+		pthread_cond_signal(&w->loop.changed);
+	mutex_unlock(&w->loop.mutex);
+}
+
+static void
+fill_lot(struct lane *l)
+{
+	struct writer *w = l->writer;
+	struct job *j;
+
+	l->lot = (struct lot){.store = w->store,
+	    .indexing = w->indexing,
+	    .jobs = l->jobs,
+	    .committed = end_applying,
+	    .arg = l,
+	    .follows = w->finished == w->round ? 0 : w->opening};
+	while ((j = w->first) != NULL && lot_add(&l->lot, j))
+		if ((w->first = j->next) == NULL)
+			w->last = &w->first;
+	w->queued -= l->lot.events;
+	l->is_applying = w->is_applying = true;
+	l->round = w->round++;
+	for (; j != NULL; j = j->next)
+		atomic_store(&j->round, w->round);
+	tally_move(store_tally(w->store), TALLY_QUEUED, -(int64_t)l->lot.n);
+}
+
+static void
+finish_lot(struct lane *l)
+{
+	struct writer *w = l->writer;
+
+	if (l->is_applying)
+		w->is_applying = false;
+	if (++w->finished != w->round)
+		pthread_cond_signal(&w->loop.changed);
+}
+
+static bool
+may_stop(const struct writer *w)
+{
+	return w->loop.stopping && w->first == NULL && !w->has_leader;
+}
+
+/*
+ * Finish the lane's lot, and wait for its next.  False: the queue is empty and
+ * the writer is to stop.
+ */
+static bool
+take_lot(struct lane *l)
+{
+	struct writer *w = l->writer;
+	bool goes_on;
+
+	mutex_lock(&w->loop.mutex);
+	if (l->lot.n > 0)
+		finish_lot(l);
+	while (!(goes_on = may_begin(w)) && !may_stop(w))
+		mutex_wait(&w->loop.mutex, &w->loop.changed);
+	if (goes_on)
+		fill_lot(l);
+	else
+		pthread_cond_signal(&w->loop.changed);
+	mutex_unlock(&w->loop.mutex);
+	if (goes_on)
+		note_wait(w, l->jobs[0]);
+	return goes_on;
+}
+
+/* Wait until the lot before is finished.  Returns whether the next has begun.
+ */
+static bool
+await_earlier(struct lane *l)
+{
+	struct writer *w = l->writer;
+	bool is_followed;
+
+	mutex_lock(&w->loop.mutex);
+	while (w->finished != l->round)
+		mutex_wait(&w->loop.mutex, &w->loop.changed);
+	is_followed = w->round != l->round + 1;
+	mutex_unlock(&w->loop.mutex);
+	l->lot.follows = 0;
+	return is_followed;
+}
+
+static _Thread_local bool tells_more;
+
+bool
+writer_tells_more(void)
+{
+	return tells_more;
+}
+
+/* next: the job that is told of after it, or NULL. */
+static void
+tell_of(struct job *j, const struct job *next)
+{
+	tells_more = next != NULL && next->done == j->done;
+	if (j->done == NULL) {
+		atomic_store(&j->is_done, true); /* the job may be gone now */
+		return;
+	}
+	j->done(j->arg, j->result); /* the append may be gone now */
+	free(j);
+}
+
+static void
+end_round(struct writer *w, uint32_t round)
+{
+	atomic_fetch_add(&w->ended[round % FUTEXES], 1);
+	syscall(SYS_futex, &w->ended[round % FUTEXES], FUTEX_WAKE_PRIVATE,
+	    INT_MAX, NULL, NULL, 0);
+}
+
+void
+writer_wake(struct writer *w)
+{
+	uint32_t round;
+
+	for (round = 0; round < FUTEXES; round++)
+		end_round(w, round);
+}
+
+/*
+ * Wait until the job is done.  A job that did not fit into its lot gets the
+ * next round; its thread is then woken once too often.
+ */
+static void
+await_done(struct writer *w, struct job *j)
+{
+	_Atomic uint32_t *ended;
+	uint32_t seen;
+
+	for (;;) {
+		ended = &w->ended[atomic_load(&j->round) % FUTEXES];
+		seen = atomic_load(ended);
+		if (atomic_load(&j->is_done))
+			return;
+		store_heed_loss(w->store);
+		syscall(
+		    SYS_futex, ended, FUTEX_WAIT_PRIVATE, seen, NULL, NULL, 0);
+	}
+}
+
+/*
+ * Those who were just answered send more, but on a busy machine they have to
+ * wait for a processor.  What they bring now shares the next commit.  If nobody
+ * waits for a processor, this takes no time.
+ */
+static void
+let_more_come(void)
+{
+	int64_t until = clock_mono_us() + YIELD_US;
+	int i;
+
+	for (i = 0; i < YIELDS && clock_mono_us() < until; i++)
+		sched_yield();
+}
+
+static void
+push_job(struct writer *w, struct job *j)
+{
+	assert(mutex_is_held(&w->loop.mutex));
+	atomic_store(&j->round, w->round);
+	j->next = NULL;
+	*w->last = j;
+	w->last = &j->next;
+	tally_move(store_tally(w->store), TALLY_QUEUED, 1);
+	w->queued += j->events;
+}
+
+/* After a job's lot: it goes behind the deferred ones, or gives up its place.
+ */
+static void
+rotate_deferred(struct writer *w, struct job *j)
+{
+	mutex_lock(&w->loop.mutex);
+	w->resumed -= j->was_deferred;
+	if (j->is_unfinished) {
+		j->was_deferred = true;
+		j->next = NULL;
+		*w->last_deferred = j;
+		w->last_deferred = &j->next;
+	}
+	if (w->resumed < MAX_RESUMED && (j = w->deferred) != NULL) {
+		if ((w->deferred = j->next) == NULL)
+			w->last_deferred = &w->deferred;
+		w->resumed++;
+		j->queued_us = clock_mono_us();
+		push_job(w, j);
+	}
+	mutex_unlock(&w->loop.mutex);
+}
+
+/* Tell the results of the lane's jobs, and defer those that have none yet. */
+static void
+dispose_of_jobs(struct lane *l)
+{
+	bool ends_deferred = false;
+	struct job *j;
+	size_t i, n = 0;
+
+	for (i = 0; i < l->lot.n; i++) {
+		j = l->jobs[i];
+		if (!j->is_unfinished) {
+			l->jobs[n++] = j;
+			ends_deferred = ends_deferred || j->was_deferred;
+		}
+		if (j->is_unfinished || j->was_deferred)
+			rotate_deferred(l->writer, j);
+	}
+	for (i = 0; i < n; i++)
+		tell_of(l->jobs[i], i + 1 < n ? l->jobs[i + 1] : NULL);
+	if (ends_deferred) /* its thread may wait with any earlier round */
+		writer_wake(l->writer);
+}
+
+static void
+carry_out(struct lane *l)
+{
+	struct writer *w = l->writer;
+	enum err e = lot_write(&l->lot);
+	bool is_followed = await_earlier(l);
+
+	lot_settle(&l->lot, l->lot.is_early ? lot_write(&l->lot) : e);
+	dispose_of_jobs(l);
+	/*
+	 * Ended even if nobody waits for this lot: a job that did not fit into
+	 * it waits with its old round.
+	 */
+	if (atomic_load(&w->waiting) > 0)
+		end_round(w, l->round);
+	if (l->lot.n > 1 && !is_followed)
+		let_more_come();
+}
+
+static void *
+run_lane(void *arg)
+{
+	struct lane *l = xcalloc(1, sizeof(*l));
+
+	l->writer = arg;
+	while (take_lot(l))
+		carry_out(l);
+	free(l);
+	return NULL;
+}
+
+/* Both lanes use this thread's mutex, which is freed when it has ended. */
+static void *
+run_first_lane(void *arg)
+{
+	struct writer *w = arg;
+
+	run_lane(w);
+	loop_stop(&w->second);
+	return NULL;
+}
+
+struct writer *
+writer_new(struct store *st)
+{
+	struct writer *w = xcalloc(1, sizeof(*w));
+
+	w->store = st;
+	w->indexing = indexing_new();
+	w->last = &w->first;
+	w->last_deferred = &w->deferred;
+	loop_start(&w->loop, run_first_lane, w, "writer");
+	loop_start(&w->second, run_lane, w, "writer");
+	return w;
+}
+
+void
+writer_free(struct writer **wp)
+{
+	struct writer *w = *wp;
+
+	if (w == NULL)
+		return;
+	loop_stop(&w->loop);
+	while (atomic_load(&w->waiting) > 0)
+		clock_sleep_ms(1); /* threads that were woken still use w */
+	indexing_free(&w->indexing);
+	free(w);
+	*wp = NULL;
+}
+
+static void
+enqueue(struct writer *w, struct job *j)
+{
+	j->queued_us = clock_mono_us();
+	mutex_lock(&w->loop.mutex);
+	if (j->done == NULL)
+		atomic_fetch_add(&w->waiting, 1);
+	push_job(w, j);
+	if (may_begin(w))
+		pthread_cond_signal(&w->loop.changed);
+	mutex_unlock(&w->loop.mutex);
+}
+
+static bool
+has_nothing_under_way(const struct writer *w)
+{
+	assert(mutex_is_held(&w->loop.mutex));
+	return w->finished == w->round && w->first == NULL && !w->has_leader;
+}
+
+/*
+ * Whether the caller may carry out its append itself.  Never in a cluster: the
+ * agent may die with the lock that the append waits for, and a thread that
+ * hangs cannot answer its client.
+ */
+static bool
+may_lead(struct writer *w)
+{
+	bool may;
+
+	if (role_has_peers(store_role(w->store)))
+		return false;
+	mutex_lock(&w->loop.mutex);
+	may = has_nothing_under_way(w);
+	if (may)
+		w->has_leader = true;
+	mutex_unlock(&w->loop.mutex);
+	return may;
+}
+
+/*
+ * Leave the queue to the writer's thread, which carries out what came
+ * meanwhile.
+ */
+static void
+stop_leading(struct writer *w)
+{
+	mutex_lock(&w->loop.mutex);
+	w->has_leader = false;
+	if (w->first != NULL || w->loop.stopping)
+		pthread_cond_signal(&w->loop.changed);
+	mutex_unlock(&w->loop.mutex);
+}
+
+/*
+ * If nothing is being written, the caller's thread does the work itself.  To
+ * wake the writer's thread and to be woken by it would take as long as half a
+ * flush of the disk.
+ */
+enum err
+writer_write(struct writer *w, const struct change *c)
+{
+	struct job j = lot_job_of(c), *alone = &j;
+	struct lot lot = {
+	    .store = w->store, .indexing = w->indexing, .jobs = &alone, .n = 1};
+
+	if (may_lead(w)) {
+		lot_settle(&lot, lot_write(&lot));
+		if (!j.is_unfinished) {
+			stop_leading(w);
+			return j.result;
+		}
+		enqueue(w, &j); /* first, or the writer might stop without it */
+		stop_leading(w);
+	} else {
+		enqueue(w, &j);
+	}
+	await_done(w, &j);
+	atomic_fetch_sub(&w->waiting, 1); /* and it may be gone */
+	return j.result;
+}
+
+bool
+writer_is_busy(struct writer *w)
+{
+	bool is_busy;
+
+	mutex_lock(&w->loop.mutex);
+	is_busy = !has_nothing_under_way(w);
+	mutex_unlock(&w->loop.mutex);
+	return is_busy;
+}
+
+void
+writer_write_later(
+    struct writer *w, const struct change *c, writer_done_f *done, void *arg)
+{
+	struct job *j = xmalloc(sizeof(*j));
+
+	*j = lot_job_of(c);
+	j->done = done;
+	j->arg = arg;
+	enqueue(w, j);
+}

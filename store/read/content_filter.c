@@ -1,0 +1,157 @@
+#include "config.h"
+
+#include "lib/json/pointer.h"
+#include "lib/json/string.h"
+#include "store/access/defaults.h"
+#include "store/events/filter.h"
+#include "store/events/name.h"
+#include "store/events/page.h"
+#include "store/events/query.h"
+#include "store/events/secondary_index.h"
+#include "store/events/tag.h"
+#include "store/events/tag_rule.h"
+#include "store/read/content_filter.h"
+#include "store/read/link.h"
+
+static bool
+has_text(struct slice all, struct slice text)
+{
+	return all.n >= text.n && memmem(all.p, all.n, text.p, text.n) != NULL;
+}
+
+/* Where the JSON string ends that starts at the first byte. */
+static size_t
+string_length(struct slice json)
+{
+	size_t i = 1;
+
+	while (json.p[i] != '"')
+		i += json.p[i] == '\\' ? 2 : 1;
+	return i + 1;
+}
+
+/* Many serializers escape all but ASCII, so strings are also read unescaped. */
+static enum err
+match_contains(struct slice data, struct slice text)
+{
+	struct json_value unused;
+	struct buf said = {0};
+	struct slice string;
+	enum err e = ERR_NO_EVENT;
+
+	if (has_text(data, text))
+		return ERR_OK;
+	if (slice_find(data, '\\') == data.n ||
+	    !json_parse(&unused, data, NULL))
+		return ERR_NO_EVENT;
+	while (e == ERR_NO_EVENT &&
+	       (data = slice_from(data, slice_find(data, '"'))).n > 0) {
+		string = slice(data.p, string_length(data));
+		data = slice_from(data, string.n);
+		buf_reset(&said);
+		json_unescape(&said, string);
+		if (buf_failed(&said))
+			e = ERR_NO_MEMORY;
+		else if (has_text(buf_slice(&said), text))
+			e = ERR_OK;
+	}
+	buf_fini(&said);
+	return e;
+}
+
+struct wanted_value {
+	struct slice text;
+	bool is_found;
+};
+
+/* A json_pointer_each_f. */
+static void
+compare_value(void *arg, struct slice text)
+{
+	struct wanted_value *w = arg;
+
+	w->is_found = w->is_found || slice_eq(text, w->text);
+}
+
+static enum err
+match_where(struct slice data, struct slice where)
+{
+	struct slice pointer = slice_take(&where, '=');
+	struct wanted_value w = {.text = where};
+	struct json_value document;
+
+	if (json_parse(&document, data, NULL) &&
+	    !json_pointer_each(document, pointer, compare_value, &w))
+		return ERR_NO_MEMORY;
+	return w.is_found ? ERR_OK : ERR_NO_EVENT;
+}
+
+static enum err
+find_tags(struct txn *tx, struct slice stream, const struct event *ev,
+    struct buf *list)
+{
+	const struct tagged_event te = {.stream = stream, .event = ev};
+	const struct tag_rules *rules;
+	enum err e = defaults_get_tag_rules(tx, &rules);
+
+	if (e == ERR_OK)
+		tag_rules_apply(rules, &te, list);
+	return e == ERR_OK ? buf_error(list) : e;
+}
+
+static enum err
+match_tags(struct txn *tx, const struct filter *f, struct slice stream,
+    const struct event *ev)
+{
+	struct slice tag = secondary_index_tag(filter_secondary_index(f));
+	struct buf list = {0};
+	enum err e = ERR_OK;
+
+	if (f->query == NULL && tag.n == 0)
+		return ERR_OK;
+	if (name_is_system(stream) || slice_is(ev->type, LINK_TYPE))
+		return ERR_NO_EVENT;
+	if (f->query == NULL || f->query->has_tags)
+		e = find_tags(tx, stream, ev, &list);
+	if (e == ERR_OK &&
+	    !(f->query != NULL
+		    ? query_matches(f->query, ev->type, buf_slice(&list))
+		    : tag_list_has(buf_slice(&list), tag)))
+		e = ERR_NO_EVENT;
+	buf_fini(&list);
+	return e;
+}
+
+enum err
+content_matches(struct txn *tx, const struct filter *f, struct slice stream,
+    const struct event *ev)
+{
+	enum err e = ERR_OK;
+
+	if (f->until != 0 && ev->created >= f->until)
+		return ERR_NO_EVENT;
+	if (f->contains.n > 0)
+		e = match_contains(ev->data, f->contains);
+	if (e == ERR_OK && f->where.n > 0)
+		e = match_where(ev->data, f->where);
+	return e == ERR_OK ? match_tags(tx, f, stream, ev) : e;
+}
+
+enum err
+content_add_tags(struct txn *tx, struct page *pg, size_t first)
+{
+	struct buf list = {0};
+	struct entry *entry;
+	enum err e = ERR_OK;
+
+	for (; first < page_count(pg) && e == ERR_OK; first++) {
+		entry = page_entry(pg, first);
+		entry->tags = slice("", 0);
+		e = find_tags(tx, entry_subject_stream(entry),
+		    entry_subject(entry), &list);
+		if (e == ERR_OK && list.n > 0)
+			e = page_copy(pg, buf_slice(&list), &entry->tags);
+	}
+	buf_fini(&list);
+	return e;
+}

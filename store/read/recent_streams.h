@@ -1,0 +1,43 @@
+/*
+ * recent_streams - the streams that somebody may read, the last written to
+ * first.
+ *
+ * What is left out is left out as by stream_list.h.  With a type, or a prefix
+ * that names a category, only events in that index are looked at.
+ */
+#ifndef STORE_READ_RECENT_STREAMS_H
+#define STORE_READ_RECENT_STREAMS_H
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include "lib/err.h"
+#include "lib/slice.h"
+
+struct identity;
+struct page;
+struct txn;
+
+/* What one call looks at: rows of events, and streams. */
+#define RECENT_MOST_ROWS    20000
+#define RECENT_MOST_STREAMS 2000
+
+struct recent {
+	const struct identity *who;
+	struct slice prefix; /* that names begin with */
+	struct slice type;   /* that one of its events has; empty: any */
+	bool without_system; /* none whose names begin with $ */
+	uint64_t before;     /* only events below this position; 0: all */
+	size_t n;            /* streams at most */
+	uint64_t next;       /* out: the position to go on below; 0: no more */
+};
+
+/*
+ * Add entries to the page, which is empty, as listing_read() does.  Through an
+ * index, a stream comes again in a later call that meets an older event of it.
+ * ERR_BEHIND: the index of the type is not complete.
+ */
+enum err recent_read(struct txn *, struct recent *, struct page *);
+
+#endif

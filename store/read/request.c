@@ -1,0 +1,53 @@
+#include "config.h"
+
+#include "store/events/page.h"
+#include "store/read/request.h"
+
+/* Past places that are hidden or empty, to the first that shows an event. */
+static enum err
+pass_hidden(struct txn *tx, struct reading *r)
+{
+	struct source *s = &r->source;
+	int64_t begin;
+	enum err e = source_begin(tx, s, r->page, &begin);
+
+	if (e == ERR_OK && begin > r->walk.next)
+		r->walk.next = begin;
+	return e == ERR_OK && s->is_own
+		   ? stream_pass_gap(tx, &s->stream, &r->walk.next, false)
+		   : e;
+}
+
+enum err
+reading_run(struct txn *tx, void *reading)
+{
+	struct reading *r = reading;
+	struct source *s = &r->source;
+	struct source_walk *w = &r->walk;
+	enum err e;
+
+	page_reset(r->page);
+	*w = (struct source_walk){.from = r->from,
+	    .n = r->n,
+	    .is_back = r->is_back,
+	    .most_hidden = SOURCE_MOST_HIDDEN};
+	if ((e = source_open(tx, s)) != ERR_OK)
+		return e;
+	if (r->is_from_atom && s->offsets_end > 0)
+		w->from--;
+	if (r->at_end)
+		w->from = s->stream.last + !r->is_back;
+	if (r->goes_on && r->is_back && w->from > s->stream.last)
+		w->from = s->stream.last;
+	if (r->goes_on && !r->is_back && w->from < s->stream.first &&
+	    s->stream.first <= s->stream.last)
+		w->from = s->stream.first;
+	if (!r->goes_on || r->is_back)
+		e = source_begin(tx, s, r->page, &r->begin);
+	if (e == ERR_OK)
+		e = source_read(tx, s, w, r->page);
+	if (e == ERR_OK && r->goes_on && !r->is_back &&
+	    page_count(r->page) == 0 && w->next <= s->stream.last)
+		e = pass_hidden(tx, r);
+	return e;
+}

@@ -1,0 +1,45 @@
+/*
+ * request - events that somebody asks for, of a feed of any kind.
+ *
+ * Whoever speaks to clients fills it in, has it carried out in a transaction,
+ * and prints what came.
+ */
+#ifndef STORE_READ_REQUEST_H
+#define STORE_READ_REQUEST_H
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include "store/read/source.h"
+
+struct reading {
+	struct source source; /* its name, who asks, and how it is shown */
+	int64_t from;         /* the first place, see source.h ... */
+	bool at_end;          /* ... or the last that there is; going up: what
+				 comes behind it */
+	/* from is one too high if KurrentDB gave the positions of $all. */
+	bool is_from_atom;
+	bool is_back;
+	size_t n;
+	/*
+	 * For who remembers how far he is, and goes on from walk.next: going
+	 * up, that moves past what is hidden, however much there is, and going
+	 * back it begins no higher than the last place.  Else, and going back,
+	 * begin is found, the first place that shows an event.
+	 */
+	bool goes_on;
+	struct page *page; /* gets them, in ascending order */
+
+	/* What came, beside the source. */
+	struct source_walk walk;
+	int64_t begin;
+};
+
+/*
+ * A run_body_f, with a struct reading.  ERR_NO_STREAM, ERR_DELETED, ERR_DENIED,
+ * ERR_BEHIND, ERR_TOO_LARGE, ERR_TOO_COMPLEX: see source.h.
+ */
+enum err reading_run(struct txn *, void *reading);
+
+#endif

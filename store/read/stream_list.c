@@ -1,0 +1,155 @@
+#include "config.h"
+
+#include "store/access/access.h"
+#include "store/bdb/tables/events.h"
+#include "store/bdb/tables/streams.h"
+#include "store/events/page.h"
+#include "store/read/page_token.h"
+#include "store/read/stream.h"
+#include "store/read/stream_list.h"
+
+#define AT_ONCE 64
+
+/* Behind all metastreams, and all system streams: no name has such a byte. */
+#define BEHIND_META   "$$\xff"
+#define BEHIND_SYSTEM "$\xff"
+
+/* Names that were found together. */
+struct batch {
+	struct page *page;
+	struct slice prefix;
+	bool without_system;
+	struct slice names[AT_ONCE]; /* in the page's memory */
+	size_t n;
+	struct slice at; /* the table is read from behind this name on */
+	bool with_at;    /* or from it on */
+	bool is_last;
+};
+
+/* A tbl_streams_each_f.  ERR_TOO_LARGE: these are enough. */
+static enum err
+take_name(void *arg, struct slice name, const struct stream_record *record)
+{
+	struct batch *b = arg;
+	enum err e;
+
+	(void)record;
+	b->is_last = !slice_begins(name, b->prefix);
+	if (b->is_last || b->n == AT_ONCE)
+		return ERR_TOO_LARGE;
+	if (b->without_system && name_is_system(name)) {
+		b->at = slice_str(BEHIND_SYSTEM);
+		return ERR_TOO_LARGE;
+	}
+	if (name_is_meta(name) && !name_is_meta(b->prefix)) {
+		b->at = slice_str(BEHIND_META);
+		return ERR_TOO_LARGE;
+	}
+	if ((e = page_copy(b->page, name, &b->at)) == ERR_OK)
+		b->names[b->n++] = b->at;
+	return e;
+}
+
+static enum err
+read_batch(struct txn *tx, struct batch *b)
+{
+	struct tbl_streams_walk w = {.after = b->at,
+	    .with_after = b->with_at,
+	    .each = take_name,
+	    .arg = b};
+	enum err e;
+
+	b->n = 0;
+	b->with_at = false;
+	e = tbl_streams_each(tx, &w);
+	if (e == ERR_OK)
+		b->is_last = true;
+	return e == ERR_TOO_LARGE ? ERR_OK : e;
+}
+
+enum err
+listing_show(struct txn *tx, const struct identity *who, struct slice name,
+    struct page *pg)
+{
+	struct entry *entry;
+	struct stream s;
+	enum err e = access_lookup(tx, who, name, &s);
+
+	if (e == ERR_NO_STREAM || e == ERR_DELETED || e == ERR_DENIED)
+		return ERR_OK;
+	if (e != ERR_OK || (e = page_add(pg, &entry)) != ERR_OK)
+		return e;
+	entry->stream = name;
+	entry->event.number = s.last;
+	e = tbl_events_created(tx, s.id, s.last, &entry->event.created);
+	return e == ERR_NO_EVENT ? ERR_OK : e;
+}
+
+/* Where the next call begins, behind the last name that was looked at. */
+static enum err
+find_next(struct txn *tx, struct listing *l, struct slice last, struct page *pg)
+{
+	size_t n = page_count(pg), len = SEALED_TEXT(last.n);
+	void *room;
+	enum err e;
+
+	l->has_more = true;
+	l->next = n > 0 ? page_entry(pg, n - 1)->stream : l->after;
+	if (slice_eq(l->next, last))
+		return ERR_OK;
+	if ((e = page_alloc(pg, len, &room)) != ERR_OK)
+		return e;
+	l->next_place = slice(room, len);
+	return sealed_print(tx, last, room);
+}
+
+static enum err
+find_begin(struct txn *tx, const struct listing *l, char *room, struct batch *b)
+{
+	if (l->place.n > 0)
+		return sealed_read(tx, l->place, room, &b->at);
+	b->with_at = slice_order(l->after, l->prefix) < 0;
+	b->at = b->with_at ? l->prefix : l->after;
+	return ERR_OK;
+}
+
+/* A next page must not give away a stream that the reader may not read. */
+static enum err
+look_ahead(struct txn *tx, struct listing *l, struct slice name)
+{
+	struct stream s;
+	enum err e = access_lookup(tx, l->who, name, &s);
+
+	l->has_more = e == ERR_OK;
+	return e == ERR_NO_STREAM || e == ERR_DELETED || e == ERR_DENIED
+		   ? ERR_OK
+		   : e;
+}
+
+enum err
+listing_read(struct txn *tx, struct listing *l, struct page *pg)
+{
+	struct batch b = {.page = pg,
+	    .prefix = l->prefix,
+	    .without_system = l->without_system};
+	char place[SEALED_MOST];
+	size_t i = 0, looks = 0;
+	enum err e = find_begin(tx, l, place, &b);
+
+	l->next = l->next_place = slice("", 0);
+	l->has_more = false;
+	while (e == ERR_OK && !b.is_last && !l->has_more &&
+	       looks < LISTING_MOST_LOOKS) {
+		e = read_batch(tx, &b);
+		for (i = 0; i < b.n && e == ERR_OK && !l->has_more; i++)
+			e = page_count(pg) < l->n
+				? listing_show(tx, l->who, b.names[i], pg)
+				: look_ahead(tx, l, b.names[i]);
+		looks += i;
+	}
+	if (l->has_more)
+		l->next = page_entry(pg, l->n - 1)->stream;
+	if (e != ERR_OK || l->has_more || b.is_last)
+		return e;
+	return find_next(tx, l, b.names[i - 1], pg);
+}

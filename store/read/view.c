@@ -1,0 +1,147 @@
+#include "config.h"
+
+#include "store/access/access.h"
+#include "store/events/filter.h"
+#include "store/events/page.h"
+#include "store/read/content_filter.h"
+#include "store/read/hidden_events.h"
+#include "store/read/source.h"
+#include "store/read/stream_names.h"
+#include "store/read/view.h"
+
+static void
+show_from(struct view_source *s, int64_t first)
+{
+	s->is_shown = true;
+	s->first = first;
+	s->last = EVENT_NUMBER_TOMB;
+	s->oldest = INT64_MIN;
+}
+
+/* Find which events of a stream the reader's rights and scope cover. */
+static enum err
+find_limits(struct view *v, struct view_source *s)
+{
+	struct stream found;
+	enum err e;
+
+	found.first = found.oldest = 0;
+	e = access_lookup(v->tx, v->who, s->name, &found);
+	e = hidden_reveal(v->tx, v->filter, &found, e);
+	if (!found.is_public)
+		v->not_for_all = true;
+	if (e != ERR_OK && e != ERR_NO_STREAM && e != ERR_DELETED)
+		return e == ERR_DENIED ? ERR_OK : e;
+	s->is_shown = e == ERR_OK;
+	s->first = found.first;
+	s->last = found.last;
+	s->oldest = found.oldest;
+	if (v->scope >= VIEW_HIDDEN)
+		show_from(s, 0);
+	else if (v->scope == VIEW_TOMBSTONES && e == ERR_DELETED)
+		show_from(s, EVENT_NUMBER_TOMB);
+	return ERR_OK;
+}
+
+/*
+ * Whether the filter takes a stream.  A pattern can be made slow for certain
+ * names only, so it neither fails nor ends a page for one that the reader may
+ * not know: once it has been slow, the right is checked first.
+ */
+static enum err
+match_stream(struct view *v, struct slice name)
+{
+	struct stream unused;
+	size_t cost = 0;
+	bool was_slow = v->has_slow_pattern;
+	enum err access, e = ERR_OK;
+
+	if (!was_slow) {
+		e = filter_takes_stream(v->filter, name, &cost);
+		if (cost == 0 && e != ERR_TOO_COMPLEX)
+			return e;
+		v->has_slow_pattern = true;
+	}
+	if (v->scope != VIEW_ALL || view_needs_right(name)) {
+		access = access_lookup(v->tx, v->who, name, &unused);
+		if (access != ERR_OK && access != ERR_NO_STREAM &&
+		    access != ERR_DELETED)
+			return access == ERR_DENIED ? ERR_NO_EVENT : access;
+	}
+	if (was_slow)
+		e = filter_takes_stream(v->filter, name, &cost);
+	v->passed += cost;
+	return e;
+}
+
+static enum err
+look_at(struct view *v, struct view_source *s)
+{
+	char raw[STREAM_MAX_META_NAME];
+	size_t n;
+	enum err e = stream_names_get(v->tx, s->id, raw, &n);
+
+	s->is_shown = false;
+	if (e != ERR_OK)
+		return e;
+	e = match_stream(v, slice(raw, n));
+	if (e != ERR_OK)
+		return e == ERR_NO_EVENT ? ERR_OK : e;
+	if ((e = page_copy(v->page, slice(raw, n), &s->name)) != ERR_OK)
+		return e;
+	if (v->scope != VIEW_ALL || view_needs_right(s->name))
+		return find_limits(v, s);
+	v->not_for_all = true;
+	show_from(s, 0);
+	return ERR_OK;
+}
+
+bool
+view_needs_right(struct slice name)
+{
+	return name_is_account(name_is_meta(name) ? name_base(name) : name);
+}
+
+enum err
+view_source(struct view *v, uint64_t id, struct view_source **sp)
+{
+	struct view_source *s = &v->sources[id % VIEW_SOURCES];
+	enum err e = ERR_OK;
+
+	if (s->id != id) {
+		s->id = id;
+		e = look_at(v, s);
+	}
+	*sp = s;
+	return e;
+}
+
+static enum err
+judge(struct view *v, const struct view_source *s, const struct event *ev)
+{
+	enum err e = ev->created < s->oldest
+			 ? ERR_NO_EVENT
+			 : filter_takes_event(v->filter, ev, &v->passed);
+
+	return e == ERR_OK ? content_matches(v->tx, v->filter, s->name, ev) : e;
+}
+
+enum err
+view_event(struct view *v, const struct view_source *s, int64_t number,
+    struct event *ev)
+{
+	const struct read_ahead_wish wish = {v->tx, v->page, s->id, ev};
+	size_t size;
+	enum err e = ERR_NO_EVENT;
+
+	ev->number = number;
+	if (s->is_shown && number >= s->first && number <= s->last)
+		e = read_ahead_get(&v->ahead, &wish);
+	if (e == ERR_OK && (e = judge(v, s, ev)) == ERR_NO_EVENT) {
+		size = event_record_size(ev);
+		page_trim(v->page, size);
+		v->passed += size / SOURCE_LARGE;
+	}
+	v->passed += e == ERR_NO_EVENT;
+	return e;
+}

@@ -1,0 +1,138 @@
+#include "config.h"
+
+#include "lib/json/string.h"
+#include "store/bdb/tables/events.h"
+#include "store/events/derived_name.h"
+#include "store/events/name.h"
+#include "store/events/page.h"
+#include "store/read/link.h"
+#include "store/write/append.h"
+#include "store/write/erasure.h"
+#include "store/write/rows.h"
+
+bool
+erasure_is_allowed(const struct erasure_item *item)
+{
+	return (!name_is_system(item->stream) ||
+		   derived_name_is_result(item->stream) ||
+		   derived_name_is_parked(item->stream)) &&
+	       item->number >= 0 && item->number != EVENT_NUMBER_TOMB;
+}
+
+/* An event can have the type of a link and any data. */
+static bool
+names_event(const struct event *ev)
+{
+	struct slice stream;
+	const char *why;
+	int64_t number;
+
+	return link_parse_leniently(ev, &number, &stream) &&
+	       name_check(stream, &why);
+}
+
+void
+erasure_blank(struct slice stream, struct event *ev)
+{
+	if (!names_event(ev) || derived_name_is_result(stream)) {
+		ev->data = slice("", 0);
+		ev->flags &= EVENT_LINK_COUNTS;
+	}
+	ev->metadata = slice_str(ERASURE_METADATA);
+	ev->flags |= EVENT_METADATA_IS_JSON | EVENT_ERASED;
+}
+
+/* With its quotes, in the metadata; empty: there is none. */
+static struct slice
+find_reason(const struct event *parked)
+{
+	struct json_value v;
+
+	if (!json_parse(&v, parked->metadata, NULL) ||
+	    (v = json_member(v, "reason")).kind != JSON_STRING)
+		return slice("", 0);
+	return v.text;
+}
+
+bool
+erasure_is_done(struct slice stream, const struct event *ev)
+{
+	struct slice reason;
+
+	if (!derived_name_is_parked(stream))
+		return (ev->flags & EVENT_ERASED) != 0;
+	reason = find_reason(ev);
+	return reason.n == 0 || slice_is(reason, "\"" ERASURE_REASON "\"");
+}
+
+static enum err
+erase_reason(struct rows *rs, struct target *t, const struct event *before)
+{
+	const struct slice reason = find_reason(before);
+	const size_t at = (size_t)(reason.p - before->metadata.p);
+	struct event after = *before;
+	struct buf metadata = {0};
+	enum err e;
+
+	buf_add_slice(&metadata, slice(before->metadata.p, at));
+	json_quote(&metadata, slice_str(ERASURE_REASON));
+	buf_add_slice(&metadata, slice_from(before->metadata, at + reason.n));
+	after.metadata = buf_slice(&metadata);
+	if ((e = buf_error(&metadata)) == ERR_OK)
+		e = rows_replace(rs, t, before, &after);
+	buf_fini(&metadata);
+	return e;
+}
+
+static enum err
+erase_event(struct rows *rs, struct target *t, int64_t number, struct page *pg)
+{
+	struct event before = {.number = number}, after;
+	enum err e;
+
+	page_reset(pg);
+	e = tbl_events_get(rs->tx, pg, t->record.id, &before);
+	if (e != ERR_OK || erasure_is_done(t->name, &before))
+		return e == ERR_NO_EVENT ? ERR_OK : e;
+	if (derived_name_is_parked(t->name))
+		return erase_reason(rs, t, &before);
+	after = before;
+	erasure_blank(t->name, &after);
+	return rows_replace(rs, t, &before, &after);
+}
+
+/* Erase the items from *i on that are of one stream, and move *i past them. */
+static enum err
+erase_in_stream(
+    struct rows *rs, const struct erasure *er, size_t *i, struct page *pg)
+{
+	struct target t;
+	enum err e = target_load(rs->tx, &t, er->items[*i].stream);
+
+	if (e == ERR_OK && t.is_new) { /* a purge has taken its name */
+		++*i;
+		return derived_name_is_result(t.name) ? ERR_OK : ERR_NO_STREAM;
+	}
+	while (
+	    e == ERR_OK && *i < er->n && slice_eq(er->items[*i].stream, t.name))
+		e = erase_event(rs, &t, er->items[(*i)++].number, pg);
+	return e == ERR_OK ? rows_save(rs, &t) : e;
+}
+
+enum err
+erasure_apply(
+    const struct erasure *er, struct append *a, struct append_batch *batch)
+{
+	const uint64_t before = batch->rows->next.position;
+	struct page *pg;
+	size_t i = 0;
+	enum err e = append_apply(a, batch);
+
+	if (e != ERR_OK || batch->rows->next.position == before)
+		return e;
+	pg = page_new();
+	while (e == ERR_OK && i < er->n)
+		e = erase_in_stream(batch->rows, er, &i, pg);
+	page_free(&pg);
+	return e == ERR_NO_STREAM ? ERR_CORRUPT : e;
+}

@@ -1,0 +1,66 @@
+/*
+ * erasure - taking the data and metadata out of events, inside a transaction.
+ *
+ * An erased event keeps its number, position, id, type and time, so versions
+ * and positions hold, and a retry of its append is still recognized.
+ * store/maintenance/erasure/erase.h is the whole operation.
+ */
+#ifndef STORE_WRITE_ERASURE_H
+#define STORE_WRITE_ERASURE_H
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include "lib/err.h"
+#include "lib/slice.h"
+
+struct append;
+struct append_batch;
+struct event;
+
+#define ERASURE_STREAM      "$erasures"
+#define ERASURE_METADATA    "{\"$erased\":true}"
+#define ERASURE_REASON      "[erased]"
+#define ERASURE_MOST_EVENTS 256 /* in one transaction */
+
+struct erasure_item {
+	struct slice stream; /* borrowed */
+	int64_t number;
+};
+
+struct erasure {
+	struct erasure_item items[ERASURE_MOST_EVENTS];
+	size_t n;
+};
+
+/*
+ * Whether an event can be erased: not a tombstone, nor one of a system stream
+ * or a metastream, since the server acts on those.  Results of projections and
+ * parked messages are the exceptions.
+ */
+bool erasure_is_allowed(const struct erasure_item *);
+
+/*
+ * Make it what an erased event of this stream is.  A link keeps its data, and
+ * so its target, except among results, where that names a partition.
+ */
+void erasure_blank(struct slice stream, struct event *);
+
+/*
+ * Whether nothing is left to erase.  A parked message loses only its reason,
+ * and is not marked: a replay needs its other metadata.
+ */
+bool erasure_is_done(struct slice stream, const struct event *);
+
+/*
+ * Carry out an append and, if it is written, erase these events, which must be
+ * allowed.  Those that are gone or erased already are passed over.  The append
+ * may be empty: the position that it takes tells caches of the change (see
+ * store/process/wakeup.h).  It must be to ERASURE_STREAM, for read_ahead.h.
+ * Returns as append_apply() does.
+ */
+enum err erasure_apply(
+    const struct erasure *, struct append *, struct append_batch *);
+
+#endif

@@ -1,0 +1,36 @@
+/*
+ * expected_version - whether an append is carried out, was carried out before,
+ * or is refused.
+ *
+ * Private to append.  The rules are those of docs/api/appending.md and
+ * docs/access.md.
+ */
+#ifndef STORE_WRITE_EXPECTED_VERSION_H
+#define STORE_WRITE_EXPECTED_VERSION_H
+
+#include <stdbool.h>
+
+#include "lib/err.h"
+#include "store/write/append.h"
+#include "store/write/target.h"
+
+/* An append while it is carried out. */
+struct work {
+	struct txn *tx;
+	struct append *a;
+	struct append_batch *batch;
+	struct target stream;
+	struct target base; /* of a metastream; name empty: there is none */
+	bool is_repeat;     /* judged so: it was carried out before */
+	bool is_retry;      /* the server may have carried it out already */
+	bool is_part;       /* others of its request may still be refused, so
+			       judging it writes nothing */
+};
+
+/*
+ * Both of the work's streams are loaded.  Returns the error if the tables
+ * cannot be read.
+ */
+enum err judge(struct work *, enum judgement *);
+
+#endif

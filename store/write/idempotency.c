@@ -1,0 +1,215 @@
+#include "config.h"
+
+#include "store/bdb/tables/events.h"
+#include "store/events/page.h"
+#include "store/write/idempotency.h"
+#include "store/write/rows.h"
+
+/*
+ * Find the number that the request's ith event id has in the stream.
+ * ERR_NO_EVENT: the stream does not know the id.
+ */
+static enum err
+find_id(struct work *w, size_t i, int64_t *number)
+{
+	const struct guid *id = &w->a->events[i].id;
+
+	if (w->a->as_kurrentdb)
+		return target_find_any_id(w->tx, &w->stream, id, number);
+	return target_find_id(w->tx, &w->stream, id, number);
+}
+
+/* The version would do, but the id of the ith event is known. */
+static void
+blame(struct work *w, size_t i)
+{
+	w->a->known = i + 1;
+	w->a->outcome = ERR_WRONG_VERSION;
+}
+
+static void
+note_repeat(struct work *w, int64_t first, int64_t last)
+{
+	w->a->outcome = ERR_OK;
+	w->a->first = first;
+	w->a->last = last;
+	w->is_repeat = true;
+}
+
+/* Refuse the request if an id from the ith on is known. */
+static enum err
+expect_unknown(struct work *w, size_t i)
+{
+	enum err e = ERR_NO_EVENT;
+
+	for (; i < w->a->n && e == ERR_NO_EVENT; i++)
+		if ((e = find_id(w, i, &w->a->first)) == ERR_OK)
+			blame(w, i);
+	return e == ERR_NO_EVENT ? ERR_OK : e;
+}
+
+/* Whether the stream's event of this number has the id. */
+static enum err
+compare_stored(struct work *w, int64_t number, const struct guid *id, bool *has)
+{
+	struct event ev = {.number = number};
+	struct page *pg = page_new();
+	enum err e = tbl_events_get(w->tx, pg, w->stream.record.id, &ev);
+
+	*has = e == ERR_OK && guid_cmp(&ev.id, id) == 0;
+	page_free(&pg);
+	return e == ERR_NO_EVENT ? ERR_OK : e;
+}
+
+/*
+ * Whether the stream has the ith event with this number.  An id leads to only
+ * one of the events that have it, so for the others the event itself is read.
+ */
+static enum err
+stands_at(struct work *w, size_t i, int64_t number, bool *does)
+{
+	int64_t found = 0;
+	enum err e = find_id(w, i, &found);
+
+	*does = e == ERR_OK && found == number;
+	if (e == ERR_OK && !*does && w->a->as_kurrentdb &&
+	    number <= w->stream.record.last)
+		return compare_stored(w, number, &w->a->events[i].id, does);
+	return e == ERR_NO_EVENT ? ERR_OK : e;
+}
+
+/*
+ * Count how many of the first events the stream has in a row, from this number
+ * on.  If that is all of them, the request is a repeat.
+ */
+static enum err
+match_from(struct work *w, int64_t first, size_t *n)
+{
+	bool does = true;
+	enum err e = ERR_OK;
+
+	for (*n = 0; *n < w->a->n && does && e == ERR_OK; *n += does)
+		e = stands_at(w, *n, first + (int64_t)*n, &does);
+	if (e == ERR_OK && *n == w->a->n)
+		note_repeat(w, first, first + (int64_t)*n - 1);
+	return e;
+}
+
+/*
+ * Judge a request that expects any version.  If its first id is known, all must
+ * be, in whatever order.
+ */
+static enum err
+judge_any(struct work *w)
+{
+	int64_t number;
+	size_t i;
+	enum err e;
+
+	if ((e = find_id(w, 0, &w->a->first)) == ERR_NO_EVENT)
+		return w->a->as_kurrentdb ? ERR_OK : expect_unknown(w, 1);
+	/* The first try may have written ids that the stream had already. */
+	if (e == ERR_OK && w->is_retry)
+		e = match_from(w, w->a->first, &i);
+	if (e != ERR_OK || w->is_repeat)
+		return e;
+	number = w->a->first;
+	for (i = 1; i < w->a->n && e == ERR_OK; i++)
+		e = find_id(w, i, &number);
+	if (e == ERR_OK)
+		note_repeat(w, w->a->first, number);
+	else
+		blame(w, 0);
+	return e == ERR_NO_EVENT ? ERR_OK : e;
+}
+
+/*
+ * Try to write the events' ids before it is known whether they are new.  Most
+ * are, and then no search for them is needed.  ERR_TAKEN: the ids must be
+ * searched for, and none was written.
+ */
+static enum err
+claim_ids(struct work *w)
+{
+	if (w->is_part || w->stream.record.last == EVENT_NUMBER_NONE)
+		return ERR_TAKEN;
+	return rows_claim_ids(
+	    w->batch->rows, &w->stream, w->a->events, w->a->n);
+}
+
+/*
+ * KurrentDB's rule for a request that expects no stream, and finds a
+ * soft-deleted one: it may be the request that began that stream.
+ */
+static enum err
+judge_after_deletion(struct work *w)
+{
+	size_t n;
+	enum err e = match_from(w, 0, &n);
+
+	if (n > 0 && !w->is_repeat)
+		w->a->outcome = ERR_WRONG_VERSION;
+	return e;
+}
+
+enum err
+repeat_judge_expected(struct work *w)
+{
+	int64_t expected = w->a->expected;
+	enum err e;
+
+	w->a->outcome = ERR_OK;
+	if ((e = claim_ids(w)) != ERR_TAKEN)
+		return e;
+	if (expected == EXPECT_ANY || expected == EXPECT_STREAM ||
+	    expected == EXPECT_SOFT_DELETED)
+		return judge_any(w);
+	if (!w->a->as_kurrentdb)
+		return expect_unknown(w, 0);
+	return expected == w->stream.record.last ? ERR_OK
+						 : judge_after_deletion(w);
+}
+
+/*
+ * A request that expected no stream may have made a soft-deleted one anew.  Its
+ * first event then stands where the stream begins, or once began, to show
+ * events.
+ */
+static enum err
+match_anew(struct work *w)
+{
+	int64_t number = 0, shown = w->stream.record.settings.truncate_before;
+	bool began = false;
+	size_t n;
+	enum err e = match_from(w, shown, &n);
+
+	if (e != ERR_OK || w->is_repeat)
+		return e;
+	if ((e = find_id(w, 0, &number)) == ERR_OK)
+		e = target_began_at(w->tx, &w->stream, number, &began);
+	if (e == ERR_OK && began)
+		e = match_from(w, number, &n);
+	return e == ERR_NO_EVENT ? ERR_OK : e;
+}
+
+/*
+ * KurrentDB refuses a client who repeats the request that made a stream anew.
+ * But a client who sent it once must hear that it was written, however often
+ * the server had to try.
+ */
+enum err
+repeat_judge_behind(struct work *w)
+{
+	size_t n;
+	enum err e;
+
+	w->a->outcome = ERR_WRONG_VERSION;
+	if (w->a->expected == EXPECT_SOFT_DELETED)
+		return judge_any(w);
+	e = match_from(w, w->a->expected + 1, &n);
+	if (e == ERR_OK && !w->is_repeat &&
+	    w->a->expected == EXPECT_NO_STREAM &&
+	    (!w->a->as_kurrentdb || w->is_retry))
+		e = match_anew(w);
+	return e;
+}

@@ -1,0 +1,411 @@
+#include "config.h"
+
+#include <assert.h>
+
+#include "lib/clock.h"
+#include "store/access/defaults.h"
+#include "store/bdb/tables/all.h"
+#include "store/bdb/tables/event_ids.h"
+#include "store/bdb/tables/events.h"
+#include "store/events/event.h"
+#include "store/events/name.h"
+#include "store/index/indexing.h"
+#include "store/index/time_runs.h"
+#include "store/read/link.h"
+#include "store/read/stream.h"
+#include "store/write/pending_rows.h"
+#include "store/write/rows.h"
+
+enum err
+rows_begin(struct rows *rs, struct txn *tx)
+{
+	enum err e;
+
+	assert(tx->kind != TXN_READ);
+	rs->tx = tx;
+	rs->has_times = false;
+	rs->skipped = 0;
+	if ((e = tbl_counters_get_for_update(tx, &rs->next)) != ERR_OK)
+		return e;
+	if (rs->pending != NULL) {
+		pending_rows_fini(rs->pending);
+		rs->pending->first_new_stream = rs->next.stream_id;
+	}
+	if (rs->indexing == NULL)
+		return ERR_OK;
+	e = tbl_time_runs_get(tx, &rs->times);
+	if (e != ERR_OK && e != ERR_UNAVAILABLE && e != ERR_CORRUPT)
+		return e;
+	rs->has_times = e == ERR_OK && rs->times.end == rs->next.position;
+	return indexing_begin(rs->indexing, tx, rs->next.position);
+}
+
+enum err
+rows_flush(struct rows *rs)
+{
+	return rs->pending == NULL ? ERR_OK
+				   : pending_rows_write(rs->pending, rs->tx);
+}
+
+enum err
+rows_end(struct rows *rs)
+{
+	uint64_t before;
+	enum err e = ERR_OK;
+
+	if (rs->skipped != 0 &&
+	    (e = tbl_counters_get_skipped(rs->tx, &before)) == ERR_OK)
+		e = tbl_counters_put_skipped(rs->tx, before + rs->skipped);
+	rs->skipped = 0;
+	if (e == ERR_OK && rs->indexing != NULL)
+		e = indexing_end(rs->indexing, rs->next.position);
+	rs->times.end = rs->next.position;
+	if (e == ERR_OK && rs->has_times)
+		e = tbl_time_runs_put(rs->tx, &rs->times);
+	return e == ERR_OK ? tbl_counters_put(rs->tx, &rs->next) : e;
+}
+
+void
+rows_give_id(struct rows *rs, struct target *t)
+{
+	if (t->record.id == 0)
+		t->record.id = rs->next.stream_id++;
+}
+
+enum err
+rows_save(struct rows *rs, struct target *t)
+{
+	enum err e;
+
+	rows_give_id(rs, t);
+	if (t->is_new) {
+		e = tbl_streams_put_name(rs->tx, t->record.id, t->name);
+		if (e != ERR_OK)
+			return e;
+		t->is_new = false;
+	}
+	return tbl_streams_put(rs->tx, t->name, &t->record);
+}
+
+/* Of two events with one id, only one has a row in the table of ids. */
+static enum err
+add_id(struct txn *tx, struct stream_record *r, const struct rows_event *re)
+{
+	const struct guid *id = &re->event->id;
+	enum err e = tbl_event_ids_insert(tx, r->id, id, re->number);
+
+	if (e != ERR_TAKEN)
+		return e;
+	r->forgotten++;
+	if (re->may_be_double)
+		return ERR_OK;
+	if ((e = tbl_event_ids_remove(tx, r->id, id)) != ERR_OK)
+		return e;
+	return tbl_event_ids_insert(tx, r->id, id, re->number);
+}
+
+/* The record of the stream that is written to is not in the table yet. */
+static enum err
+look_up(struct rows *rs, const struct target *t, struct slice name,
+    struct stream *s)
+{
+	const struct stream_record *r = &t->record;
+	struct settings settings = r->settings;
+	struct settings_limits limits;
+	enum err e;
+
+	if (!slice_eq(name, t->name))
+		return stream_lookup(rs->tx, name, s);
+	if ((e = defaults_add_retention(rs->tx, name, &settings)) != ERR_OK)
+		return e;
+	limits = settings_limits(&settings, r->last, clock_now_ticks());
+	s->id = r->id;
+	s->first = limits.first > r->first ? limits.first : r->first;
+	s->last = r->last;
+	s->oldest = limits.oldest;
+	return ERR_OK;
+}
+
+/* Whether a link that is about to be written leads to an event. */
+static enum err
+leads_to_event(
+    struct rows *rs, const struct target *t, const struct event *ev, bool *does)
+{
+	struct stream s;
+	struct slice name;
+	int64_t number, created = 0;
+	enum err e;
+
+	*does = false;
+	if (!link_parse(ev, &number, &name))
+		return ERR_OK;
+	e = look_up(rs, t, name, &s);
+	if (e == ERR_OK && (number < s.first || number > s.last))
+		return ERR_OK;
+	/* A flush for each link would be slow.  This only overlooks a gap. */
+	if (e == ERR_OK && (rs->pending == NULL || s.oldest > 0) &&
+	    (e = rows_flush(rs)) == ERR_OK)
+		e = tbl_events_created(rs->tx, s.id, number, &created);
+	*does = e == ERR_OK && created >= s.oldest;
+	return e == ERR_NO_STREAM || e == ERR_DELETED || e == ERR_NO_EVENT
+		   ? ERR_OK
+		   : e;
+}
+
+/*
+ * Find what the indexes need to know of the event.  It is marked if it counts
+ * (store/index/entry.h), so that whoever looks at it later comes to the same
+ * indexes.
+ */
+static enum err
+describe(struct rows *rs, const struct target *t, const struct rows_event *re,
+    struct event *ev)
+{
+	struct new_event *ne = re->event;
+	bool counts;
+	enum err e = event_decode(ev, slice(ne->record, ne->record_len));
+
+	ev->number = re->number;
+	if (e != ERR_OK || re->is_apart || !index_entry_may_be_of(t->name))
+		return e;
+	if (!slice_is(ev->type, LINK_TYPE))
+		counts = index_entry_needs_flag(t->name, ev);
+	else if ((e = leads_to_event(rs, t, ev, &counts)) != ERR_OK)
+		return e;
+	new_event_flag(ne, EVENT_LINK_COUNTS, counts);
+	return event_decode(ev, slice(ne->record, ne->record_len));
+}
+
+static enum err
+insert_event(
+    struct rows *rs, const struct all_row *row, const struct new_event *ne)
+{
+	enum err e;
+
+	if (rs->pending != NULL)
+		return pending_rows_add(rs->pending, row, ne);
+	e = tbl_events_insert(rs->tx, row->stream_id, row->number, ne);
+	return e == ERR_OK ? tbl_all_insert(rs->tx, row) : e;
+}
+
+enum err
+rows_add(struct rows *rs, struct target *t, const struct rows_event *re)
+{
+	struct stream_record *r = &t->record;
+	struct all_row row = {
+	    .position = rows_next_position(rs, t->name), .number = re->number};
+	bool is_indexed = rs->indexing != NULL;
+	struct event ev;
+	enum err e = ERR_OK;
+
+	rows_give_id(rs, t);
+	row.stream_id = r->id;
+	new_event_place(re->event, row.position, re->created);
+	if (is_indexed)
+		e = describe(rs, t, re, &ev);
+	if (e == ERR_OK)
+		e = insert_event(rs, &row, re->event);
+	if (e == ERR_OK && re->number > t->claimed)
+		e = add_id(rs->tx, r, re);
+	if (e == ERR_OK && is_indexed)
+		e = indexing_add(rs->indexing,
+		    &(struct indexing_event){t->name, r->id, &ev});
+	if (e != ERR_OK)
+		return e;
+	if (rs->has_times)
+		time_runs_add(&rs->times, row.position, re->created);
+	rs->next.position++;
+	r->bytes += re->event->record_len;
+	if (re->number == EVENT_NUMBER_TOMB)
+		r->is_deleted = true;
+	else
+		r->last = re->number;
+	return ERR_OK;
+}
+
+enum err
+rows_replace(struct rows *rs, struct target *t, const struct event *before,
+    const struct event *after)
+{
+	struct stream_record *r = &t->record;
+	struct new_event ne;
+	enum err e = new_event_init(&ne, after);
+
+	if (e != ERR_OK)
+		return e;
+	new_event_place(&ne, after->position, after->created);
+	e = tbl_events_replace(rs->tx, r->id, after->number, &ne);
+	r->bytes = r->bytes - event_record_size(before) + ne.record_len;
+	new_event_fini(&ne);
+	if (e != ERR_OK)
+		return e;
+	return indexing_erase(rs->indexing,
+	    &(struct indexing_event){t->name, r->id, before},
+	    &(struct indexing_event){t->name, r->id, after});
+}
+
+void
+rows_seek(struct rows *rs, uint64_t position)
+{
+	rs->skipped += position - rs->next.position;
+	rs->next.position = position;
+}
+
+uint64_t
+rows_next_position(struct rows *rs, struct slice stream)
+{
+	if (rs->next.floor != 0 && !rs->is_preserving &&
+	    index_entry_may_be_of(stream)) {
+		if (rs->next.floor > rs->next.position)
+			rows_seek(rs, rs->next.floor);
+		rs->next.floor = 0;
+	}
+	return rs->next.position;
+}
+
+static enum err
+take_back_ids(struct rows *rs, const struct target *t,
+    const struct new_event *events, size_t n)
+{
+	enum err e = ERR_OK;
+
+	while (n > 0 && e == ERR_OK)
+		e = tbl_event_ids_remove(rs->tx, t->record.id, &events[--n].id);
+	return e == ERR_OK ? ERR_TAKEN : e;
+}
+
+enum err
+rows_claim_ids(
+    struct rows *rs, struct target *t, const struct new_event *events, size_t n)
+{
+	const struct stream_record *r = &t->record;
+	size_t i;
+	enum err e = ERR_OK;
+
+	assert(r->id != 0);
+	for (i = 0; i < n && e == ERR_OK; i++)
+		e = tbl_event_ids_insert(
+		    rs->tx, r->id, &events[i].id, r->last + 1 + (int64_t)i);
+	if (e == ERR_TAKEN)
+		return take_back_ids(rs, t, events, i - 1);
+	if (e == ERR_OK)
+		t->claimed = r->last + (int64_t)n;
+	return e;
+}
+
+void
+rows_defer_id(struct target *t, int64_t number)
+{
+	t->claimed = number;
+	t->record.forgotten++;
+}
+
+static enum err
+restore_id(struct rows *rs, struct target *t, const struct id_row *row)
+{
+	enum err e =
+	    tbl_event_ids_insert(rs->tx, t->record.id, &row->id, row->number);
+
+	t->record.forgotten -= e == ERR_OK;
+	return e == ERR_TAKEN ? ERR_OK : e;
+}
+
+/* If the stream knows no id above the first, the others need no checks. */
+enum err
+rows_restore_ids(
+    struct rows *rs, struct target *t, const struct id_row *rows, size_t n)
+{
+	struct id_row at = rows[0], next;
+	size_t i, found = 1;
+	enum err e = restore_id(rs, t, &rows[0]);
+
+	if (e != ERR_OK || n == 1 ||
+	    (e = tbl_event_ids_read(rs->tx, &at, &next, &found)) != ERR_OK)
+		return e;
+	if (found == 0 || next.stream_id != t->record.id) {
+		t->record.forgotten -= n - 1;
+		return tbl_event_ids_put_many(rs->tx, rows + 1, n - 1);
+	}
+	for (i = 1; i < n && e == ERR_OK; i++)
+		e = restore_id(rs, t, &rows[i]);
+	return e;
+}
+
+/*
+ * Go on as if events with the numbers up to next had been there and were
+ * removed: positions are counted by numbers.
+ */
+static void
+pass_over(struct rows *rs, struct target *t, int64_t next)
+{
+	uint64_t n = (uint64_t)(next - t->record.last - 1);
+
+	t->record.last = next - 1;
+	t->record.forgotten += n;
+	if (rs->is_preserving)
+		rs->skipped -= n; /* they lie between the source's events */
+	else
+		rs->next.position += n;
+	rs->next.removed += n;
+}
+
+void
+rows_begin_at(struct rows *rs, struct target *t, int64_t first)
+{
+	assert(t->record.last < t->record.first);
+	rows_give_id(rs, t);
+	t->record.first = first;
+	pass_over(rs, t, first);
+}
+
+enum err
+rows_leave_gap(struct rows *rs, struct target *t, int64_t next)
+{
+	struct events_gap gap = {t->record.last + 1, next - 1};
+
+	assert(t->record.last >= t->record.first);
+	pass_over(rs, t, next);
+	return tbl_events_insert_gap(rs->tx, t->record.id, &gap);
+}
+
+enum err
+rows_remove_gap(struct rows *rs, struct target *t)
+{
+	struct stream_record *r = &t->record;
+	struct events_gap gap;
+	enum err e = tbl_events_find_gap(rs->tx, r->id, r->first, &gap);
+
+	if (e == ERR_OK)
+		e = tbl_events_delete(rs->tx, r->id, gap.to);
+	if (e == ERR_OK)
+		r->first = gap.to + 1;
+	return e;
+}
+
+enum err
+rows_remove_first(
+    struct rows *rs, struct target *t, uint64_t position, size_t bytes)
+{
+	struct stream_record *r = &t->record;
+	enum err e = tbl_events_delete(rs->tx, r->id, r->first);
+
+	if (e == ERR_OK)
+		e = tbl_all_delete(rs->tx, position);
+	if (e != ERR_OK)
+		return e == ERR_NO_EVENT ? ERR_CORRUPT : e;
+	r->first++;
+	r->bytes -= bytes;
+	rs->next.removed++;
+	return ERR_OK;
+}
+
+enum err
+rows_forget_ids(struct rows *rs, struct target *t, size_t *n)
+{
+	enum err e =
+	    tbl_event_ids_forget(rs->tx, t->record.id, EVENT_NUMBER_TOMB, n);
+
+	if (e == ERR_OK)
+		t->record.forgotten += *n;
+	return e;
+}

@@ -1,0 +1,149 @@
+/*
+ * rows - the rows that an event has in the tables, written and removed.
+ *
+ * An event has a row in events, one in all and one in event_ids.  Its stream
+ * has its record, and a row that leads from its id to its name.  The counters
+ * say which position and which stream id come next.  The event stands in
+ * indexes.  No other file writes any of these rows, so a new table that has
+ * rows for events is to be kept up to date here.
+ *
+ * A transaction that writes calls rows_begin() first.  At its end it calls
+ * rows_end(), which writes the counters.
+ */
+#ifndef STORE_WRITE_ROWS_H
+#define STORE_WRITE_ROWS_H
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include "lib/err.h"
+#include "store/bdb/tables/counters.h"
+#include "store/bdb/tables/time_runs.h"
+#include "store/write/target.h"
+
+struct event;
+struct id_row;
+struct new_event;
+
+struct indexing;
+struct pending_rows;
+
+struct rows {
+	struct txn *tx;
+	struct counters next; /* as rows_end() will write them */
+	uint64_t skipped;     /* positions, by this transaction; modulo 2^64 */
+	bool is_preserving;   /* events stay below the counters' floor */
+	/*
+	 * The caller's, who calls indexing_confirm() after the commit.  NULL:
+	 * the indexes are left behind if events are added.
+	 */
+	struct indexing *indexing;
+	/* The caller's.  Unless NULL, events wait there for rows_flush(). */
+	struct pending_rows *pending;
+	struct time_runs times;
+	bool has_times; /* they reach to the end, and are kept there */
+};
+
+/*
+ * Lock the counters; indexing is set before.  This must be the first lock of
+ * the transaction, since all writers queue for it: see
+ * store/bdb/tables/counters.h.  A transaction that wrote nothing may leave out
+ * rows_end().
+ */
+enum err rows_begin(struct rows *, struct txn *);
+enum err rows_end(struct rows *);
+
+/* Write the pending events: before any is read, and before rows_end(). */
+enum err rows_flush(struct rows *);
+
+/*
+ * Give a new stream its id, unless it has one.  rows_add() and rows_save() do
+ * so too.
+ */
+void rows_give_id(struct rows *, struct target *);
+
+/*
+ * Write the stream's record: to be called once, after all changes to its
+ * events.
+ */
+enum err rows_save(struct rows *, struct target *);
+
+/*
+ * Give an event the next position and write it, as the stream's last one or
+ * its tombstone.  An id that the stream knew leads to it from now on, unless
+ * may_be_double is set.  ERR_TAKEN: the stream has that number.
+ */
+struct rows_event {
+	struct new_event *event;
+	int64_t number;
+	int64_t created;    /* ticks */
+	bool may_be_double; /* an id that is known keeps its older event */
+	bool is_apart;      /* a link that gets no entry in its category */
+};
+enum err rows_add(struct rows *, struct target *, const struct rows_event *);
+
+/*
+ * Write what is left of an event that is erased, and take it out of the indexes
+ * that its data and metadata had put it in; indexing is set.  ERR_NO_MEMORY,
+ * ERR_CORRUPT.
+ */
+enum err rows_replace(struct rows *, struct target *,
+    const struct event *before, const struct event *after);
+
+/*
+ * Make this the next position.  No event may have it or a later one, and the
+ * transaction must not end below where it began.
+ */
+void rows_seek(struct rows *, uint64_t position);
+
+/* The position of a stream's next event: see the floor in
+ * store/bdb/tables/counters.h. */
+uint64_t rows_next_position(struct rows *, struct slice stream);
+
+/*
+ * Write the ids of n events that will be added next.  If the stream knows one
+ * of them none is written, and ERR_TAKEN returned.
+ */
+enum err rows_claim_ids(
+    struct rows *, struct target *, const struct new_event *, size_t n);
+
+/* Count the id of the event that is added next as forgotten, for now. */
+void rows_defer_id(struct target *, int64_t number);
+
+/* Write the ids of existing events that the stream does not know: n > 0 rows,
+ * sorted, each id once. */
+enum err rows_restore_ids(
+    struct rows *, struct target *, const struct id_row *, size_t n);
+
+/* The stream has no events, and will begin with first, as if all before had
+ * been removed. */
+void rows_begin_at(struct rows *, struct target *, int64_t first);
+
+/*
+ * The stream has events, and the next one will have this number, which is not
+ * the one behind the last: the numbers between are a gap, see
+ * store/bdb/tables/events.h.
+ */
+enum err rows_leave_gap(struct rows *, struct target *, int64_t next);
+
+/*
+ * Remove the stream's first event, which has this position and a record of so
+ * many bytes.  Its id stays known.  ERR_CORRUPT: it is not there.
+ */
+enum err rows_remove_first(
+    struct rows *, struct target *, uint64_t position, size_t bytes);
+
+/*
+ * Remove the gap that the stream begins with, all before it being removed.
+ * ERR_NO_EVENT: it begins with none.
+ */
+enum err rows_remove_gap(struct rows *, struct target *);
+
+/*
+ * Forget at most *n ids of a stream that nobody writes to any more, but not its
+ * tombstone's; *n gets how many.
+ */
+enum err rows_forget_ids(struct rows *, struct target *, size_t *n);
+
+#endif
