@@ -14,7 +14,7 @@
 #include "store/bdb/tables/streams.h"
 #include "store/bdb/tables/tbl.h"
 #include "store/events/event.h"
-#include "tests/unit/fixture_store.h"
+#include "tests/unit/fixtures/store.h"
 
 /* So many transactions leave few log files behind. */
 #define TIDY_EVERY 8192

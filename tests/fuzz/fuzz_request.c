@@ -17,7 +17,7 @@
 #include "lib/config/conf.h"
 #include "lib/log.h"
 #include "store/process/store.h"
-#include "tests/unit/fixture_store.h"
+#include "tests/unit/fixtures/store.h"
 
 #define MAX_PARAMETERS  32
 #define MAX_BODY_BYTES  65536

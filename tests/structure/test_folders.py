@@ -100,3 +100,9 @@ def test_no_folder_has_too_many_files() -> None:
                          folders=[*source.PROGRAM_FOLDERS, "projector", "www/web"])
     counts = collections.Counter(str(file.parent) for file in files)
     assert {folder: n for folder, n in counts.items() if n > MAX_FILES} == {}
+
+
+def test_the_folders_of_unit_tests_mirror_the_source() -> None:
+    folders = {file.parent.relative_to("tests/unit")
+               for file in source.files(".c", folders=["tests/unit"]) if file.match("t_*")}
+    assert [folder for folder in folders if not (source.TOP / folder).is_dir()] == []

@@ -29,8 +29,8 @@
 #include "store/read/source.h"
 #include "store/settings/stream.h"
 #include "store/write/rows.h"
-#include "tests/unit/fixture_child.h"
-#include "tests/unit/fixture_store.h"
+#include "tests/unit/fixtures/child.h"
+#include "tests/unit/fixtures/store.h"
 
 static void
 skip_more_than_there_is(void *arg)

@@ -1,0 +1,108 @@
+/* The bounds of the groups' history, with a sample every millisecond. */
+#include "config.h"
+
+#include <stdio.h>
+
+#include "cluster-agent/jobs/group_history.h"
+#include "lib/clock.h"
+#include "lib/identity.h"
+#include "store/groups/task.h"
+#include "tests/unit/fixtures/agent.h"
+
+#define WAIT_MS 120000
+
+static struct group_history *history;
+static struct group_sample samples[GROUP_HISTORY_SAMPLES];
+static int64_t deadline;
+
+static void
+start(struct node *n)
+{
+	history = group_history_start(n->f.store, 1);
+	deadline = clock_mono_ms() + WAIT_MS;
+}
+
+static int
+teardown(void **state)
+{
+	group_history_stop(&history);
+	return node_teardown(state);
+}
+
+static void
+manage(struct node *n, enum task_kind kind, const char *name)
+{
+	struct subscription_text text = {.json = slice_str("{}")};
+	struct task t = {.kind = kind,
+	    .stream = slice_str("s"),
+	    .name = slice_str(name),
+	    .who = identity_server()};
+
+	assert_int_equal(
+	    subscription_settings_read(&t.settings, &text), ERR_OK);
+	fixture_change(&n->f, &(struct change){.tasks = &t});
+	assert_int_equal(t.outcome, ERR_OK);
+}
+
+static size_t
+look(const char *name)
+{
+	assert_true(clock_mono_ms() < deadline);
+	return group_history_read(
+	    history, slice_str("s"), slice_str(name), samples);
+}
+
+static void
+new_samples_replace_the_oldest(void **state)
+{
+	struct node *n = *state;
+	size_t i;
+
+	manage(n, TASK_MAKE, "g");
+	start(n);
+	while (look("g") < COUNT(samples))
+		clock_sleep_ms(1);
+	fixture_post(&n->f, "s", -1, "abc");
+	do {
+		clock_sleep_ms(1);
+		assert_int_equal(look("g"), COUNT(samples));
+		for (i = 1; i < COUNT(samples); i++)
+			assert_true(
+			    samples[i - 1].backlog <= samples[i].backlog);
+	} while (samples[0].backlog != 3);
+}
+
+static void
+a_group_beyond_the_limit_takes_the_place_of_a_deleted_one(void **state)
+{
+	struct node *n = *state;
+	char name[16];
+	int i;
+
+	for (i = 0; i <= GROUP_HISTORY_GROUPS; i++) {
+		snprintf(name, sizeof(name), "%04d", i);
+		manage(n, TASK_MAKE, name);
+	}
+	start(n);
+	while (look("0000") == 0)
+		clock_sleep_ms(1);
+	assert_int_equal(look(name), 0);
+	manage(n, TASK_DELETE, "0000");
+	while (look(name) == 0)
+		clock_sleep_ms(1);
+	assert_int_equal(look("0000"), 0);
+}
+
+#define IN_NODE(test) \
+	cmocka_unit_test_setup_teardown(test, node_setup_open, teardown)
+
+int
+main(void)
+{
+	const struct CMUnitTest tests[] = {
+	    IN_NODE(new_samples_replace_the_oldest),
+	    IN_NODE(a_group_beyond_the_limit_takes_the_place_of_a_deleted_one),
+	};
+
+	return cmocka_run_group_tests(tests, NULL, NULL);
+}

@@ -1,0 +1,182 @@
+#include "config.h"
+
+#include <jansson.h>
+#include <string.h>
+
+#include "cluster-agent/jobs/purger.h"
+#include "cluster-agent/jobs/scavenger.h"
+#include "lib/clock.h"
+#include "lib/config/conf.h"
+#include "store/bdb/tables/purge.h"
+#include "store/maintenance/keeper.h"
+#include "tests/unit/fixtures/store.h"
+
+#define WAIT_MS        60000
+#define TICKS_PER_HOUR ((int64_t)3600 * 10000000)
+
+struct agent {
+	struct conf conf;
+	struct keeper *keeper;
+	struct purger *purger;
+};
+
+static void
+open_agent(struct agent *a, struct fixture *f, unsigned purge_hours)
+{
+	static char url[] = "http://here";
+
+	a->conf = (struct conf){
+	    .data = f->dir, .url = url, .purge_hours = purge_hours};
+	a->keeper = keeper_start(f->env, 0);
+	a->purger = purger_new(&a->conf, f->env, a->keeper, NULL);
+}
+
+static void
+close_agent(struct agent *a)
+{
+	purger_free(&a->purger);
+	keeper_stop(&a->keeper);
+}
+
+static bool
+is_complete(struct agent *a)
+{
+	json_t *report;
+	bool is;
+
+	assert_int_equal(purger_report(a->purger, &report), ERR_OK);
+	is = json_is_true(json_object_get(report, "isComplete"));
+	json_decref(report);
+	return is;
+}
+
+/* A txn_body_f. */
+static enum err
+put_row(struct txn *tx, void *row)
+{
+	return tbl_purge_put(tx, row);
+}
+
+static void
+set_last_request(struct fixture *f, int64_t hours_ago)
+{
+	const int64_t then = clock_now_ticks() - hours_ago * TICKS_PER_HOUR;
+
+	assert_int_equal(txn_run_once(f->env, TXN_WRITE, put_row,
+			     &(struct purge_row){then, then}),
+	    ERR_OK);
+}
+
+/* A purger_go_on_f, which says yes so many times. */
+static bool
+count_down(void *left)
+{
+	return (*(int *)left)-- > 0;
+}
+
+static void
+a_purge_is_due_when_its_hours_have_passed(void **state)
+{
+	struct agent a;
+
+	open_agent(&a, *state, 5);
+	set_last_request(*state, 4);
+	assert_false(purger_is_due(a.purger));
+	set_last_request(*state, 6);
+	assert_true(purger_is_due(a.purger));
+	a.conf.purge_hours = 0;
+	assert_false(purger_is_due(a.purger));
+	close_agent(&a);
+}
+
+static void
+the_scavenger_makes_a_purge_that_is_due(void **state)
+{
+	struct fixture *f = *state;
+	const int64_t deadline = clock_mono_ms() + WAIT_MS;
+	struct scavenger *sc;
+	struct agent a;
+
+	open_agent(&a, f, 5);
+	assert_false(is_complete(&a));
+	sc = scavenger_start(
+	    f->env, f->dir, (struct scavenger_plan){.purger = a.purger}, NULL);
+	while (!is_complete(&a) && clock_mono_ms() < deadline)
+		clock_sleep_ms(20);
+	scavenger_stop(&sc);
+	assert_true(is_complete(&a));
+	close_agent(&a);
+}
+
+static void
+a_withdrawal_leaves_a_later_request_alone(void **state)
+{
+	struct agent a;
+	int64_t first, second;
+
+	open_agent(&a, *state, 0);
+	assert_int_equal(purger_request(a.purger), ERR_OK);
+	first = purger_waiting(a.purger);
+	assert_int_equal(purger_request(a.purger), ERR_OK);
+	second = purger_waiting(a.purger);
+	assert_true(0 < first && first < second);
+	assert_int_equal(purger_withdraw(a.purger, first), ERR_OK);
+	assert_int_equal(purger_waiting(a.purger), second);
+	assert_int_equal(purger_withdraw(a.purger, second), ERR_OK);
+	assert_int_equal(purger_waiting(a.purger), 0);
+	close_agent(&a);
+}
+
+static void
+a_request_during_a_scavenge_waits_for_the_next(void **state)
+{
+	struct agent a;
+	int64_t first;
+	int steps = INT32_MAX;
+
+	open_agent(&a, *state, 0);
+	assert_int_equal(purger_request(a.purger), ERR_OK);
+	first = purger_waiting(a.purger);
+	assert_int_equal(purger_request(a.purger), ERR_OK);
+	assert_int_equal(
+	    purger_prepare(a.purger, first, count_down, &steps), ERR_OK);
+	assert_int_equal(purger_run(a.purger, count_down, &steps), ERR_OK);
+	assert_false(is_complete(&a));
+	assert_true(purger_waiting(a.purger) > first);
+	close_agent(&a);
+}
+
+static void
+only_a_finished_part_counts_after_a_restart(void **state)
+{
+	struct agent a;
+	int steps = 2;
+
+	set_last_request(*state, 0);
+	open_agent(&a, *state, 0);
+	assert_int_equal(
+	    purger_run(a.purger, count_down, &steps), ERR_UNAVAILABLE);
+	close_agent(&a);
+	open_agent(&a, *state, 0);
+	assert_false(is_complete(&a));
+	steps = INT32_MAX;
+	assert_int_equal(purger_run(a.purger, count_down, &steps), ERR_OK);
+	close_agent(&a);
+	open_agent(&a, *state, 0);
+	assert_true(is_complete(&a));
+	close_agent(&a);
+}
+
+int
+main(void)
+{
+	const struct CMUnitTest tests[] = {
+	    FIXTURE_TEST(a_purge_is_due_when_its_hours_have_passed),
+	    FIXTURE_TEST(the_scavenger_makes_a_purge_that_is_due),
+	    FIXTURE_TEST(a_withdrawal_leaves_a_later_request_alone),
+	    FIXTURE_TEST(a_request_during_a_scavenge_waits_for_the_next),
+	    FIXTURE_TEST(only_a_finished_part_counts_after_a_restart),
+	};
+
+	return cmocka_run_group_tests(tests, NULL, NULL);
+}

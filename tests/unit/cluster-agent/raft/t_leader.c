@@ -1,0 +1,461 @@
+/*
+ * The consensus as the leader: what it sends, when it is master, and how it
+ * steps down.  Much of this is what libraft 0.22.1 does not do by itself.
+ */
+#include "config.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "cluster-agent/raft/node.h"
+#include "lib/alloc.h"
+#include "lib/clock.h"
+#include "tests/unit/fixtures/raft.h"
+
+#define TERM    2  /* in which the node leads */
+#define BARRIER 11 /* its first entry */
+
+static void
+confirm(struct rig *r, uint64_t sender, uint64_t index)
+{
+	Pb__RaftMessage m =
+	    rig_message(RAFT_APPEND_ENTRIES_RESULT, sender, TERM);
+
+	m.log_index = index;
+	assert_true(rig_receive(r, &m));
+}
+
+/* Node 3 lacks the entry rejected, and its log ends at last. */
+static void
+reject(struct rig *r, uint64_t rejected, uint64_t last)
+{
+	Pb__RaftMessage m = rig_message(RAFT_APPEND_ENTRIES_RESULT, 3, TERM);
+
+	m.rejected = rejected;
+	m.log_index = last;
+	assert_true(rig_receive(r, &m));
+}
+
+/* Node 3 has not answered yet. */
+static void
+become_master(struct rig *r)
+{
+	rig_start(r, "vvv");
+	rig_elect(r);
+	confirm(r, 2, BARRIER);
+	consensus_note_applied(r->consensus, BARRIER);
+	assert_true(role_is_master(r->role, NULL));
+	rig_drop_sent();
+}
+
+/* The only voter, which needs nobody to commit. */
+static void
+become_sole_master(struct rig *r, const char *members)
+{
+	rig_start(r, members);
+	consensus_note_applied(r->consensus, BARRIER);
+	assert_true(role_is_master(r->role, NULL));
+}
+
+static void
+prefer_successors(struct rig *r, uint64_t first, uint64_t second)
+{
+	consensus_advise(
+	    r->consensus, &(struct consensus_advice){.serves = true,
+			      .successors = {first, second},
+			      .nsuccessors = 2});
+}
+
+/* Returns the index of the write set's last entry. */
+static uint64_t
+write_bytes(struct rig *r, size_t n)
+{
+	char *rows = xcalloc(1, n);
+	struct txn_proposal p = {
+	    slice(rows, n), consensus_look(r->consensus).last};
+
+	assert_int_equal(consensus_propose(r->consensus, &p), ERR_OK);
+	consensus_note_applied(r->consensus, p.entry.index);
+	free(rows);
+	return p.entry.index;
+}
+
+/* How many entries the messages to a node have, since the last call. */
+static size_t
+count_entries_sent(uint64_t receiver)
+{
+	const Pb__RaftMessage *m = rig_take(receiver, RAFT_APPEND_ENTRIES);
+	size_t n = 0;
+
+	assert_non_null(m);
+	for (; m != NULL; m = rig_take(receiver, RAFT_APPEND_ENTRIES))
+		n += m->n_entries;
+	return n;
+}
+
+static void
+it_is_master_once_an_entry_of_its_term_is_applied(void **state)
+{
+	struct rig *r = *state;
+
+	rig_start(r, "vvv");
+	rig_elect(r);
+	assert_int_equal(consensus_look(r->consensus).last.index, BARRIER);
+	assert_int_equal(consensus_look(r->consensus).last.term, TERM);
+	confirm(r, 2, BARRIER);
+	assert_int_equal(consensus_await_commit(r->consensus, 0), BARRIER);
+	assert_false(role_is_master(r->role, NULL));
+	consensus_note_applied(r->consensus, BARRIER);
+	assert_true(role_is_master(r->role, NULL));
+}
+
+static void
+a_sole_voter_leads_in_a_new_term_after_each_start(void **state)
+{
+	struct rig *r = *state;
+
+	rig_start(r, "vs");
+	assert_true(consensus_leads(r->consensus));
+	assert_int_equal(consensus_look(r->consensus).term, 2);
+	rig_start(r, "vs");
+	assert_int_equal(consensus_look(r->consensus).term, 3);
+	assert_int_equal(consensus_look(r->consensus).last.term, 3);
+}
+
+static void
+the_lease_ends_before_the_promises_do(void **state)
+{
+	struct txn_proposal p = {slice_str("rows"), {BARRIER, TERM}};
+	struct rig *r = *state;
+
+	become_master(r);
+	rig_pass(r, RIG_TIMEOUT_MS / 2);
+	assert_true(role_is_master(r->role, NULL));
+	rig_pass(r, RIG_TIMEOUT_MS / 2 - 1);
+	assert_true(consensus_leads(r->consensus));
+	assert_false(role_is_master(r->role, NULL));
+	assert_int_equal(consensus_propose(r->consensus, &p), ERR_NOT_MASTER);
+	confirm(r, 3, BARRIER);
+	assert_true(role_is_master(r->role, NULL));
+}
+
+static void
+a_standby_does_not_extend_the_lease(void **state)
+{
+	struct rig *r = *state;
+
+	rig_start(r, "vvs");
+	rig_elect(r);
+	confirm(r, 2, BARRIER);
+	consensus_note_applied(r->consensus, BARRIER);
+	rig_pass(r, RIG_TIMEOUT_MS - 1);
+	confirm(r, 3, BARRIER);
+	assert_false(role_is_master(r->role, NULL));
+}
+
+static void
+a_higher_term_ends_the_role_at_once(void **state)
+{
+	const Pb__RaftMessage m = rig_message(RAFT_APPEND_ENTRIES, 3, TERM + 1);
+	struct rig *r = *state;
+
+	become_master(r);
+	assert_true(rig_receive(r, &m));
+	assert_false(consensus_leads(r->consensus));
+	assert_false(role_is_master(r->role, NULL));
+}
+
+static void
+it_ignores_a_second_leader_of_its_term(void **state)
+{
+	const Pb__RaftMessage m = rig_message(RAFT_APPEND_ENTRIES, 3, TERM);
+	struct rig *r = *state;
+
+	become_master(r);
+	assert_true(rig_receive(r, &m));
+	assert_null(rig_take(3, RAFT_APPEND_ENTRIES_RESULT));
+	assert_true(role_is_master(r->role, NULL));
+}
+
+static void
+a_candidate_does_not_unseat_it(void **state)
+{
+	Pb__RaftMessage m = rig_message(RAFT_REQUEST_VOTE, 3, TERM + 1);
+	struct rig *r = *state;
+
+	become_master(r);
+	m.log_index = BARRIER;
+	m.log_term = TERM;
+	assert_true(rig_receive(r, &m));
+	assert_true(role_is_master(r->role, NULL));
+}
+
+static void
+followers_hear_of_a_commit_when_the_master_has_applied_it(void **state)
+{
+	struct rig *r = *state;
+
+	rig_start(r, "vvv");
+	rig_elect(r);
+	confirm(r, 2, BARRIER);
+	rig_drop_sent();
+	rig_pass(r, RIG_BEAT_MS);
+	assert_int_equal(rig_take(2, RAFT_APPEND_ENTRIES)->commit, RIG_APPLIED);
+	rig_drop_sent();
+	consensus_note_applied(r->consensus, BARRIER);
+	assert_int_equal(rig_take(2, RAFT_APPEND_ENTRIES)->commit, BARRIER);
+}
+
+static void
+entries_are_sent_again_only_after_a_rejection(void **state)
+{
+	struct rig *r = *state;
+
+	become_master(r);
+	rig_pass(r, RIG_BEAT_MS);
+	assert_int_equal(count_entries_sent(3), 1);
+	rig_pass(r, RIG_BEAT_MS);
+	assert_int_equal(count_entries_sent(3), 0);
+	reject(r, BARRIER, RIG_APPLIED);
+	rig_pass(r, RIG_BEAT_MS);
+	assert_int_equal(count_entries_sent(3), 1);
+}
+
+static void
+a_change_of_members_travels_alone(void **state)
+{
+	static const size_t expected[] = {2, 1, 2}; /* with the barrier */
+	Pb__RaftMessage m = rig_message(RAFT_APPEND_ENTRIES, 2, 1);
+	struct rig *r = *state;
+	size_t i;
+
+	rig_start(r, "vvv");
+	rig_add_writes(&m, "11");
+	rig_receive(r, &m);
+	m.log_index = 12;
+	rig_add_members(&m, "vvvs");
+	rig_receive(r, &m);
+	m.log_index = 13;
+	rig_add_writes(&m, "1");
+	rig_receive(r, &m);
+	rig_elect(r);
+	rig_drop_sent();
+	reject(r, 14, RIG_APPLIED);
+	for (i = 0; i < COUNT(expected); i++)
+		assert_int_equal(
+		    rig_take(3, RAFT_APPEND_ENTRIES)->n_entries, expected[i]);
+}
+
+static void
+members_change_one_at_a_time(void **state)
+{
+	Pb__ClusterMember m = PB__CLUSTER_MEMBER__INIT;
+	char listen[] = "h:4";
+	struct rig *r = *state;
+
+	become_master(r);
+	m.id = 4;
+	m.listen = listen;
+	assert_int_equal(
+	    consensus_change_member(r->consensus, RIG_MEMBERS_INDEX, &m, false),
+	    ERR_OK);
+	rig_settle(r);
+	assert_int_equal(
+	    consensus_change_member(r->consensus, 12, &m, true), ERR_BUSY);
+	confirm(r, 2, 12);
+	assert_int_equal(
+	    consensus_change_member(r->consensus, RIG_MEMBERS_INDEX, &m, true),
+	    ERR_BUSY);
+	/* A new voter must know that it is a member. */
+	m.is_voter = true;
+	assert_int_equal(
+	    consensus_change_member(r->consensus, 12, &m, false), ERR_BUSY);
+	confirm(r, 4, 12);
+	assert_int_equal(
+	    consensus_change_member(r->consensus, 12, &m, false), ERR_OK);
+}
+
+static void
+it_hands_over_to_the_preferred_successor(void **state)
+{
+	struct rig *r = *state;
+
+	become_master(r);
+	prefer_successors(r, 3, 2);
+	consensus_resign(r->consensus);
+	rig_pass(r, 1);
+	assert_false(role_is_master(r->role, NULL));
+	assert_null(rig_take(2, RAFT_TIMEOUT_NOW));
+	confirm(r, 3, BARRIER);
+	rig_pass(r, 1);
+	assert_non_null(rig_take(3, RAFT_TIMEOUT_NOW));
+	assert_false(role_is_master(r->role, NULL));
+}
+
+static void
+it_hands_over_to_another_if_that_one_lags(void **state)
+{
+	struct rig *r = *state;
+
+	become_master(r);
+	prefer_successors(r, 3, 2);
+	consensus_resign(r->consensus);
+	rig_pass(r, 1);
+	rig_pass(r, RIG_TIMEOUT_MS / 2);
+	assert_non_null(rig_take(2, RAFT_TIMEOUT_NOW));
+}
+
+static void
+without_a_successor_it_stays(void **state)
+{
+	struct rig *r = *state;
+
+	become_master(r);
+	consensus_resign(r->consensus);
+	rig_pass(r, 1);
+	assert_true(role_is_master(r->role, NULL));
+}
+
+static void
+it_steps_down_for_a_follower_that_lost_confirmed_entries(void **state)
+{
+	struct rig *r = *state;
+	int i;
+
+	become_master(r);
+	prefer_successors(r, 2, 3);
+	confirm(r, 3, BARRIER);
+	for (i = 0; i <= 10; i++) {
+		assert_true(role_is_master(r->role, NULL));
+		rig_pass(r, 100);
+		confirm(r, 2, BARRIER);
+		reject(r, BARRIER, RIG_APPLIED);
+	}
+	rig_pass(r, 1);
+	assert_non_null(rig_take(2, RAFT_TIMEOUT_NOW));
+}
+
+static void
+a_large_write_set_becomes_several_entries(void **state)
+{
+	static const int flags[] = {
+	    CONSENSUS_FIRST_PART, 0, CONSENSUS_LAST_PART};
+	struct rig *r = *state;
+	struct log_entry entry;
+	struct buf b = {0};
+	size_t i, n = 0;
+
+	become_sole_master(r, "v");
+	assert_int_equal(
+	    write_bytes(r, 2 * RAFT_NODE_PART_BYTES + 1), BARRIER + 3);
+	for (i = 0; i < COUNT(flags); i++) {
+		assert_int_equal(
+		    consensus_read(r->consensus, BARRIER + 1 + i, &entry, &b),
+		    ERR_OK);
+		assert_int_equal(entry.data.p[0], flags[i]);
+		n += entry.data.n - 1;
+	}
+	assert_int_equal(n, 2 * RAFT_NODE_PART_BYTES + 1);
+	buf_fini(&b);
+}
+
+static void
+a_write_on_tables_that_lack_an_entry_has_to_be_repeated(void **state)
+{
+	struct txn_proposal p = {slice_str("rows"), {BARRIER, TERM}};
+	struct rig *r = *state;
+
+	become_sole_master(r, "v");
+	write_bytes(r, 1);
+	assert_int_equal(consensus_propose(r->consensus, &p), ERR_DEADLOCK);
+	assert_int_equal(consensus_look(r->consensus).last.index, BARRIER + 1);
+}
+
+static bool
+flush_tables(void *succeeds)
+{
+	return *(bool *)succeeds;
+}
+
+/* Returns the first entry that is kept, of twice as many as fit. */
+static uint64_t
+write_and_trim(struct rig *r, uint64_t pinned, bool can_flush)
+{
+	int i;
+
+	become_sole_master(r, "vss");
+	for (i = 0; i < 8; i++)
+		write_bytes(r, RAFT_NODE_PART_BYTES);
+	consensus_pin(r->consensus, pinned);
+	consensus_tend_log(r->consensus, BARRIER, flush_tables, &can_flush);
+	rig_drop_sent();
+	return raft_log_first(r->log);
+}
+
+static void
+the_log_is_kept_while_the_tables_are_not_durable(void **state)
+{
+	assert_int_equal(write_and_trim(*state, UINT64_MAX, false), BARRIER);
+}
+
+static void
+pinned_entries_are_kept_beyond_the_limit(void **state)
+{
+	assert_int_equal(write_and_trim(*state, BARRIER, true), BARRIER);
+}
+
+static void
+a_follower_with_the_first_kept_entry_needs_no_copy(void **state)
+{
+	struct rig *r = *state;
+	const uint64_t first = write_and_trim(r, UINT64_MAX, true);
+
+	assert_true(first > BARRIER);
+	confirm(r, 3, first);
+	assert_int_equal(count_entries_sent(3),
+	    consensus_look(r->consensus).last.index - first);
+	assert_null(rig_take(3, RAFT_INSTALL_SNAPSHOT));
+}
+
+static void
+a_follower_behind_the_log_is_told_to_copy(void **state)
+{
+	struct rig *r = *state;
+	const uint64_t first = write_and_trim(r, UINT64_MAX, true);
+	const Pb__RaftMessage *marker;
+
+	confirm(r, 3, BARRIER);
+	assert_non_null(marker = rig_take(3, RAFT_INSTALL_SNAPSHOT));
+	/* With a later entry, followers that the log can serve would copy. */
+	assert_int_equal(marker->log_index, first);
+}
+
+int
+main(void)
+{
+	const struct CMUnitTest tests[] = {
+	    RIG_TEST(it_is_master_once_an_entry_of_its_term_is_applied),
+	    RIG_TEST(a_sole_voter_leads_in_a_new_term_after_each_start),
+	    RIG_TEST(the_lease_ends_before_the_promises_do),
+	    RIG_TEST(a_standby_does_not_extend_the_lease),
+	    RIG_TEST(a_higher_term_ends_the_role_at_once),
+	    RIG_TEST(it_ignores_a_second_leader_of_its_term),
+	    RIG_TEST(a_candidate_does_not_unseat_it),
+	    RIG_TEST(followers_hear_of_a_commit_when_the_master_has_applied_it),
+	    RIG_TEST(entries_are_sent_again_only_after_a_rejection),
+	    RIG_TEST(a_change_of_members_travels_alone),
+	    RIG_TEST(members_change_one_at_a_time),
+	    RIG_TEST(it_hands_over_to_the_preferred_successor),
+	    RIG_TEST(it_hands_over_to_another_if_that_one_lags),
+	    RIG_TEST(without_a_successor_it_stays),
+	    RIG_TEST(it_steps_down_for_a_follower_that_lost_confirmed_entries),
+	    RIG_TEST(a_large_write_set_becomes_several_entries),
+	    RIG_TEST(a_write_on_tables_that_lack_an_entry_has_to_be_repeated),
+	    RIG_TEST(the_log_is_kept_while_the_tables_are_not_durable),
+	    RIG_TEST(a_follower_with_the_first_kept_entry_needs_no_copy),
+	    RIG_TEST(a_follower_behind_the_log_is_told_to_copy),
+	    RIG_TEST(pinned_entries_are_kept_beyond_the_limit),
+	};
+
+	return cmocka_run_group_tests(tests, NULL, NULL);
+}

@@ -1,0 +1,329 @@
+/* Write sets, and transactions that propose theirs to a cluster. */
+#include "config.h"
+
+#include <errno.h>
+#include <stdlib.h>
+
+#include "lib/alloc.h"
+#include "store/bdb/tables/cluster.h"
+#include "store/bdb/tables/tbl.h"
+#include "store/bdb/write_set.h"
+#include "store/maintenance/scavenge.h"
+#include "tests/unit/fixtures/store.h"
+
+#define TERM        3
+#define VALUE_BYTES 65536 /* no row here has more */
+
+/* In place of the agent. */
+struct fake_cluster {
+	enum err outcome;     /* of the next proposal; the others succeed */
+	struct env *failing;  /* its next call fails, after a commit */
+	unsigned int asked;   /* how often */
+	struct log_point was; /* what the last proposal was based on */
+	struct buf rows;      /* all that were committed */
+};
+
+static enum err
+propose(void *arg, struct txn_proposal *p)
+{
+	struct fake_cluster *c = arg;
+	const enum err e = c->outcome;
+
+	c->asked++;
+	c->was = p->entry;
+	c->outcome = ERR_OK;
+	if (e != ERR_OK || p->rows.n == 0)
+		return e;
+	buf_add_slice(&c->rows, p->rows);
+	p->entry = (struct log_point){p->entry.index + 1, TERM};
+	if (c->failing != NULL)
+		env_set_fault(c->failing, 1, EIO);
+	return ERR_OK;
+}
+
+static enum err
+read_applied(struct txn *tx, void *point)
+{
+	return tbl_cluster_get_applied(tx, point);
+}
+
+static enum err
+read_position(struct txn *tx, void *position)
+{
+	return tbl_cluster_get_position(tx, position);
+}
+
+static struct log_point
+applied(struct fixture *f)
+{
+	struct log_point p;
+
+	assert_int_equal(fixture_run(f, TXN_READ, read_applied, &p), ERR_OK);
+	return p;
+}
+
+static enum err
+apply(struct txn *tx, void *rows)
+{
+	return write_set_apply(tx, *(struct slice *)rows);
+}
+
+static enum err
+apply_here(struct fixture *f, struct slice rows)
+{
+	return fixture_run(f, TXN_WRITE_LOCAL, apply, &rows);
+}
+
+/* Add all rows of all tables to a buf. */
+static enum err
+dump_rows(struct txn *tx, void *out)
+{
+	static char value[VALUE_BYTES];
+	struct tbl_cursor c;
+	enum err e = ERR_OK;
+	enum table t;
+
+	for (t = 0; t < TABLES && e == ERR_OK; t++) {
+		c.value = tbl_dbt(value, sizeof(value));
+		for (e = tbl_cursor_begin(&c, tx, t, slice_str(""));
+		     e == ERR_OK; e = tbl_cursor_get(&c, DB_NEXT))
+			write_set_put(
+			    out, t, tbl_cursor_key(&c), tbl_cursor_value(&c));
+		e = tbl_cursor_end(&c, e);
+	}
+	return e;
+}
+
+static bool
+go_on(void *arg, const struct scavenge *so_far)
+{
+	(void)arg, (void)so_far;
+	return true;
+}
+
+/* Scavenging removes the ids of a deleted stream with a cursor. */
+static void
+write_and_scavenge(struct fixture *f)
+{
+	struct scavenge s = {.go_on = go_on};
+
+	fixture_post(f, "kept-1", EXPECT_ANY, "abc");
+	fixture_fill(f, "cut-1", 50, 5000);
+	fixture_describe(f, "cut-1", "{\"$maxCount\": 2}");
+	fixture_post(f, "gone-1", EXPECT_ANY, "def");
+	fixture_delete(f, "gone-1", APPEND_HARD_DELETE, EXPECT_ANY);
+	assert_int_equal(scavenge_run(f->env, &s), ERR_OK);
+	assert_true(s.events >= 48 + 3 && s.ids >= 3);
+}
+
+static void
+the_write_sets_make_equal_rows_in_another_store(void **state)
+{
+	struct buf original = {0}, copy = {0};
+	struct fake_cluster c = {0};
+	struct fixture *f = *state;
+
+	txn_replicate(f->env, propose, &c);
+	write_and_scavenge(f);
+	assert_int_equal(
+	    fixture_run(f, TXN_WRITE_LOCAL, tbl_cluster_delete, NULL), ERR_OK);
+	assert_int_equal(
+	    fixture_run(f, TXN_READ, dump_rows, &original), ERR_OK);
+
+	fixture_env_close(f);
+	fixture_remove_dir(f);
+	fixture_make_dir(f);
+	assert_int_equal(fixture_env_open(f), ERR_OK);
+	assert_int_equal(apply_here(f, buf_slice(&c.rows)), ERR_OK);
+	assert_int_equal(fixture_run(f, TXN_READ, dump_rows, &copy), ERR_OK);
+	assert_true(slice_eq(buf_slice(&copy), buf_slice(&original)));
+	assert_string_equal(fixture_ids(f, "kept-1"), "abc");
+	assert_int_equal(fixture_faults(f), 0);
+	buf_fini(&original);
+	buf_fini(&copy);
+	buf_fini(&c.rows);
+}
+
+static void
+rows_come_back_in_their_order(void **state)
+{
+	struct written_row row;
+	struct buf b = {0};
+	struct slice rest;
+
+	(void)state;
+	write_set_put(&b, TABLE_ALL, slice_str("k"), slice_str("value"));
+	write_set_delete(&b, TABLE_EVENTS, slice_str("other"));
+	rest = buf_slice(&b);
+	assert_true(write_set_next(&rest, &row));
+	assert_true(row.table == TABLE_ALL && !row.is_delete);
+	assert_true(slice_is(row.key, "k") && slice_is(row.value, "value"));
+	assert_true(write_set_next(&rest, &row));
+	assert_true(row.table == TABLE_EVENTS && row.is_delete);
+	assert_true(slice_is(row.key, "other"));
+	assert_false(write_set_next(&rest, &row));
+	assert_int_equal(rest.n, 0);
+	buf_fini(&b);
+}
+
+static void
+a_malformed_set_writes_nothing(void **state)
+{
+	struct buf b = {0}, rows = {0};
+	struct fixture *f = *state;
+	size_t first, n;
+
+	write_set_put(&b, TABLE_ALL, slice_str("a"), slice_str("1"));
+	first = b.n;
+	write_set_put(&b, TABLE_ALL, slice_str("b"), slice_str("2"));
+	for (n = first + 1; n < b.n; n++)
+		assert_int_equal(apply_here(f, slice(b.p, n)), ERR_CORRUPT);
+	b.p[first] = TABLES;
+	assert_int_equal(apply_here(f, buf_slice(&b)), ERR_CORRUPT);
+	b.p[first] = TABLE_ALL;
+	memset(b.p + first + 2, 0xff, 8); /* both lengths */
+	assert_int_equal(apply_here(f, buf_slice(&b)), ERR_CORRUPT);
+	assert_int_equal(fixture_run(f, TXN_READ, dump_rows, &rows), ERR_OK);
+	assert_int_equal(rows.n, 0);
+	buf_fini(&b);
+}
+
+static void
+deleting_a_row_that_is_not_there_is_no_error(void **state)
+{
+	struct buf b = {0};
+
+	write_set_delete(&b, TABLE_ALL, slice_str("a"));
+	assert_int_equal(apply_here(*state, buf_slice(&b)), ERR_OK);
+	buf_fini(&b);
+}
+
+static void
+the_tables_note_each_entry_and_base_the_next_on_it(void **state)
+{
+	struct fake_cluster c = {0};
+	struct fixture *f = *state;
+
+	txn_replicate(f->env, propose, &c);
+	assert_int_equal(fixture_post(f, "s", EXPECT_ANY, "a").outcome, ERR_OK);
+	assert_int_equal(c.was.index, 0);
+	assert_int_equal(fixture_post(f, "s", EXPECT_ANY, "b").outcome, ERR_OK);
+	assert_int_equal(c.was.index, 1);
+	assert_int_equal(applied(f).index, 2);
+	assert_int_equal(applied(f).term, TERM);
+	buf_fini(&c.rows);
+}
+
+static void
+the_tables_note_the_position_behind_an_entry(void **state)
+{
+	struct fake_cluster c = {0};
+	struct fixture *f = *state;
+	uint64_t position;
+
+	txn_replicate(f->env, propose, &c);
+	fixture_post(f, "s", EXPECT_ANY, "abc");
+	assert_int_equal(
+	    fixture_run(f, TXN_READ, read_position, &position), ERR_OK);
+	assert_int_equal(position, 3);
+	buf_fini(&c.rows);
+}
+
+static void
+a_write_that_is_refused_or_in_doubt_leaves_no_row(void **state)
+{
+	static const enum err outcomes[] = {ERR_NOT_MASTER, ERR_NOT_ACKED};
+	struct fake_cluster c = {0};
+	struct fixture *f = *state;
+	struct buf rows = {0};
+	size_t i;
+
+	txn_replicate(f->env, propose, &c);
+	for (i = 0; i < COUNT(outcomes); i++) {
+		c.outcome = outcomes[i];
+		assert_int_equal(
+		    fixture_post(f, "s", EXPECT_ANY, "a").outcome, outcomes[i]);
+	}
+	assert_int_equal(c.asked, COUNT(outcomes));
+	assert_int_equal(fixture_run(f, TXN_READ, dump_rows, &rows), ERR_OK);
+	assert_int_equal(rows.n, 0);
+}
+
+static void
+a_write_on_tables_that_lag_runs_again(void **state)
+{
+	struct fake_cluster c = {.outcome = ERR_DEADLOCK};
+	struct fixture *f = *state;
+
+	txn_replicate(f->env, propose, &c);
+	assert_int_equal(fixture_post(f, "s", EXPECT_ANY, "a").outcome, ERR_OK);
+	assert_int_equal(c.asked, 2);
+	assert_string_equal(fixture_ids(f, "s"), "a");
+	buf_fini(&c.rows);
+}
+
+static void
+a_failure_after_the_clusters_commit_leaves_the_write_in_doubt(void **state)
+{
+	struct fixture *f = *state;
+	struct fake_cluster c = {.failing = f->env};
+
+	txn_replicate(f->env, propose, &c);
+	assert_int_equal(
+	    fixture_post(f, "s", EXPECT_ANY, "a").outcome, ERR_NOT_ACKED);
+	assert_int_equal(applied(f).index, 0);
+	assert_string_equal(fixture_ids(f, "s"), "");
+	buf_fini(&c.rows);
+}
+
+static void
+a_retry_adds_no_entry_and_still_needs_the_cluster(void **state)
+{
+	struct fake_cluster c = {0};
+	struct fixture *f = *state;
+
+	txn_replicate(f->env, propose, &c);
+	fixture_post(f, "s", EXPECT_ANY, "a");
+	assert_int_equal(fixture_post(f, "s", EXPECT_ANY, "a").outcome, ERR_OK);
+	assert_int_equal(applied(f).index, 1);
+	c.outcome = ERR_NOT_MASTER;
+	assert_int_equal(
+	    fixture_post(f, "s", EXPECT_ANY, "a").outcome, ERR_NOT_MASTER);
+	buf_fini(&c.rows);
+}
+
+static void
+reads_and_local_writes_are_not_proposed(void **state)
+{
+	struct fake_cluster c = {0};
+	struct fixture *f = *state;
+	struct buf b = {0};
+
+	txn_replicate(f->env, propose, &c);
+	write_set_put(&b, TABLE_ALL, slice_str("a"), slice_str("1"));
+	assert_int_equal(apply_here(f, buf_slice(&b)), ERR_OK);
+	assert_int_equal(applied(f).index, 0);
+	assert_int_equal(c.asked, 0);
+	buf_fini(&b);
+}
+
+int
+main(void)
+{
+	const struct CMUnitTest tests[] = {
+	    FIXTURE_TEST(the_write_sets_make_equal_rows_in_another_store),
+	    cmocka_unit_test(rows_come_back_in_their_order),
+	    FIXTURE_TEST(a_malformed_set_writes_nothing),
+	    FIXTURE_TEST(deleting_a_row_that_is_not_there_is_no_error),
+	    FIXTURE_TEST(the_tables_note_each_entry_and_base_the_next_on_it),
+	    FIXTURE_TEST(a_write_that_is_refused_or_in_doubt_leaves_no_row),
+	    FIXTURE_TEST(a_write_on_tables_that_lag_runs_again),
+	    FIXTURE_TEST(
+		a_failure_after_the_clusters_commit_leaves_the_write_in_doubt),
+	    FIXTURE_TEST(a_retry_adds_no_entry_and_still_needs_the_cluster),
+	    FIXTURE_TEST(reads_and_local_writes_are_not_proposed),
+	    FIXTURE_TEST(the_tables_note_the_position_behind_an_entry),
+	};
+
+	return cmocka_run_group_tests(tests, NULL, NULL);
+}

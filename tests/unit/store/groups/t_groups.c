@@ -1,0 +1,691 @@
+#include "config.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "lib/alloc.h"
+#include "lib/buf.h"
+#include "lib/clock.h"
+#include "lib/identity.h"
+#include "store/groups/export.h"
+#include "store/groups/feed.h"
+#include "store/groups/task.h"
+#include "store/write/rows.h"
+#include "tests/unit/fixtures/store.h"
+
+#define TEXT     400
+#define BEGUN_MS INT64_C(1700000000000)
+
+/* The time at which all that follows happens. */
+static void
+at(struct fixture *f, int64_t ms)
+{
+	f->now = (BEGUN_MS + ms) * (CLOCK_TICKS_PER_S / 1000);
+}
+
+static int
+setup(void **state)
+{
+	int r = fixture_env_setup(state);
+
+	if (r == 0)
+		at(*state, 0);
+	return r;
+}
+
+static void
+tell(void *arg, const char *sentence)
+{
+	(void)arg;
+	print_error("%s\n", sentence);
+}
+
+/* Whatever a test did, what is there fits together. */
+static int
+teardown(void **state)
+{
+	struct verify v = {.on_fault = tell, .is_alone = true};
+	struct fixture *f = *state;
+	enum err e = verify_env(f->env, &v);
+
+	fixture_env_teardown(state);
+	return e == ERR_OK && v.faults == 0 ? 0 : -1;
+}
+
+static struct task
+ask(struct fixture *f, struct task t)
+{
+	if (t.stream.n == 0)
+		t.stream = slice_str("s");
+	if (t.name.n == 0)
+		t.name = slice_str("g");
+	if (t.who == NULL)
+		t.who = identity_server();
+	fixture_change(f, &(struct change){.tasks = &t});
+	assert_int_equal(f->failure, ERR_OK);
+	return t;
+}
+
+static enum err
+make_on(struct fixture *f, const char *stream, const char *json)
+{
+	struct subscription_text text = {.json = slice_str(json)};
+	struct task t = {.kind = TASK_MAKE, .stream = slice_str(stream)};
+
+	assert_int_equal(
+	    subscription_settings_read(&t.settings, &text), ERR_OK);
+	return ask(f, t).outcome;
+}
+
+static void
+make(struct fixture *f, const char *json)
+{
+	assert_int_equal(make_on(f, "s", json), ERR_OK);
+}
+
+/* The ids of the messages that somebody gets, in their order. */
+static const char *
+take_as(struct fixture *f, struct task t)
+{
+	t.kind = TASK_TAKE;
+	t.page = page_new();
+	assert_int_equal(ask(f, t).outcome, ERR_OK);
+	fixture_page_ids(f, t.page);
+	page_free(&t.page);
+	return f->ids;
+}
+
+static const char *
+take(struct fixture *f, size_t n)
+{
+	return take_as(f, (struct task){.n = n});
+}
+
+static size_t
+answer_on(struct fixture *f, const char *stream, enum task_answer answer,
+    const char *ids)
+{
+	struct guid list[26];
+	struct task t = {.kind = TASK_ANSWER,
+	    .stream = slice_str(stream),
+	    .answer = answer,
+	    .ids = list,
+	    .nids = strlen(ids),
+	    .after_ms = 500};
+	size_t i;
+
+	for (i = 0; i < t.nids; i++)
+		list[i] = fixture_id(ids[i]);
+	t = ask(f, t);
+	assert_int_equal(t.outcome, ERR_OK);
+	return t.known;
+}
+
+static void
+answer(struct fixture *f, enum task_answer a, const char *ids)
+{
+	answer_on(f, "s", a, ids);
+}
+
+static void
+post(struct fixture *f, const char *stream, const char *ids)
+{
+	assert_int_equal(
+	    fixture_post(f, stream, EXPECT_ANY, ids).outcome, ERR_OK);
+}
+
+/* How many messages are parked, of those that can be read. */
+static int
+parked(struct fixture *f, const char *stream)
+{
+	char *name = xasprintf("$persistentsubscription-%s::g-parked", stream);
+	struct page *pg = page_new();
+	enum err e = fixture_read(f, name, (struct stream_range){0, 99}, pg);
+	int n = (int)page_count(pg);
+
+	assert_true(e == ERR_OK || e == ERR_NO_STREAM);
+	page_free(&pg);
+	free(name);
+	return n;
+}
+
+static void
+each_message_goes_to_one_consumer(void **state)
+{
+	struct fixture *f = *state;
+
+	post(f, "s", "abcde");
+	make(f, "");
+	assert_string_equal(take(f, 2), "ab");
+	assert_string_equal(take(f, 2), "cd");
+	assert_string_equal(take(f, 9), "e");
+	assert_string_equal(take(f, 9), "");
+	post(f, "s", "f");
+	assert_string_equal(take(f, 9), "f");
+}
+
+static void
+what_was_answered_for_never_comes_again(void **state)
+{
+	struct fixture *f = *state;
+
+	post(f, "s", "abcd");
+	make(f, "{\"messageTimeoutMilliseconds\": 1000}");
+	take(f, 4);
+	assert_int_equal(answer_on(f, "s", TASK_DONE, "ac"), 2);
+	assert_int_equal(answer_on(f, "s", TASK_DONE, "a"), 0);
+	at(f, 1000);
+	assert_string_equal(take(f, 9), "bd");
+}
+
+static void
+a_late_answer_counts(void **state)
+{
+	struct fixture *f = *state;
+
+	post(f, "s", "ab");
+	make(f, "{\"messageTimeoutMilliseconds\": 1000}");
+	take(f, 2);
+	at(f, 1500);
+	answer(f, TASK_DONE, "a");
+	assert_string_equal(take(f, 9), "b");
+	answer(f, TASK_DONE, "b");
+	at(f, 3000);
+	assert_string_equal(take(f, 9), "");
+}
+
+/* A power failure may take back a hand-out, which no disk is waited for. */
+static void
+an_answer_counts_though_the_hand_out_was_forgotten(void **state)
+{
+	struct fixture *f = *state;
+
+	post(f, "s", "abcdef");
+	make(f, "");
+	assert_int_equal(answer_on(f, "s", TASK_DONE, "db"), 2);
+	assert_string_equal(take(f, 9), "acef");
+	assert_int_equal(answer_on(f, "s", TASK_DONE, "d"), 0);
+}
+
+/* But processes and nodes whose clocks differ a little take nothing away. */
+static void
+a_clock_that_was_set_back_keeps_nothing_away(void **state)
+{
+	struct fixture *f = *state;
+
+	post(f, "s", "a");
+	make(f, "{\"messageTimeoutMilliseconds\": 1000}");
+	at(f, 3600000);
+	take(f, 1);
+	at(f, 3599900);
+	assert_string_equal(take(f, 1), "");
+	at(f, 0);
+	assert_string_equal(take(f, 1), "a");
+}
+
+static void
+what_was_refused_comes_before_what_is_new_and_in_order(void **state)
+{
+	struct fixture *f = *state;
+
+	post(f, "s", "abcdef");
+	make(f, "");
+	take(f, 4);
+	answer(f, TASK_RETRY, "c");
+	answer(f, TASK_RETRY, "a");
+	assert_string_equal(take(f, 3), "ace");
+}
+
+static void
+what_is_put_off_comes_then_and_is_no_retry(void **state)
+{
+	struct fixture *f = *state;
+
+	post(f, "s", "a");
+	make(f, "{\"maxRetryCount\": 0}");
+	take(f, 1);
+	answer(f, TASK_LATER, "a");
+	assert_string_equal(take(f, 1), "");
+	at(f, 500);
+	assert_string_equal(take(f, 1), "a");
+	assert_int_equal(parked(f, "s"), 0);
+}
+
+static void
+after_the_last_retry_it_is_parked(void **state)
+{
+	struct fixture *f = *state;
+
+	post(f, "s", "a");
+	make(f, "{\"maxRetryCount\":1,\"messageTimeoutMilliseconds\":1000}");
+	assert_string_equal(take(f, 1), "a");
+	at(f, 1000);
+	assert_string_equal(take(f, 1), "a");
+	answer(f, TASK_RETRY, "a");
+	assert_string_equal(take(f, 1), "");
+	assert_int_equal(parked(f, "s"), 1);
+}
+
+static void
+parked_messages_can_be_replayed(void **state)
+{
+	struct fixture *f = *state;
+	struct task t;
+
+	post(f, "s", "abc");
+	make(f, "{\"maxRetryCount\": 1}");
+	take(f, 3);
+	answer(f, TASK_PARK, "c");
+	answer(f, TASK_PARK, "a");
+	answer(f, TASK_DONE, "b");
+	t = ask(f, (struct task){.kind = TASK_REPLAY});
+	assert_int_equal(t.outcome, ERR_OK);
+	assert_false(t.goes_on);
+	assert_int_equal(parked(f, "s"), 0);
+	assert_string_equal(take(f, 9), "ac");
+	answer(f, TASK_RETRY, "a");
+	assert_string_equal(take(f, 9), "a");
+	answer(f, TASK_DONE, "ac");
+	ask(f, (struct task){.kind = TASK_REPLAY});
+	assert_string_equal(take(f, 9), "");
+}
+
+static void
+many_parked_messages_are_replayed_in_parts(void **state)
+{
+	struct fixture *f = *state;
+	struct task t = {.kind = TASK_REPLAY};
+	size_t i, n = 0;
+
+	assert_int_equal(fixture_fill(f, "s", 500, 10).outcome, ERR_OK);
+	make(f, "{\"maxRetryCount\":0,\"messageTimeoutMilliseconds\":1000}");
+	for (i = 0; i < 5; i++)
+		take(f, 100);
+	at(f, 1000);
+	assert_string_equal(take(f, 100), "");
+	for (i = 0; i == 0 || t.goes_on; i++)
+		t = ask(f, t);
+	assert_true(i > 1);
+	while ((i = strlen(take(f, 100))) > 0)
+		n += i;
+	assert_int_equal(n, 500);
+}
+
+static void
+a_change_begins_anew_where_nobody_answered(void **state)
+{
+	struct fixture *f = *state;
+	struct subscription_text text = {.json = slice("", 0)};
+	struct task t = {.kind = TASK_CHANGE};
+
+	post(f, "s", "abcd");
+	make(f, "");
+	take(f, 3);
+	answer(f, TASK_DONE, "b");
+	subscription_settings_read(&t.settings, &text);
+	assert_int_equal(ask(f, t).outcome, ERR_OK);
+	assert_string_equal(take(f, 9), "acd");
+}
+
+static void
+a_deleted_one_leaves_nothing(void **state)
+{
+	struct fixture *f = *state;
+	struct task t = {.kind = TASK_DELETE};
+
+	post(f, "s", "ab");
+	make(f, "");
+	assert_int_equal(make_on(f, "s", ""), ERR_TAKEN);
+	take(f, 2);
+	answer(f, TASK_PARK, "a");
+	assert_int_equal(ask(f, t).outcome, ERR_OK);
+	assert_int_equal(ask(f, t).outcome, ERR_NO_EVENT);
+	assert_int_equal(parked(f, "s"), 0);
+	make(f, "");
+	assert_string_equal(take(f, 9), "ab");
+}
+
+static void
+it_starts_where_it_is_told(void **state)
+{
+	struct fixture *f = *state;
+
+	post(f, "s", "abc");
+	make(f, "{\"startFrom\": 1}");
+	assert_string_equal(take(f, 9), "bc");
+	post(f, "r", "a");
+	assert_int_equal(make_on(f, "r", "{\"startFrom\": -1}"), ERR_OK);
+	post(f, "r", "b");
+	assert_string_equal(
+	    take_as(f, (struct task){.stream = slice_str("r"), .n = 9}), "b");
+}
+
+static void
+what_was_removed_beneath_is_passed_over(void **state)
+{
+	struct fixture *f = *state;
+
+	post(f, "s", "abcdef");
+	make(f, "{\"messageTimeoutMilliseconds\": 1000}");
+	take(f, 2);
+	fixture_describe(f, "s", "{\"$tb\": 4}");
+	at(f, 1000);
+	assert_string_equal(take(f, 9), "ef");
+	fixture_delete(f, "s", APPEND_SOFT_DELETE, EXPECT_ANY);
+	at(f, 2000);
+	assert_string_equal(take(f, 9), "");
+	post(f, "s", "g");
+	assert_string_equal(take(f, 9), "g");
+	fixture_delete(f, "s", APPEND_HARD_DELETE, EXPECT_ANY);
+	at(f, 3000);
+	assert_string_equal(take(f, 9), "");
+}
+
+/* The data of links; an index's entries have ids of their own. */
+static void
+expect_links(struct fixture *f, struct task t, const char *expected)
+{
+	char text[TEXT] = "";
+	size_t i, n = 0;
+
+	t.kind = TASK_TAKE;
+	t.n = 9;
+	t.page = page_new();
+	assert_int_equal(ask(f, t).outcome, ERR_OK);
+	for (i = 0; i < page_count(t.page); i++) {
+		const struct entry *e = page_entry(t.page, i);
+		struct slice name =
+		    e->link == LINK_NONE ? e->stream : e->target_stream;
+
+		n += (size_t)snprintf(text + n, TEXT - n, "%s%.*s:%c",
+		    i > 0 ? " " : "", (int)name.n, name.p,
+		    fixture_id_name(
+			e->link == LINK_NONE ? &e->event.id : &e->target.id));
+	}
+	page_free(&t.page);
+	assert_string_equal(text, expected);
+}
+
+static void
+an_index_is_read_like_a_stream(void **state)
+{
+	struct fixture *f = *state;
+	struct task t = {.stream = slice_str("$ce-o")};
+
+	post(f, "o-1", "ab");
+	post(f, "p-1", "x");
+	post(f, "o-2", "a");
+	assert_int_equal(
+	    make_on(f, "$ce-o", "{\"messageTimeoutMilliseconds\": 1000}"),
+	    ERR_OK);
+	expect_links(f, t, "o-1:a o-1:b o-2:a");
+	assert_int_equal(answer_on(f, "$ce-o", TASK_DONE, "b"), 1);
+	at(f, 1000);
+	expect_links(f, t, "o-1:a o-2:a");
+}
+
+static void
+events_of_one_id_are_told_apart_by_the_ids_that_answer(void **state)
+{
+	struct fixture *f = *state;
+	struct task t = {.stream = slice_str("$all"), .n = 9};
+	struct guid answers[3];
+
+	post(f, "o", "a");
+	post(f, "p", "a");
+	assert_int_equal(
+	    make_on(f, "$all", "{\"messageTimeoutMilliseconds\": 1000}"),
+	    ERR_OK);
+	t.kind = TASK_TAKE;
+	t.page = page_new();
+	ask(f, t);
+	assert_int_equal(page_count(t.page), 2);
+	answers[0] = page_entry(t.page, 1)->answer;
+	page_free(&t.page);
+	assert_int_equal(ask(f, (struct task){.kind = TASK_ANSWER,
+				    .stream = t.stream,
+				    .ids = answers,
+				    .nids = 1})
+			     .known,
+	    1);
+	at(f, 1000);
+	expect_links(f, (struct task){.stream = t.stream}, "o:a");
+}
+
+static void
+a_pinned_stream_is_with_one_consumer_and_in_order(void **state)
+{
+	struct fixture *f = *state;
+	struct task t = {
+	    .stream = slice_str("$ce-o"), .n = 2, .keeps_order = true};
+
+	post(f, "o-1", "ab");
+	post(f, "o-2", "c");
+	post(f, "o-1", "d");
+	post(f, "o-2", "e");
+	assert_int_equal(
+	    make_on(f, "$ce-o", "{\"namedConsumerStrategy\": \"Pinned\"}"),
+	    ERR_OK);
+	t.kind = TASK_TAKE;
+	t.page = page_new();
+	ask(f, t);
+	assert_int_equal(page_count(t.page), 2);
+	page_free(&t.page);
+	t.n = 0;
+	t.page = NULL;
+	expect_links(f, t, "o-2:c o-2:e");
+	answer_on(f, "$ce-o", TASK_RETRY, "a");
+	expect_links(f, t, "");
+	answer_on(f, "$ce-o", TASK_DONE, "b");
+	expect_links(f, t, "o-1:a o-1:d");
+}
+
+static void
+what_a_reader_may_not_read_stays_for_others(void **state)
+{
+	struct fixture *f = *state;
+	struct identity *ann = fixture_identity("ann", NULL),
+			*bob = fixture_identity("bob", NULL);
+
+	post(f, "o-1", "a");
+	post(f, "o-2", "b");
+	post(f, "o-1", "c");
+	fixture_describe(f, "o-1", "{\"$acl\": {\"$r\": \"ann\"}}");
+	assert_int_equal(make_on(f, "$ce-o", ""), ERR_OK);
+	expect_links(f, (struct task){.stream = slice_str("$ce-o"), .who = bob},
+	    "o-2:b");
+	expect_links(f, (struct task){.stream = slice_str("$ce-o"), .who = ann},
+	    "o-1:a o-1:c");
+	identity_free(&ann);
+	identity_free(&bob);
+}
+
+/* Names of one length are no names of one stream. */
+static void
+only_what_one_may_read_is_answered_for(void **state)
+{
+	struct fixture *f = *state;
+	struct identity *ann = fixture_identity("ann", NULL);
+	struct guid ids[] = {fixture_id('a'), fixture_id('b'), fixture_id('c')};
+	struct task t = {.kind = TASK_ANSWER,
+	    .stream = slice_str("$ce-o"),
+	    .who = ann,
+	    .ids = ids,
+	    .nids = COUNT(ids)};
+
+	post(f, "o-1", "a");
+	post(f, "o-2", "b");
+	post(f, "o-3", "c");
+	fixture_describe(f, "o-2", "{\"$acl\": {\"$r\": \"bob\"}}");
+	assert_int_equal(make_on(f, "$ce-o", ""), ERR_OK);
+	expect_links(f, (struct task){.stream = t.stream}, "o-1:a o-2:b o-3:c");
+	assert_int_equal(ask(f, t).known, 2);
+	t.who = NULL;
+	assert_int_equal(ask(f, t).known, 1);
+	identity_free(&ann);
+}
+
+#define HIDDEN 10000 /* more than one walk looks at */
+
+static enum err
+read_first(struct txn *tx, void *page)
+{
+	struct origin o = {.name = slice_str("s"), .who = identity_server()};
+	struct origin_walk w = {.n = 1};
+	enum err e = origin_open(&o, tx, true);
+
+	page_reset(page);
+	return e == ERR_OK ? origin_read(&o, &w, page) : e;
+}
+
+static void
+what_is_hidden_at_the_beginning_is_not_walked_over(void **state)
+{
+	struct fixture *f = *state;
+	struct page *pg = page_new();
+
+	fixture_fill(f, "s", HIDDEN, 1);
+	post(f, "s", "a");
+	fixture_describe(f, "s", "{\"$tb\": 10000}");
+	assert_int_equal(fixture_run(f, TXN_READ, read_first, pg), ERR_OK);
+	assert_int_equal(page_count(pg), 1);
+	assert_int_equal(page_entry(pg, 0)->event.number, HIDDEN);
+	page_free(&pg);
+}
+
+/* Whoever asked prints them while others are served. */
+static void
+messages_name_their_stream_after_other_tasks(void **state)
+{
+	struct fixture *f = *state;
+	struct task t = {.kind = TASK_TAKE, .n = 1, .page = page_new()};
+
+	post(f, "s", "a");
+	post(f, "other", "b");
+	make(f, "{\"startFrom\": 0}");
+	assert_int_equal(make_on(f, "other", "{\"startFrom\": 0}"), ERR_OK);
+	ask(f, t);
+	take_as(f, (struct task){.n = 1, .stream = slice_str("other")});
+	assert_int_equal(page_count(t.page), 1);
+	assert_true(slice_is(page_entry(t.page, 0)->stream, "s"));
+	page_free(&t.page);
+}
+
+static void
+who_may_do_what(void **state)
+{
+	struct fixture *f = *state;
+	struct identity *ann = fixture_identity("ann", NULL),
+			*bob = fixture_identity("bob", NULL);
+	struct task t = {.kind = TASK_TAKE, .n = 1, .page = page_new()};
+
+	post(f, "s", "ab");
+	fixture_describe(f, "s", "{\"$acl\": {\"$r\": \"bob\"}}");
+	make(f, "");
+	t.who = ann;
+	assert_int_equal(ask(f, t).outcome, ERR_DENIED);
+	t.who = bob;
+	assert_int_equal(ask(f, t).outcome, ERR_OK);
+	t.kind = TASK_DELETE;
+	assert_int_equal(ask(f, t).outcome, ERR_DENIED);
+	t.who = NULL;
+	assert_int_equal(ask(f, t).outcome, ERR_OK);
+	make(f, "{\"acl\": [\"ann\"]}");
+	t.kind = TASK_TAKE;
+	assert_int_equal(ask(f, t).outcome, ERR_OK);
+	t.who = bob;
+	assert_int_equal(ask(f, t).outcome, ERR_DENIED);
+	t.who = ann;
+	assert_int_equal(ask(f, t).outcome, ERR_OK);
+	page_free(&t.page);
+	identity_free(&ann);
+	identity_free(&bob);
+}
+
+static void
+names_that_read_alike_are_told_apart(void **state)
+{
+	struct fixture *f = *state;
+	struct task t = {.kind = TASK_DELETE,
+	    .stream = slice_str("a::b"),
+	    .name = slice_str("c")};
+
+	post(f, "a", "x");
+	t.kind = TASK_MAKE;
+	subscription_settings_read(
+	    &t.settings, &(struct subscription_text){.json = slice("", 0)});
+	assert_int_equal(ask(f, t).outcome, ERR_OK);
+	t.stream = slice_str("a");
+	t.name = slice_str("b::c");
+	assert_int_equal(ask(f, t).outcome, ERR_TAKEN);
+	t.kind = TASK_DELETE;
+	assert_int_equal(ask(f, t).outcome, ERR_NO_EVENT);
+}
+
+/* A txn_body_f. */
+static enum err
+restore(struct txn *tx, void *arg)
+{
+	struct rows rows = {.indexing = NULL};
+	enum err e = rows_begin(&rows, tx);
+
+	return e == ERR_OK ? moving_restore(tx, buf_slice(arg)) : e;
+}
+
+/* Exports of older versions break lines within an acl. */
+static void
+a_group_on_several_lines_is_put_together(void **state)
+{
+	static const char *const lines[] = {
+	    "{\"group\":\"g\",\"stream\":\"s\",\"settings\":{\"acl\":[",
+	    "  \"a\",", "  \"b\"]},\"next\":\"1\"}"};
+	struct fixture *f = *state;
+	struct buf group = {0};
+	size_t i;
+
+	post(f, "s", "abc");
+	for (i = 0; i < COUNT(lines); i++)
+		assert_int_equal(moving_add_line(&group, slice_str(lines[i])),
+		    i + 1 == COUNT(lines));
+	assert_int_equal(fixture_run(f, TXN_WRITE, restore, &group), ERR_OK);
+	assert_string_equal(take(f, 9), "bc");
+	buf_reset(&group);
+	assert_true(moving_add_line(&group, slice_str("{\"group\":\"g\"}")));
+	buf_fini(&group);
+}
+
+#define IN_STORE(test) cmocka_unit_test_setup_teardown(test, setup, teardown)
+
+int
+main(void)
+{
+	const struct CMUnitTest tests[] = {
+	    IN_STORE(each_message_goes_to_one_consumer),
+	    IN_STORE(what_was_answered_for_never_comes_again),
+	    IN_STORE(a_late_answer_counts),
+	    IN_STORE(an_answer_counts_though_the_hand_out_was_forgotten),
+	    IN_STORE(a_clock_that_was_set_back_keeps_nothing_away),
+	    IN_STORE(what_was_refused_comes_before_what_is_new_and_in_order),
+	    IN_STORE(what_is_put_off_comes_then_and_is_no_retry),
+	    IN_STORE(after_the_last_retry_it_is_parked),
+	    IN_STORE(parked_messages_can_be_replayed),
+	    IN_STORE(many_parked_messages_are_replayed_in_parts),
+	    IN_STORE(a_change_begins_anew_where_nobody_answered),
+	    IN_STORE(a_deleted_one_leaves_nothing),
+	    IN_STORE(it_starts_where_it_is_told),
+	    IN_STORE(what_was_removed_beneath_is_passed_over),
+	    IN_STORE(an_index_is_read_like_a_stream),
+	    IN_STORE(events_of_one_id_are_told_apart_by_the_ids_that_answer),
+	    IN_STORE(a_pinned_stream_is_with_one_consumer_and_in_order),
+	    IN_STORE(what_a_reader_may_not_read_stays_for_others),
+	    IN_STORE(only_what_one_may_read_is_answered_for),
+	    IN_STORE(what_is_hidden_at_the_beginning_is_not_walked_over),
+	    IN_STORE(messages_name_their_stream_after_other_tasks),
+	    IN_STORE(who_may_do_what),
+	    IN_STORE(names_that_read_alike_are_told_apart),
+	    IN_STORE(a_group_on_several_lines_is_put_together),
+	};
+
+	return cmocka_run_group_tests(tests, NULL, NULL);
+}

@@ -1,0 +1,610 @@
+/*
+ * t_erasure - what the indexes keep of events that are erased or
+ * scavenged.
+ */
+#include "config.h"
+
+#include <errno.h>
+#include <inttypes.h>
+#include <pthread.h>
+#include <stdatomic.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "lib/buf.h"
+#include "lib/identity.h"
+#include "store/bdb/env_tables.h"
+#include "store/bdb/separators.h"
+#include "store/bdb/tables/events.h"
+#include "store/bdb/tables/move.h"
+#include "store/bdb/tables/streams.h"
+#include "store/index/indexing.h"
+#include "store/maintenance/erasure/index_sweep.h"
+#include "store/maintenance/export/numbering.h"
+#include "store/maintenance/scavenge.h"
+#include "store/write/rows.h"
+#include "tests/unit/fixtures/store.h"
+
+#define RULE       "{\"$tagRules\":[{\"tag\":\"id\",\"from\":\"/id\"}]}"
+#define TAGS(list) "{\"$tags\":\"" list "\"}"
+
+static void
+put_event(struct fixture *f, const char *stream, const char *data,
+    const char *metadata)
+{
+	struct event ev = {.type = slice_str("t"),
+	    .flags = EVENT_DATA_IS_JSON,
+	    .data = slice_str(data),
+	    .metadata = slice_str(metadata)};
+	struct new_event ne;
+	struct append a = {.stream = slice_str(stream),
+	    .expected = EXPECT_ANY,
+	    .events = &ne,
+	    .n = 1,
+	    .who = identity_server()};
+
+	guid_random(&ev.id);
+	assert_int_equal(new_event_init(&ne, &ev), ERR_OK);
+	assert_int_equal(fixture_write(f, &a), ERR_OK);
+	new_event_fini(&ne);
+}
+
+struct erasure {
+	struct slice stream;
+	int64_t number;
+};
+
+/* It has its own indexing and appends nothing, like another process. */
+static enum err
+erase_rows(struct txn *tx, void *arg)
+{
+	const struct erasure *e = arg;
+	struct rows rows = {.indexing = indexing_new()};
+	struct event before = {.number = e->number}, after;
+	struct page *pg = page_new();
+	struct stream_record r;
+	struct new_event ne;
+
+	assert_int_equal(rows_begin(&rows, tx), ERR_OK);
+	assert_int_equal(tbl_streams_get(tx, e->stream, &r), ERR_OK);
+	assert_int_equal(tbl_events_get(tx, pg, r.id, &before), ERR_OK);
+	after = before;
+	after.flags |= EVENT_ERASED;
+	after.data = slice("", 0);
+	after.metadata = slice_str("{\"$erased\":true}");
+	assert_int_equal(new_event_init(&ne, &after), ERR_OK);
+	new_event_place(&ne, before.position, before.created);
+	r.bytes += ne.record_len - event_record_size(&before);
+	assert_int_equal(tbl_events_delete(tx, r.id, e->number), ERR_OK);
+	assert_int_equal(tbl_events_insert(tx, r.id, e->number, &ne), ERR_OK);
+	assert_int_equal(tbl_streams_put(tx, e->stream, &r), ERR_OK);
+	assert_int_equal(indexing_erase(rows.indexing,
+			     &(struct indexing_event){e->stream, r.id, &before},
+			     &(struct indexing_event){e->stream, r.id, &after}),
+	    ERR_OK);
+	assert_int_equal(rows_end(&rows), ERR_OK);
+	new_event_fini(&ne);
+	page_free(&pg);
+	indexing_free(&rows.indexing);
+	return ERR_OK;
+}
+
+static void
+erase(struct fixture *f, const char *stream, int64_t number)
+{
+	struct erasure e = {slice_str(stream), number};
+
+	assert_int_equal(fixture_run(f, TXN_WRITE, erase_rows, &e), ERR_OK);
+}
+
+/* The numbers that an index shows, or "none"; borrowed until the next call. */
+static const char *
+numbers(struct fixture *f, const char *index)
+{
+	struct source s = {.name = slice_str(index)};
+	struct source_walk walk = {.n = 20, .most_hidden = SOURCE_MOST_HIDDEN};
+	struct page *pg = page_new();
+	enum err e = fixture_walk(f, &s, &walk, pg);
+	size_t i, n = 0;
+
+	f->ids[0] = '\0';
+	for (i = 0; i < page_count(pg); i++)
+		n += (size_t)snprintf(f->ids + n, sizeof(f->ids) - n,
+		    "%s%" PRId64, i > 0 ? " " : "",
+		    page_entry(pg, i)->event.number);
+	page_free(&pg);
+	assert_true(e == ERR_OK || e == ERR_NO_STREAM);
+	return e == ERR_OK ? f->ids : "none";
+}
+
+static enum err
+expect(struct fixture *f, const char *index, int64_t version)
+{
+	struct append a = {.kind = APPEND_CONDITION,
+	    .stream = slice_str(index),
+	    .expected = version,
+	    .who = identity_server()};
+
+	return fixture_write(f, &a);
+}
+
+static void
+an_erased_event_leaves_holes(void **state)
+{
+	struct fixture *f = *state;
+	int i;
+
+	put_event(f, "$settings", RULE, "");
+	fixture_upgrade(f);
+	for (i = 0; i < 3; i++)
+		put_event(f, "a-1", "{\"id\":7}",
+		    "{\"$tags\":\"x,y\",\"$correlationId\":\"c\"}");
+	erase(f, "a-1", 1);
+	assert_string_equal(numbers(f, "$tag-x"), "0 2");
+	assert_string_equal(numbers(f, "$tag-y"), "0 2");
+	assert_string_equal(numbers(f, "$tag-id:7"), "0 2");
+	assert_string_equal(numbers(f, "$bc-c"), "0 2");
+	assert_string_equal(numbers(f, "$ce-a"), "0 1 2");
+	assert_string_equal(numbers(f, "$et-t"), "0 1 2");
+	assert_int_equal(fixture_faults(f), 0);
+}
+
+static void
+a_writer_does_not_bring_an_entry_back(void **state)
+{
+	struct fixture *f = *state;
+
+	put_event(f, "a", "{}", TAGS("x"));
+	erase(f, "a", 0);
+	put_event(f, "a", "{}", TAGS("x"));
+	assert_string_equal(numbers(f, "$tag-x"), "1");
+	assert_int_equal(fixture_faults(f), 0);
+}
+
+static void
+an_index_that_is_behind_loses_the_entry(void **state)
+{
+	struct fixture *f = *state;
+
+	put_event(f, "a", "{}", TAGS("x"));
+	f->without_indexes = true;
+	put_event(f, "a", "{}", TAGS("x"));
+	put_event(f, "a", "{}", TAGS("x"));
+	erase(f, "a", 0);
+	erase(f, "a", 2);
+	fixture_upgrade(f);
+	assert_string_equal(numbers(f, "$tag-x"), "1");
+	assert_int_equal(fixture_faults(f), 0);
+}
+
+static void
+the_last_entry_shown_can_be_expected(void **state)
+{
+	struct fixture *f = *state;
+
+	put_event(f, "a", "{}", TAGS("x"));
+	put_event(f, "a", "{}", TAGS("x"));
+	erase(f, "a", 1);
+	assert_int_equal(expect(f, "$tag-x", 1), ERR_OK);
+	assert_int_equal(expect(f, "$tag-x", 0), ERR_OK);
+	assert_int_equal(expect(f, "$tag-x", -1), ERR_WRONG_VERSION);
+}
+
+static bool
+always(void *arg)
+{
+	(void)arg;
+	return true;
+}
+
+/* Says yes as often as *arg tells. */
+static bool
+count_down(void *arg)
+{
+	return (*(int *)arg)-- > 0;
+}
+
+static void
+sweep(struct fixture *f)
+{
+	assert_int_equal(index_sweep_run(f->env, always, NULL), ERR_OK);
+}
+
+static void
+scavenge(struct fixture *f, const char *stream)
+{
+	struct scavenge s = {.go_on = NULL};
+
+	fixture_delete(f, stream, APPEND_HARD_DELETE, EXPECT_ANY);
+	assert_int_equal(scavenge_run(f->env, &s), ERR_OK);
+}
+
+static unsigned int
+get16(const unsigned char *p)
+{
+	uint16_t n;
+
+	memcpy(&n, p, sizeof(n));
+	return n;
+}
+
+/*
+ * How many items in the file have "MARK", in pages of this level and above;
+ * leaves are level 1.  The offsets are those of Berkeley DB's db_page.h.
+ */
+static size_t
+count_marks(struct fixture *f, unsigned int level)
+{
+	unsigned char page[ENV_PAGE_BYTES];
+	const unsigned char *item;
+	char path[sizeof(f->dir) + 16];
+	size_t i, n = 0;
+	FILE *file;
+
+	assert_int_equal(env_checkpoint(f->env, 0), ERR_OK);
+	snprintf(path, sizeof(path), "%s/indexes.db", f->dir);
+	assert_non_null(file = fopen(path, "r"));
+	while (fread(page, sizeof(page), 1, file) == 1) {
+		if ((page[25] != 3 && page[25] != 5) || page[24] < level)
+			continue;
+		for (i = 0; i < get16(page + 20); i++) {
+			item = page + get16(page + 26 + 2 * i);
+			n += memmem(item + (page[25] == 3 ? 12 : 3),
+				 get16(item), "MARK", 4) != NULL;
+		}
+	}
+	fclose(file);
+	return n;
+}
+
+static void
+a_name_goes_with_its_last_event(void **state)
+{
+	static const char metadata[] =
+	    "{\"$tags\":\"MARK\",\"$correlationId\":\"MARK\"}";
+	struct fixture *f = *state;
+
+	put_event(f, "$settings", RULE, "");
+	fixture_upgrade(f);
+	put_event(f, "a", "{\"id\":\"MARK\"}", metadata);
+	put_event(f, "b", "{\"id\":\"MARK\"}", metadata);
+	put_event(f, "c", "{\"id\":\"kept\"}", TAGS("kept"));
+	scavenge(f, "b");
+	sweep(f);
+	assert_int_equal(count_marks(f, 1), 3);
+	assert_string_equal(numbers(f, "$bc-MARK"), "0");
+	erase(f, "a", 0);
+	sweep(f);
+	assert_int_equal(count_marks(f, 1), 0);
+	assert_string_equal(numbers(f, "$bc-MARK"), "none");
+	assert_string_equal(numbers(f, "$tag-kept"), "0");
+	assert_string_equal(numbers(f, "$tag-id:kept"), "0");
+	assert_int_equal(fixture_faults(f), 0);
+}
+
+/* Around the ends of blocks, and with more than one transaction can drop. */
+static void
+a_retired_index_goes_on_with_its_numbers(void **state)
+{
+	static const int counts[] = {1, 62, 0, 63, 2500};
+	struct fixture *f = *state;
+	int next = 0, n;
+	char text[16];
+	size_t i;
+
+	for (i = 0; i < COUNT(counts); i++) {
+		snprintf(text, sizeof(text), "s%zu", i);
+		for (n = 0; n < counts[i]; n++, next++)
+			put_event(f, text, "{}", TAGS("MARK"));
+		scavenge(f, text);
+		sweep(f);
+		assert_int_equal(count_marks(f, 1), 0);
+		assert_int_equal(fixture_faults(f), 0);
+		put_event(f, "a", "{}", TAGS("MARK"));
+		snprintf(text, sizeof(text), "%d", next++);
+		assert_string_equal(numbers(f, "$tag-MARK"), text);
+		assert_int_equal(fixture_faults(f), 0);
+		erase(f, "a", (int64_t)i);
+	}
+}
+
+/* The scavenge and the sweep append nothing that would tell the writer. */
+static void
+a_writer_notices_a_sweep(void **state)
+{
+	struct fixture *f = *state;
+	int i;
+
+	for (i = 0; i < 70; i++)
+		put_event(f, "a", "{}", TAGS("x"));
+	scavenge(f, "a");
+	sweep(f);
+	put_event(f, "b", "{}", TAGS("x"));
+	assert_string_equal(numbers(f, "$tag-x"), "70");
+	assert_int_equal(fixture_faults(f), 0);
+}
+
+static void
+a_condition_does_not_bring_a_name_back(void **state)
+{
+	struct fixture *f = *state;
+
+	put_event(f, "a", "{}", TAGS("MARK"));
+	erase(f, "a", 0);
+	sweep(f);
+	assert_int_equal(expect(f, "$tag-MARK", -1), ERR_OK);
+	assert_int_equal(expect(f, "$tag-MARK", 0), ERR_OK);
+	put_event(f, "a", "{}", "");
+	assert_int_equal(count_marks(f, 1), 0);
+}
+
+static void
+a_replaced_rule_keeps_only_names_that_are_in_use(void **state)
+{
+	struct fixture *f = *state;
+
+	put_event(f, "$settings", RULE, "");
+	fixture_upgrade(f);
+	put_event(f, "a", "{\"id\":\"MARK\"}", "");
+	put_event(f, "a", "{\"id\":1}", "");
+	put_event(f, "a", "{\"id\":1}", "");
+	put_event(f, "$settings", "{}", "");
+	erase(f, "a", 0);
+	erase(f, "a", 1);
+	sweep(f);
+	assert_int_equal(count_marks(f, 1), 0);
+	put_event(f, "$settings", RULE, "");
+	fixture_upgrade(f);
+	assert_string_equal(numbers(f, "$tag-id:1"), "1");
+	assert_int_equal(fixture_faults(f), 0);
+}
+
+/* Apply the lines of a numbering that are not of a named index. */
+static enum err
+apply_digests(struct txn *tx, void *lines)
+{
+	struct slice rest = buf_slice(lines), line;
+	struct numbering_block b = {.n = 0};
+	struct rows rows = {.indexing = NULL};
+	struct move move = {.end = 0};
+
+	assert_int_equal(rows_begin(&rows, tx), ERR_OK);
+	while ((line = slice_take(&rest, '\n')).n > 0)
+		if (!slice_starts(line, "{\"index\":\"$") &&
+		    numbering_parse_block(&b, line))
+			assert_int_equal(
+			    index_numbering_apply(&rows, &move, b.links, b.n),
+			    ERR_OK);
+	buf_fini(&b.names);
+	return rows_end(&rows);
+}
+
+static void
+a_retired_index_takes_its_numbers_to_another_store(void **state)
+{
+	struct fixture *f = *state;
+	struct buf lines = {0};
+	struct numbering_page page = {.lines = &lines};
+	void *other;
+	int i;
+
+	assert_int_equal(fixture_env_setup(&other), 0);
+	for (i = 0; i < 70; i++) {
+		put_event(f, "a", "{}", TAGS("MARK"));
+		put_event(other, "a", "{}", "");
+	}
+	scavenge(f, "a");
+	sweep(f);
+	assert_int_equal(
+	    fixture_run(f, TXN_READ, numbering_read_page, &page), ERR_OK);
+	assert_null(memmem(lines.p, lines.n, "MARK", 4));
+	assert_int_equal(
+	    fixture_run(other, TXN_WRITE, apply_digests, &lines), ERR_OK);
+	put_event(other, "b", "{}", TAGS("MARK"));
+	assert_string_equal(numbers(other, "$tag-MARK"), "70");
+	buf_fini(&lines);
+	fixture_env_teardown(&other);
+}
+
+struct latecomer {
+	struct fixture *f;
+	int calls;
+};
+
+/* The second call comes between finding the index and retiring it. */
+static bool
+append_meanwhile(void *arg)
+{
+	struct latecomer *l = arg;
+
+	if (++l->calls == 2)
+		put_event(l->f, "a", "{}", TAGS("x"));
+	return true;
+}
+
+static void
+an_index_that_is_used_during_the_sweep_stays(void **state)
+{
+	struct latecomer l = {.f = *state};
+
+	put_event(l.f, "a", "{}", TAGS("x"));
+	erase(l.f, "a", 0);
+	assert_int_equal(
+	    index_sweep_run(l.f->env, append_meanwhile, &l), ERR_OK);
+	assert_string_equal(numbers(l.f, "$tag-x"), "1");
+}
+
+static void
+a_sweep_can_stop_within_an_index(void **state)
+{
+	struct fixture *f = *state;
+	int i, turns;
+	enum err e = ERR_UNAVAILABLE;
+
+	for (i = 0; i < 2500; i++)
+		put_event(f, "a", "{}", TAGS("MARK"));
+	scavenge(f, "a");
+	for (i = 0; e == ERR_UNAVAILABLE; i++) {
+		turns = i;
+		e = index_sweep_run(f->env, count_down, &turns);
+		assert_int_equal(fixture_faults(f), 0);
+	}
+	assert_int_equal(e, ERR_OK);
+	assert_true(i > 3);
+	assert_int_equal(count_marks(f, 1), 0);
+}
+
+#define GROUPS 600
+
+/* Marked tags between kept ones, enough for a tree of three levels. */
+static void
+retire_many(struct fixture *f)
+{
+	struct buf b = {0};
+	char kept[64];
+	int n, group, i;
+
+	for (n = 0; n < GROUPS; n++) {
+		group = n * 7 % GROUPS;
+		buf_reset(&b);
+		buf_add_str(&b, "{\"$tags\":\"");
+		for (i = 0; i < 30; i++)
+			buf_printf(&b, "%020d-MARK-%02d%s", group, i,
+			    i < 29 ? "," : "\"}");
+		buf_add_char(&b, '\0');
+		put_event(f, "gone", "{}", b.p);
+		snprintf(kept, sizeof(kept), TAGS("%020d-kept-30"), group);
+		put_event(f, "kept", "{}", kept);
+	}
+	buf_fini(&b);
+	scavenge(f, "gone");
+	sweep(f);
+	assert_int_equal(count_marks(f, 1), count_marks(f, 2));
+	assert_true(count_marks(f, 3) > 0);
+}
+
+static enum err
+find_kept(struct txn *tx, void *arg)
+{
+	struct index_name name = {.kind = INDEX_TAG};
+	struct index_block b;
+	struct index_key key;
+	char tag[32];
+	int i;
+	enum err e = ERR_OK;
+
+	(void)arg;
+	for (i = 0; i < GROUPS && e == ERR_OK; i++) {
+		snprintf(tag, sizeof(tag), "%020d-kept-30", i);
+		name.of = slice_str(tag);
+		index_key_make(&key, &name);
+		e = tbl_indexes_get(tx, &key, 0, &b);
+	}
+	return e;
+}
+
+static void
+check_renewed(struct fixture *f)
+{
+	assert_int_equal(count_marks(f, 1), 0);
+	assert_int_equal(fixture_run(f, TXN_READ, find_kept, NULL), ERR_OK);
+	assert_int_equal(fixture_faults(f), 0);
+	fixture_env_close(f);
+	assert_int_equal(env_verify_file(f->dir, TABLE_INDEXES), ERR_OK);
+	assert_int_equal(fixture_env_open(f), ERR_OK);
+}
+
+struct reader {
+	struct env *env;
+	atomic_bool must_stop;
+	enum err outcome;
+};
+
+static void *
+read_kept(void *arg)
+{
+	struct reader *r = arg;
+
+	do
+		r->outcome = txn_run_once(r->env, TXN_READ, find_kept, NULL);
+	while (r->outcome == ERR_OK && !r->must_stop);
+	return NULL;
+}
+
+/* A go_on that splits leaves among the separators. */
+static bool
+append_tags(void *arg)
+{
+	static int n;
+	char metadata[64];
+	int i;
+
+	for (i = 0; i < 50; i++, n++) {
+		snprintf(metadata, sizeof(metadata), TAGS("%020d-L%06d"),
+		    n * 13 % GROUPS, n);
+		put_event(arg, "new", "{}", metadata);
+	}
+	return true;
+}
+
+static void
+separators_are_renewed_among_readers_and_writers(void **state)
+{
+	struct fixture *f = *state;
+	struct reader r = {.env = f->env};
+	pthread_t thread;
+	enum err e;
+
+	retire_many(f);
+	assert_int_equal(pthread_create(&thread, NULL, read_kept, &r), 0);
+	e = separators_renew(f->env, append_tags, f);
+	r.must_stop = true;
+	pthread_join(thread, NULL);
+	assert_int_equal(e, ERR_OK);
+	assert_int_equal(r.outcome, ERR_OK);
+	check_renewed(f);
+}
+
+static void
+renewed_separators_are_undone_and_recovered(void **state)
+{
+	struct fixture *f = *state;
+	size_t marks;
+	int turns = 0;
+
+	retire_many(f);
+	marks = count_marks(f, 2);
+	assert_int_equal(
+	    separators_renew(f->env, count_down, &turns), ERR_UNAVAILABLE);
+	env_set_fault(f->env, 5, ENOMEM); /* at the second separator */
+	assert_int_equal(separators_renew(f->env, always, NULL), ERR_NO_MEMORY);
+	assert_true(count_marks(f, 2) + 1 >= marks); /* one may be committed */
+	assert_int_equal(separators_renew(f->env, always, NULL), ERR_OK);
+	env_panic(f->env);
+	env_abandon(&f->env);
+	assert_int_equal(fixture_env_open(f), ERR_OK);
+	check_renewed(f);
+}
+
+int
+main(void)
+{
+	const struct CMUnitTest tests[] = {
+	    FIXTURE_TEST(an_erased_event_leaves_holes),
+	    FIXTURE_TEST(a_writer_does_not_bring_an_entry_back),
+	    FIXTURE_TEST(an_index_that_is_behind_loses_the_entry),
+	    FIXTURE_TEST(the_last_entry_shown_can_be_expected),
+	    FIXTURE_TEST(a_name_goes_with_its_last_event),
+	    FIXTURE_TEST(a_retired_index_goes_on_with_its_numbers),
+	    FIXTURE_TEST(a_writer_notices_a_sweep),
+	    FIXTURE_TEST(a_condition_does_not_bring_a_name_back),
+	    FIXTURE_TEST(a_replaced_rule_keeps_only_names_that_are_in_use),
+	    FIXTURE_TEST(a_retired_index_takes_its_numbers_to_another_store),
+	    FIXTURE_TEST(an_index_that_is_used_during_the_sweep_stays),
+	    FIXTURE_TEST(a_sweep_can_stop_within_an_index),
+	    FIXTURE_TEST(separators_are_renewed_among_readers_and_writers),
+	    FIXTURE_TEST(renewed_separators_are_undone_and_recovered),
+	};
+
+	return cmocka_run_group_tests(tests, NULL, NULL);
+}

@@ -1,0 +1,299 @@
+/* What is asked of consumer groups, in messages between nodes. */
+#include "config.h"
+
+#include "lib/identity.h"
+#include "store/events/page.h"
+#include "store/process/ipc/forward_msg.h"
+#include "store/process/ipc/status_msg.h"
+#include "tests/unit/fixtures/store.h"
+
+static struct task
+sample(struct guid ids[2])
+{
+	struct subscription_text text = {
+	    .json = slice_str("{\"maxRetryCount\": 3, \"acl\": \"ann\"}")};
+	struct task t = {.kind = TASK_CHANGE,
+	    .stream = slice_str("order-42"),
+	    .name = slice_str("billing"),
+	    .who = identity_server(),
+	    .removes_acl = true,
+	    .after_ms = 7000,
+	    .parked = 9,
+	    .ids = ids,
+	    .nids = 2};
+
+	ids[0] = fixture_id('a');
+	ids[1] = fixture_id('b');
+	assert_int_equal(
+	    subscription_settings_read(&t.settings, &text), ERR_OK);
+	return t;
+}
+
+static void
+a_task_arrives_as_it_was_sent(void **state)
+{
+	struct forward_request *f;
+	struct buf b = {0};
+	struct guid ids[2];
+	struct task t = sample(ids), got;
+
+	(void)state;
+	forward_msg_encode(&b, &(struct change){.tasks = &t});
+	assert_int_equal(forward_msg_decode(&f, buf_slice(&b)), ERR_OK);
+	assert_null(f->change.appends);
+	got = *f->change.tasks;
+	assert_int_equal(got.kind, TASK_CHANGE);
+	assert_true(slice_is(got.stream, "order-42"));
+	assert_true(slice_is(got.name, "billing"));
+	assert_true(identity_is_server(got.who));
+	assert_true(got.removes_acl);
+	assert_int_equal(got.after_ms, 7000);
+	assert_int_equal(got.parked, 9);
+	assert_int_equal(got.nids, 2);
+	assert_int_equal(fixture_id_name(&got.ids[1]), 'b');
+	assert_int_equal(got.settings.numbers[SUBSCRIPTION_RETRIES], 3);
+	assert_true(
+	    slice_is(subscription_settings_acl(&got.settings), "\"ann\""));
+	forward_request_free(&f);
+	buf_fini(&b);
+}
+
+static void
+answers_and_replays_arrive_as_they_were_sent(void **state)
+{
+	struct task sent[] = {
+	    {.kind = TASK_ANSWER, .answer = TASK_LATER, .after_ms = 7000},
+	    {.kind = TASK_REPLAY, .stay = 3}, {.kind = TASK_DISCARD, .stay = 4},
+	    {.kind = TASK_TAKE, .passed_from = 6, .passed_to = 9}};
+	struct forward_request *f;
+	const struct task *got;
+	size_t i;
+
+	(void)state;
+	for (i = 0; i < COUNT(sent); i++) {
+		struct buf b = {0};
+
+		sent[i].who = identity_server();
+		forward_msg_encode(&b, &(struct change){.tasks = &sent[i]});
+		assert_int_equal(forward_msg_decode(&f, buf_slice(&b)), ERR_OK);
+		got = f->change.tasks;
+		assert_int_equal(got->answer, sent[i].answer);
+		assert_int_equal(got->stay, sent[i].stay);
+		assert_int_equal(got->passed_from, sent[i].passed_from);
+		assert_int_equal(got->passed_to, sent[i].passed_to);
+		assert_int_equal(got->after_ms, sent[i].after_ms);
+		forward_request_free(&f);
+		buf_fini(&b);
+	}
+}
+
+static void
+no_places_are_passed_over_below_the_first(void **state)
+{
+	struct task t = {.kind = TASK_TAKE,
+	    .who = identity_server(),
+	    .passed_from = -1,
+	    .passed_to = 2};
+	struct forward_request *f;
+	struct buf b = {0};
+
+	(void)state;
+	forward_msg_encode(&b, &(struct change){.tasks = &t});
+	assert_int_equal(forward_msg_decode(&f, buf_slice(&b)), ERR_CORRUPT);
+	forward_request_free(&f);
+	buf_fini(&b);
+}
+
+static void
+a_task_that_was_cut_short_is_refused(void **state)
+{
+	struct forward_request *f;
+	struct buf b = {0};
+	struct guid ids[2];
+	struct task t = sample(ids);
+	size_t n;
+
+	(void)state;
+	forward_msg_encode(&b, &(struct change){.tasks = &t});
+	for (n = 0; n < b.n; n++) {
+		assert_int_equal(
+		    forward_msg_decode(&f, slice(b.p, n)), ERR_CORRUPT);
+		forward_request_free(&f);
+	}
+	buf_fini(&b);
+}
+
+static void
+a_consumer_arrives_with_its_answers(void **state)
+{
+	struct task t = {.kind = TASK_TAKE,
+	    .consumer = {.profile = {.token = 5, .name = "billing 1"},
+		.seat = 3,
+		.sequence = 9,
+		.received = 7}};
+	struct buf list = {0}, b = {0};
+	struct forward_request *f;
+	struct task_consumer *got;
+	struct verdict v = {
+	    TASK_PARK, fixture_id('a'), 12, slice_str("declined")};
+
+	(void)state;
+	verdict_add(&list, &v);
+	t.consumer.answers = buf_slice(&list);
+	forward_msg_encode(&b, &(struct change){.tasks = &t});
+	assert_int_equal(forward_msg_decode(&f, buf_slice(&b)), ERR_OK);
+	got = &f->change.tasks->consumer;
+	assert_string_equal(got->profile.name, "billing 1");
+	assert_int_equal(got->profile.token, 5);
+	assert_int_equal(got->seat, 3);
+	assert_int_equal(got->sequence, 9);
+	assert_int_equal(got->received, 7);
+	v = (struct verdict){.place = 0};
+	assert_true(verdict_next(&got->answers, &v));
+	assert_int_equal(v.place, 12);
+	assert_true(slice_is(v.reason, "declined"));
+	forward_request_free(&f);
+	buf_fini(&list);
+	buf_fini(&b);
+}
+
+static void
+messages_arrive_as_they_were_sent(void **state)
+{
+	struct task sent = {
+	    .kind = TASK_TAKE, .page = page_new(), .wait_ms = 99, .acked = 7};
+	struct task got = {.kind = TASK_TAKE, .page = page_new()};
+	const struct change answered = {.tasks = &sent},
+			    asked = {.tasks = &got};
+	const struct entry *e;
+	struct buf b = {0};
+	enum err came;
+
+	(void)state;
+	fixture_add_entry(sent.page, LINK_NONE);
+	fixture_add_entry(sent.page, LINK_RESOLVED);
+	fixture_add_entry(sent.page, LINK_BROKEN);
+	page_entry(sent.page, 0)->retries = 200;
+	forward_msg_encode_answer(&b, &answered, ERR_OK);
+	assert_int_equal(
+	    forward_msg_decode_answer(buf_slice(&b), &asked, &came), ERR_OK);
+	buf_fini(&b); /* the page has memory of its own */
+	assert_int_equal(came, ERR_OK);
+	assert_int_equal(got.wait_ms, 99);
+	assert_int_equal(got.acked, 7);
+	assert_int_equal(page_count(got.page), 3);
+	e = page_entry(got.page, 0);
+	assert_true(slice_is(e->stream, "s"));
+	assert_int_equal(e->retries, 200);
+	assert_int_equal(e->event.number, 5);
+	assert_int_equal(e->event.position, 77);
+	assert_int_equal(e->event.created, 123456);
+	assert_int_equal(fixture_id_name(&e->event.id), 'e');
+	assert_int_equal(fixture_id_name(&e->answer), 'q');
+	assert_true(slice_is(e->event.metadata, "m"));
+	e = page_entry(got.page, 1);
+	assert_int_equal(e->link, LINK_RESOLVED);
+	assert_int_equal(fixture_id_name(&e->target.id), 'f');
+	assert_true(event_is_json(&e->target));
+	e = page_entry(got.page, 2);
+	assert_int_equal(e->link, LINK_BROKEN);
+	assert_int_equal(e->target_number, 3);
+	page_free(&sent.page);
+	page_free(&got.page);
+}
+
+static void
+an_answer_that_was_cut_short_is_refused(void **state)
+{
+	struct task sent = {.kind = TASK_TAKE, .page = page_new()};
+	struct task got = {.kind = TASK_TAKE, .page = page_new()};
+	const struct change answered = {.tasks = &sent},
+			    asked = {.tasks = &got};
+	struct buf b = {0};
+	enum err came;
+	size_t n, whole;
+
+	(void)state;
+	forward_msg_encode_answer(&b, &answered, ERR_OK);
+	whole = b.n; /* without messages */
+	buf_reset(&b);
+	fixture_add_entry(sent.page, LINK_RESOLVED);
+	forward_msg_encode_answer(&b, &answered, ERR_OK);
+	for (n = 0; n < b.n; n++)
+		if (n != whole)
+			assert_int_equal(forward_msg_decode_answer(
+					     slice(b.p, n), &asked, &came),
+			    ERR_CORRUPT);
+	buf_fini(&b);
+	page_free(&sent.page);
+	page_free(&got.page);
+}
+
+struct told {
+	unsigned int begun, n;
+	uint64_t behind;
+};
+
+static void
+begin(void *arg)
+{
+	((struct told *)arg)->begun++;
+}
+
+static enum err
+tell(void *arg, const struct status *s)
+{
+	struct told *t = arg;
+
+	assert_true(slice_is(s->stream, "order-42"));
+	assert_int_equal(s->processed, -1);
+	assert_int_equal(s->settings->numbers[SUBSCRIPTION_RETRIES], 3);
+	t->behind = s->behind;
+	t->n++;
+	return ERR_OK;
+}
+
+static void
+the_status_of_groups_arrives_as_it_was_sent(void **state)
+{
+	struct told told = {0};
+	struct status_query q = {.begin = begin, .each = tell, .arg = &told};
+	struct guid ids[2];
+	struct task t = sample(ids);
+	struct status s = {.stream = t.stream,
+	    .name = t.name,
+	    .settings = &t.settings,
+	    .processed = -1,
+	    .behind = 12};
+	struct buf b = {0};
+
+	(void)state;
+	status_msg_begin(&b);
+	status_msg_add(&b, &s);
+	status_msg_add(&b, &s);
+	assert_int_equal(status_msg_read(buf_slice(&b), &q), ERR_OK);
+	assert_int_equal(told.begun, 1);
+	assert_int_equal(told.n, 2);
+	assert_int_equal(told.behind, 12);
+	assert_int_equal(status_msg_read(slice(b.p, b.n - 1), &q), ERR_CORRUPT);
+	status_msg_refuse(&b, ERR_DENIED);
+	assert_int_equal(status_msg_read(buf_slice(&b), &q), ERR_DENIED);
+	buf_fini(&b);
+}
+
+int
+main(void)
+{
+	const struct CMUnitTest tests[] = {
+	    cmocka_unit_test(a_task_arrives_as_it_was_sent),
+	    cmocka_unit_test(answers_and_replays_arrive_as_they_were_sent),
+	    cmocka_unit_test(no_places_are_passed_over_below_the_first),
+	    cmocka_unit_test(a_task_that_was_cut_short_is_refused),
+	    cmocka_unit_test(messages_arrive_as_they_were_sent),
+	    cmocka_unit_test(a_consumer_arrives_with_its_answers),
+	    cmocka_unit_test(an_answer_that_was_cut_short_is_refused),
+	    cmocka_unit_test(the_status_of_groups_arrives_as_it_was_sent),
+	};
+
+	return cmocka_run_group_tests(tests, NULL, NULL);
+}
