@@ -3,7 +3,6 @@
 #include <assert.h>
 #include <stdint.h>
 
-/* It belongs to rillctl, which is no library. */
 #include "migrate/kurrentdb/event_page.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t n);

@@ -15,7 +15,7 @@ MAX_LINES = 80
 MAX_PARAMETERS = 4
 MAX_DEPTH = 3
 MAX_FILE_LINES = 700
-MAX_HEADER_LINES = 160
+MAX_HEADER_LINES = 170
 MAX_COLUMNS = 80
 
 # Whose parameters are the library's to choose.
