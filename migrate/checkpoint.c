@@ -32,7 +32,7 @@ read_place(struct ctl_mark *m, struct store *st)
 	m->is_there = e == ERR_OK;
 	if (e == ERR_OK && json_parse(&all, buf_slice(&data), NULL)) {
 		place = json_member(all, "place");
-		if (place.kind == JSON_STRING &&
+		if (place.kind == JSON_KIND_STRING &&
 		    place.text.n - 2 < sizeof(m->place))
 			snprintf(m->place, sizeof(m->place), "%.*s",
 			    (int)(place.text.n - 2), place.text.p + 1);

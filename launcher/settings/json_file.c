@@ -103,15 +103,15 @@ value_text(const struct json_file *f, struct json_value v)
 	struct buf b = {0};
 	const char *text;
 
-	if (v.kind == JSON_STRING)
+	if (v.kind == JSON_KIND_STRING)
 		json_unescape(&b, v.text);
-	else if (v.kind != JSON_NULL)
+	else if (v.kind != JSON_KIND_NULL)
 		buf_add_slice(&b, v.text);
 	if (buf_failed(&b))
 		console_die("cannot read %s: out of memory", f->path);
 	text = move_to_arena(&b);
-	if (v.kind == JSON_ARRAY || v.kind == JSON_OBJECT || text == NULL ||
-	    strlen(text) > OVERRIDES_MAX_TEXT)
+	if (v.kind == JSON_KIND_ARRAY || v.kind == JSON_KIND_OBJECT ||
+	    text == NULL || strlen(text) > OVERRIDES_MAX_TEXT)
 		console_die("%s:%zu: expected text of at most %d bytes",
 		    f->path, line_at(f, v.text.p), OVERRIDES_MAX_TEXT);
 	return text;
@@ -142,7 +142,7 @@ static const char *
 member_name(const struct json_file *f, const char *section, struct slice raw)
 {
 	const struct json_value quoted = {
-	    JSON_STRING, slice(raw.p - 1, raw.n + 2)};
+	    JSON_KIND_STRING, slice(raw.p - 1, raw.n + 2)};
 
 	return arena_printf("%.200s%s%.200s", section,
 	    *section != '\0' ? ":" : "", value_text(f, quoted));
@@ -163,10 +163,10 @@ add_value(struct json_file *f, const char *name, struct json_value v)
 	if (++f->values > MAX_VALUES)
 		console_die("%s has too many settings", f->path);
 	json_iter_init(&it, v);
-	if (v.kind == JSON_OBJECT && (row == NULL || is_list))
+	if (v.kind == JSON_KIND_OBJECT && (row == NULL || is_list))
 		while (json_iter_member(&it, &raw, &inner))
 			add_value(f, member_name(f, name, raw), inner);
-	else if (v.kind == JSON_ARRAY && is_list)
+	else if (v.kind == JSON_KIND_ARRAY && is_list)
 		while (json_iter_next(&it, &inner))
 			add_value(f, arena_printf("%s:%d", name, i++), inner);
 	else
@@ -211,7 +211,7 @@ add_json_file(struct overrides *all, const char *path, bool is_in_config)
 		console_die("%s:%zu: invalid JSON: %s", path,
 		    line_at(&f, f.text.p + fault.at),
 		    json_cause(f.text, &fault));
-	if (root.kind != JSON_OBJECT)
+	if (root.kind != JSON_KIND_OBJECT)
 		console_die(
 		    "%s: expected an object, as in {\"KurrentDB\": {}}", path);
 	add_value(&f, "", root);

@@ -36,7 +36,7 @@ keep_nodes(void *section, const struct conf_member *m, struct json_value v)
 
 	(void)m;
 	s->nodes = v;
-	return v.kind == JSON_ARRAY;
+	return v.kind == JSON_KIND_ARRAY;
 }
 
 static bool
@@ -49,7 +49,7 @@ read_seeds(void *section, const struct conf_member *m, struct json_value v)
 
 	if (c->nseeds > 0)
 		s->has_both_seeds = true;
-	if (s->has_both_seeds || v.kind != JSON_ARRAY)
+	if (s->has_both_seeds || v.kind != JSON_KIND_ARRAY)
 		return s->has_both_seeds;
 	c->seeds_are_http = strcmp(m->name, "gossip_seeds") == 0;
 	json_iter_init(&it, v);
@@ -194,7 +194,7 @@ read_node(struct section *s, struct json_value v)
 	    .seen = seen};
 	enum err e;
 
-	if (s->c.nnodes == CONF_MAX_NODES || v.kind != JSON_OBJECT)
+	if (s->c.nnodes == CONF_MAX_NODES || v.kind != JSON_KIND_OBJECT)
 		return conf_refuse(s->fault, v.text.p,
 		    "\"nodes\" must be an array of 1 to %d objects, "
 		    "each with \"listen\" and \"url\"",
@@ -278,7 +278,7 @@ read_section(struct section *s, struct json_value v)
 	struct json_iter it;
 	enum err e;
 
-	if (v.kind != JSON_OBJECT)
+	if (v.kind != JSON_KIND_OBJECT)
 		return conf_refuse(s->fault, v.text.p,
 		    "\"cluster\" must be an object with \"listen\" and "
 		    "\"nodes\"");

@@ -46,7 +46,7 @@ is_short_array(const struct conf_member *m, struct json_value v)
 
 	for (json_iter_init(&it, v); json_iter_next(&it, &item);)
 		n++;
-	return v.kind == JSON_ARRAY && n <= m->max;
+	return v.kind == JSON_KIND_ARRAY && n <= m->max;
 }
 
 static bool
@@ -338,7 +338,7 @@ read_document(struct file *f)
 		return conf_refuse(&f->fault, f->text.p + fault.at,
 		    "column %zu: %s", place_of(f->text, fault.at).column,
 		    json_cause(f->text, &fault));
-	if (document.kind != JSON_OBJECT)
+	if (document.kind != JSON_KIND_OBJECT)
 		return conf_refuse(&f->fault, document.text.p,
 		    "the file must contain one JSON object");
 	e = conf_read_members(&(struct conf_object){.members = members,

@@ -137,7 +137,7 @@ conf_read_text(void *field, const struct conf_member *m, struct json_value v)
 	struct buf said = {0};
 	char *text = NULL;
 
-	if (v.kind != JSON_STRING)
+	if (v.kind != JSON_KIND_STRING)
 		return false;
 	json_unescape(&said, v.text);
 	if (!buf_failed(&said) && is_plain(buf_slice(&said)) &&
@@ -155,8 +155,8 @@ conf_read_text(void *field, const struct conf_member *m, struct json_value v)
 static bool
 read_number(int64_t *n, const struct conf_member *m, struct json_value v)
 {
-	return v.kind == JSON_NUMBER && json_int(v.text, n) && *n >= m->min &&
-	       *n <= m->max;
+	return v.kind == JSON_KIND_NUMBER && json_int(v.text, n) &&
+	       *n >= m->min && *n <= m->max;
 }
 
 bool
@@ -198,7 +198,7 @@ conf_read_bool(void *field, const struct conf_member *m, struct json_value v)
 {
 	(void)m;
 	*(bool *)field = slice_is(v.text, "true");
-	return v.kind == JSON_BOOL;
+	return v.kind == JSON_KIND_BOOL;
 }
 
 bool
@@ -206,7 +206,7 @@ conf_read_word(void *field, const struct conf_member *m, struct json_value v)
 {
 	unsigned int i;
 
-	for (i = 0; m->words[i] != NULL && v.kind == JSON_STRING; i++)
+	for (i = 0; m->words[i] != NULL && v.kind == JSON_KIND_STRING; i++)
 		if (json_says(slice(v.text.p + 1, v.text.n - 2),
 			slice_str(m->words[i]))) {
 			*(unsigned int *)field = i;
@@ -247,11 +247,11 @@ describe(
 	int most = o->name != NULL ? 60 : 40;
 	bool is_long = v.text.n > (size_t)most;
 
-	if (o->name == NULL && v.kind == JSON_STRING)
+	if (o->name == NULL && v.kind == JSON_KIND_STRING)
 		return quote(out, v.text);
-	if (o->name == NULL && v.kind == JSON_ARRAY)
+	if (o->name == NULL && v.kind == JSON_KIND_ARRAY)
 		return "an array";
-	if (o->name == NULL && v.kind == JSON_OBJECT)
+	if (o->name == NULL && v.kind == JSON_KIND_OBJECT)
 		return "an object";
 	snprintf(out, LOG_QUOTE_SIZE, "%.*s%s", is_long ? most : (int)v.text.n,
 	    v.text.p, is_long && o->name == NULL ? "..." : "");
@@ -270,7 +270,7 @@ refuse_value(struct conf_fault *fault, const struct conf_object *o,
 		    "\"%s\" must be a whole number from %lld to %lld, not %s",
 		    m->name, (long long)m->min, (long long)m->max,
 		    describe(out, o, v));
-	if (v.kind == JSON_ARRAY && m->max > 0)
+	if (v.kind == JSON_KIND_ARRAY && m->max > 0)
 		return conf_refuse(fault, at,
 		    "\"%s\" must be %s; one of its elements is invalid, or "
 		    "there are too many",

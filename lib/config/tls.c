@@ -31,7 +31,7 @@ fill_section(struct conf_tls *t, struct json_value v, struct conf_fault *fault)
 	    .seen = seen};
 	enum err e;
 
-	if (v.kind != JSON_OBJECT)
+	if (v.kind != JSON_KIND_OBJECT)
 		return conf_refuse(
 		    fault, v.text.p, "\"tls\" must be an object");
 	if ((e = conf_read_members(&section, v, fault)) != ERR_OK)

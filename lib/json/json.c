@@ -372,14 +372,14 @@ static enum json_kind
 kind_of(char first)
 {
 	if (first == '{')
-		return JSON_OBJECT;
+		return JSON_KIND_OBJECT;
 	if (first == '[')
-		return JSON_ARRAY;
+		return JSON_KIND_ARRAY;
 	if (first == '"')
-		return JSON_STRING;
+		return JSON_KIND_STRING;
 	if (first == 't' || first == 'f')
-		return JSON_BOOL;
-	return first == 'n' ? JSON_NULL : JSON_NUMBER;
+		return JSON_KIND_BOOL;
+	return first == 'n' ? JSON_KIND_NULL : JSON_KIND_NUMBER;
 }
 
 static bool
@@ -482,7 +482,7 @@ json_iter_init(struct json_iter *it, struct json_value container)
 	const char *p = container.text.p;
 
 	*it = (struct json_iter){p, p, container.kind};
-	if (it->kind == JSON_ARRAY || it->kind == JSON_OBJECT) {
+	if (it->kind == JSON_KIND_ARRAY || it->kind == JSON_KIND_OBJECT) {
 		it->p = p + 1;
 		it->end = p + container.text.n - 1;
 	}
@@ -511,7 +511,7 @@ skip_comma(struct json_iter *it)
 bool
 json_iter_next(struct json_iter *it, struct json_value *value)
 {
-	if (it->kind != JSON_ARRAY || !skip_comma(it))
+	if (it->kind != JSON_KIND_ARRAY || !skip_comma(it))
 		return false;
 	take_value(it, value);
 	return true;
@@ -523,7 +523,7 @@ json_iter_member(
 {
 	const char *start;
 
-	if (it->kind != JSON_OBJECT || !skip_comma(it))
+	if (it->kind != JSON_KIND_OBJECT || !skip_comma(it))
 		return false;
 	start = it->p + 1;
 	it->p = skip_string(it->p, it->end);

@@ -27,9 +27,9 @@ json_pointer_is_valid(struct slice pointer)
 static void
 report_scalar(struct selection *s, struct json_value v)
 {
-	if (v.kind == JSON_NUMBER || v.kind == JSON_BOOL)
+	if (v.kind == JSON_KIND_NUMBER || v.kind == JSON_KIND_BOOL)
 		s->each(s->arg, v.text);
-	if (v.kind != JSON_STRING)
+	if (v.kind != JSON_KIND_STRING)
 		return;
 	buf_reset(&s->text);
 	json_unescape(&s->text, v.text);
@@ -45,7 +45,7 @@ report_value(struct selection *s, struct json_value v)
 	struct json_iter it;
 
 	report_scalar(s, v);
-	if (v.kind == JSON_ARRAY)
+	if (v.kind == JSON_KIND_ARRAY)
 		for (json_iter_init(&it, v); json_iter_next(&it, &v);)
 			report_scalar(s, v);
 }
@@ -54,7 +54,7 @@ report_value(struct selection *s, struct json_value v)
 static struct json_value
 select_member(struct json_value object, struct slice segment)
 {
-	struct json_value v, found = {.kind = JSON_NULL};
+	struct json_value v, found = {.kind = JSON_KIND_NULL};
 	char wanted[JSON_POINTER_MAX];
 	struct json_iter it;
 	struct slice name;
@@ -84,9 +84,9 @@ select_below(struct selection *s, struct json_value v, struct slice rest)
 		return;
 	}
 	segment = slice_take(&rest, '/');
-	if (v.kind == JSON_OBJECT)
+	if (v.kind == JSON_KIND_OBJECT)
 		select_below(s, select_member(v, segment), rest);
-	if (v.kind != JSON_ARRAY ||
+	if (v.kind != JSON_KIND_ARRAY ||
 	    !(slice_is(segment, "*") || json_int(segment, &wanted)))
 		return;
 	json_iter_init(&it, v);

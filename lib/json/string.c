@@ -116,7 +116,8 @@ json_member(struct json_value object, const char *wanted)
 	for (json_iter_init(&it, object); json_iter_member(&it, &name, &value);)
 		if (json_name_is(name, wanted))
 			return value;
-	return (struct json_value){.kind = JSON_NULL, .text = slice("", 0)};
+	return (struct json_value){
+	    .kind = JSON_KIND_NULL, .text = slice("", 0)};
 }
 
 bool

@@ -16,7 +16,7 @@
 
 /*
  * Add what it says, in UTF-8: at most as many bytes as text has.  text is a
- * JSON_STRING's, with its quotes.
+ * JSON_KIND_STRING's, with its quotes.
  */
 void json_unescape(struct buf *, struct slice text);
 
@@ -39,7 +39,7 @@ json_name_is(struct slice raw_name, const char *in_any_case)
 
 /*
  * A member of an object, whatever capitals it is written with; of the kind
- * JSON_NULL and without text if there is none.
+ * JSON_KIND_NULL and without text if there is none.
  */
 struct json_value json_member(struct json_value object, const char *name);
 

@@ -107,8 +107,8 @@ ctl_part_read_lines(struct ctl_part *p, struct buf *text)
 static struct slice
 keep_text(struct ctl_part *a, struct json_value v)
 {
-	return v.kind == JSON_STRING ? json_keep(&a->memory, v.text)
-				     : slice("", 0);
+	return v.kind == JSON_KIND_STRING ? json_keep(&a->memory, v.text)
+					  : slice("", 0);
 }
 
 /* An integer from 0 on; else -1. */

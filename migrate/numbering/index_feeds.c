@@ -123,7 +123,7 @@ parse_feed_line(struct feed *f, struct slice line)
 
 	buf_reset(&f->text);
 	if (!json_parse(&v, line, NULL) || !buf_reserve(&f->text, line.n) ||
-	    (data = json_member(v, "data")).kind != JSON_STRING ||
+	    (data = json_member(v, "data")).kind != JSON_KIND_STRING ||
 	    !json_int(json_member(v, "number").text, &link->number) ||
 	    !json_int(json_member(v, "position").text, &position))
 		return false;

@@ -49,7 +49,7 @@ read_cause(const struct ctl_part_event *ev, struct index_link *link)
 		link->position = (uint64_t)commit - 1;
 	origin = json_member(metadata, "$o");
 	link->is_indirect =
-	    origin.kind == JSON_STRING && link->stream.n > 0 &&
+	    origin.kind == JSON_KIND_STRING && link->stream.n > 0 &&
 	    !name_is_meta(link->stream) &&
 	    !json_says(
 		slice(origin.text.p + 1, origin.text.n - 2), link->stream);

@@ -62,7 +62,7 @@ parse_definition(struct slice data, struct definition *d)
 	bool is_valid;
 
 	if (!json_parse(&all, data, NULL) ||
-	    (text = json_member(all, "query")).kind != JSON_STRING)
+	    (text = json_member(all, "query")).kind != JSON_KIND_STRING)
 		return false;
 	if (!json_int(json_member(all, "epoch").text, &d->epoch) ||
 	    d->epoch < 0)

@@ -88,7 +88,7 @@ print_batch(struct consumer *c, struct slice lines)
 	while (lines.n > 0) {
 		if (!ctl_event_parse(&e, slice_take(&lines, '\n')))
 			return EX_IOERR;
-		if (e.message_id.kind != JSON_STRING)
+		if (e.message_id.kind != JSON_KIND_STRING)
 			return ctl_text_fail(
 			    EX_IOERR, "the node sent a message without an id");
 		add_id(print_message(c, &e) ? &c->printed : &c->unprinted,

@@ -161,7 +161,7 @@ add_member(struct buf *b, struct json_value object, const char *name)
 {
 	const struct json_value v = json_member(object, name);
 
-	if (v.kind == JSON_STRING)
+	if (v.kind == JSON_KIND_STRING)
 		json_unescape(b, v.text);
 }
 

@@ -65,8 +65,8 @@ is_known(struct slice name)
 static char *
 explain_missing_type(struct json_value object)
 {
-	if (json_member(object, "stream").kind == JSON_STRING &&
-	    json_member(object, "number").kind == JSON_NUMBER)
+	if (json_member(object, "stream").kind == JSON_KIND_STRING &&
+	    json_member(object, "number").kind == JSON_KIND_NUMBER)
 		return xstrdup("this is a line of an export; load it with "
 			       "\"rillctl import\"");
 	return xstrdup("it has no \"eventType\"; " AS_DATA);
@@ -77,7 +77,7 @@ is_id(struct json_value v)
 {
 	struct buf text = {0};
 	struct guid id;
-	bool is = v.kind == JSON_STRING;
+	bool is = v.kind == JSON_KIND_STRING;
 
 	if (is)
 		json_unescape(&text, v.text);
@@ -103,16 +103,16 @@ check_object(struct ctl_line_event *e)
 			id = v;
 		else if (unknown.p == NULL && !is_known(name))
 			unknown = json_utf8_prefix(name, MOST_QUOTED);
-	if (type.kind == JSON_NULL)
+	if (type.kind == JSON_KIND_NULL)
 		return explain_missing_type(e->value);
-	if (type.kind != JSON_STRING || slice_is(type.text, "\"\""))
+	if (type.kind != JSON_KIND_STRING || slice_is(type.text, "\"\""))
 		return xstrdup(
 		    "\"eventType\" must be a string that is not empty");
 	if (unknown.p != NULL)
 		return xasprintf("an event has no member \"%.*s\"; put it into "
 				 "\"data\" or \"metadata\", or " AS_DATA,
 		    (int)unknown.n, unknown.p);
-	e->has_id = id.kind != JSON_NULL;
+	e->has_id = id.kind != JSON_KIND_NULL;
 	return !e->has_id || is_id(id) ? NULL
 				       : xstrdup("\"eventId\" is not a UUID");
 }
@@ -129,9 +129,9 @@ ctl_line_event_parse(
 		return explain_syntax(line, &fault);
 	if (type != NULL)
 		return NULL;
-	if (e->value.kind == JSON_OBJECT)
+	if (e->value.kind == JSON_KIND_OBJECT)
 		return check_object(e);
-	return xstrdup(e->value.kind == JSON_ARRAY
+	return xstrdup(e->value.kind == JSON_KIND_ARRAY
 			   ? "an array is not an event; " ONE_PER_LINE
 			   : "it is not an object; " AS_DATA);
 }
@@ -144,7 +144,7 @@ print_as_data(struct buf *b, const struct ctl_line_event *e)
 	json_quote(b, slice_str(e->type));
 	buf_add_str(b, ",\"isJson\":true,\"data\":");
 	buf_add_slice(b, e->value.text);
-	if (e->value.kind == JSON_NULL)
+	if (e->value.kind == JSON_KIND_NULL)
 		buf_add_str(b, ",\"dataBase64\":\"bnVsbA==\"");
 }
 

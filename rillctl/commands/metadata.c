@@ -277,7 +277,7 @@ replace_with(struct ctl_remote *r, struct slice text, const char *name)
 		return ctl_text_fail(EX_DATAERR, "%s, line %zu, column %zu: %s",
 		    name, at.line, at.column, json_cause(text, &fault));
 	}
-	if (metadata.kind != JSON_OBJECT)
+	if (metadata.kind != JSON_KIND_OBJECT)
 		return ctl_text_fail(
 		    EX_DATAERR, "%s must contain a JSON object", name);
 	return store_metadata(r, metadata.text, ANY_VERSION);

@@ -14,7 +14,7 @@ print_string(struct json_value string)
 {
 	struct buf text = {0};
 
-	if (string.kind == JSON_STRING)
+	if (string.kind == JSON_KIND_STRING)
 		json_unescape(&text, string.text);
 	if (!buf_failed(&text))
 		ctl_text_print(stdout, buf_slice(&text));
@@ -41,8 +41,8 @@ ctl_event_parse(struct ctl_event *e, struct slice line)
 		if (e->data.n == 0)
 			e->data = json_member(all, "dataBase64").text;
 	}
-	return (e->stream.kind == JSON_STRING && e->type.kind == JSON_STRING &&
-		   e->number >= 0) ||
+	return (e->stream.kind == JSON_KIND_STRING &&
+		   e->type.kind == JSON_KIND_STRING && e->number >= 0) ||
 	       ctl_text_fail(
 		   false, "the node sent something that is not an event");
 }

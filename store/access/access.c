@@ -194,7 +194,7 @@ any_role(const struct rule *rule, role_f *passes, const void *arg)
 
 	if (rule->list.text.n == 0)
 		return passes(arg, slice_str(rule->otherwise));
-	if (rule->list.kind == JSON_STRING)
+	if (rule->list.kind == JSON_KIND_STRING)
 		return role_passes(rule->list, passes, arg);
 	json_iter_init(&it, rule->list);
 	while (json_iter_next(&it, &role))

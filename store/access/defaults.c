@@ -128,7 +128,7 @@ check_named_acls(
 	struct json_value v;
 	struct json_iter it;
 
-	if (acls.kind != JSON_OBJECT) {
+	if (acls.kind != JSON_KIND_OBJECT) {
 		*fault = (struct json_fault){.why = if_no_object};
 		return false;
 	}
@@ -170,7 +170,7 @@ read_lists(
 	json_iter_init(&it, document);
 	while (json_iter_member(&it, &name, &v)) {
 		if ((place = find_place(lists, name)) == NULL ||
-		    v.kind == JSON_NULL)
+		    v.kind == JSON_KIND_NULL)
 			continue;
 		if (!check_member(lists, place, v, fault)) {
 			fault->at += (size_t)(v.text.p - document.text.p);
@@ -191,7 +191,7 @@ read_document(struct lists *lists, struct slice data, struct json_fault *fault)
 		fault->why = json_cause(data, fault);
 		return false;
 	}
-	if (document.kind != JSON_OBJECT) {
+	if (document.kind != JSON_KIND_OBJECT) {
 		*fault = (struct json_fault){
 		    .why = "settings must be a JSON object, such as "
 			   "{\"$userStreamAcl\": {\"$r\": \"staff\"}}"};
@@ -387,7 +387,7 @@ static enum err
 read_retention(
     const struct txn *tx, const struct event *ev, struct retention **r)
 {
-	struct json_value document, v, found = {JSON_NULL, {"", 0}};
+	struct json_value document, v, found = {JSON_KIND_NULL, {"", 0}};
 	struct json_fault fault;
 	struct json_iter it;
 	struct slice name;
@@ -553,7 +553,7 @@ defaults_forget_if(struct txn *tx, struct slice stream)
 static struct slice
 find_named_acl(struct slice acls, struct slice wanted)
 {
-	struct json_value object = {JSON_OBJECT, acls}, v;
+	struct json_value object = {JSON_KIND_OBJECT, acls}, v;
 	struct slice name, found = slice("", 0);
 	struct json_iter it;
 
@@ -602,7 +602,7 @@ defaults_categories(const struct defaults *d)
 	bool has_some = d != NULL && d->lists.categories.n > 0;
 
 	return (struct json_value){
-	    JSON_OBJECT, has_some ? d->lists.categories : slice_str("{}")};
+	    JSON_KIND_OBJECT, has_some ? d->lists.categories : slice_str("{}")};
 }
 
 enum defaults_of

@@ -20,7 +20,7 @@ check_each(struct txn *tx, const struct identity *who, struct json_value names,
 	while (e == ERR_OK && json_iter_next(&it, &v)) {
 		struct buf name = {0};
 
-		if (v.kind != JSON_STRING || slice_is(v.text, "\"\""))
+		if (v.kind != JSON_KIND_STRING || slice_is(v.text, "\"\""))
 			return ERR_DENIED;
 		json_unescape(&name, v.text);
 		e = buf_failed(&name) ? ERR_NO_MEMORY
@@ -84,9 +84,9 @@ projection_access_sources(const struct json_value *definition)
 {
 	struct json_value v = json_member(*definition, "definition");
 
-	if (v.kind != JSON_OBJECT)
+	if (v.kind != JSON_KIND_OBJECT)
 		v = json_member(*definition, "sourceDefinition");
-	return v.kind == JSON_OBJECT
+	return v.kind == JSON_KIND_OBJECT
 		   ? v
 		   : json_member(json_member(*definition, "moved"), "sources");
 }

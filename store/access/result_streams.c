@@ -100,7 +100,7 @@ read_one(
 static struct json_value
 parse_or_null(struct slice text)
 {
-	struct json_value v = {JSON_NULL, {"", 0}};
+	struct json_value v = {JSON_KIND_NULL, {"", 0}};
 
 	json_parse(&v, text, NULL);
 	return v;
@@ -115,7 +115,7 @@ is_true(struct json_value object, const char *member)
 static bool
 is_text(struct json_value v, struct slice text)
 {
-	return v.kind == JSON_STRING &&
+	return v.kind == JSON_KIND_STRING &&
 	       json_says(slice(v.text.p + 1, v.text.n - 2), text);
 }
 
@@ -212,7 +212,7 @@ is_owner(const struct check *c, struct json_value definition)
 {
 	struct json_value login = json_member(definition, "login");
 
-	if (login.kind != JSON_STRING)
+	if (login.kind != JSON_KIND_STRING)
 		login = json_member(json_member(definition, "runAs"), "name");
 	return identity_is_signed_in(c->who) &&
 	       is_text(login, identity_login(c->who));
@@ -227,7 +227,7 @@ fits_pattern(struct json_value pattern, struct slice stream)
 	size_t i;
 	bool fits;
 
-	if (pattern.kind != JSON_STRING || slice_is(pattern.text, "\"\""))
+	if (pattern.kind != JSON_KIND_STRING || slice_is(pattern.text, "\"\""))
 		return false;
 	json_unescape(&text, pattern.text);
 	head = tail = all =
@@ -287,7 +287,7 @@ check_version(
 	version = page_entry(c->scratch, 0)->event.position;
 	definition = parse_or_null(page_entry(c->scratch, 0)->event.data);
 	sources = projection_access_sources(&definition);
-	if (sources.kind != JSON_OBJECT || !gives_name(c, name, sources) ||
+	if (sources.kind != JSON_KIND_OBJECT || !gives_name(c, name, sources) ||
 	    is_text(json_member(definition, "mode"), slice_str("Transient")))
 		return ERR_OK;
 	c->is_result = true;
@@ -408,7 +408,7 @@ check_event(struct check *c, struct page *pg)
 	enum err e;
 
 	c->position = entry->event.position;
-	c->is_stamped = stamp.kind == JSON_STRING;
+	c->is_stamped = stamp.kind == JSON_KIND_STRING;
 	if (c->is_stamped)
 		return check_stamped(c, stamp);
 	if (slice_starts(c->stream, NAME_OF_OUTPUT))

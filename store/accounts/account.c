@@ -69,7 +69,7 @@ account_free(struct account **ap)
 static bool
 read_text(struct parsed *p, struct json_value v, struct slice *out)
 {
-	if (v.kind != JSON_STRING)
+	if (v.kind != JSON_KIND_STRING)
 		return false;
 	*out = json_keep(&p->text, v.text);
 	buf_add_char(&p->text, '\0');
@@ -83,8 +83,8 @@ read_groups(struct parsed *p, struct json_value v)
 	struct json_iter it;
 	size_t n = 0;
 
-	if (v.kind != JSON_ARRAY)
-		return v.kind == JSON_NULL;
+	if (v.kind != JSON_KIND_ARRAY)
+		return v.kind == JSON_KIND_NULL;
 	for (json_iter_init(&it, v); json_iter_next(&it, &group);)
 		n++;
 	free(p->groups);
@@ -104,7 +104,8 @@ read_member(struct parsed *p, struct slice name, struct json_value v)
 	if (slice_is(name, "loginName"))
 		return read_text(p, v, &a->login);
 	if (slice_is(name, "fullName"))
-		return v.kind == JSON_NULL || read_text(p, v, &a->full_name);
+		return v.kind == JSON_KIND_NULL ||
+		       read_text(p, v, &a->full_name);
 	if (slice_is(name, "password"))
 		return read_text(p, v, &a->hash);
 	if (slice_is(name, "salt"))
@@ -115,7 +116,7 @@ read_member(struct parsed *p, struct slice name, struct json_value v)
 		return read_groups(p, v);
 	if (slice_is(name, "disabled")) {
 		a->is_disabled = slice_is(v.text, "true");
-		return v.kind == JSON_BOOL;
+		return v.kind == JSON_KIND_BOOL;
 	}
 	return true;
 }
@@ -165,7 +166,7 @@ account_parse(struct account **out, struct slice login, const struct event *ev)
 	struct parsed *p;
 
 	if (!json_parse(&document, ev->data, NULL) ||
-	    document.kind != JSON_OBJECT)
+	    document.kind != JSON_KIND_OBJECT)
 		return ERR_CORRUPT;
 	p = xcalloc(1, sizeof(*p));
 	*out = &p->account;

@@ -16,14 +16,14 @@ join_names(struct buf *b, struct json_value v)
 	struct json_value each;
 	struct json_iter it;
 
-	if (v.kind == JSON_STRING) {
+	if (v.kind == JSON_KIND_STRING) {
 		json_unescape(b, v.text);
 		return true;
 	}
-	if (v.kind != JSON_ARRAY)
+	if (v.kind != JSON_KIND_ARRAY)
 		return false;
 	for (json_iter_init(&it, v); json_iter_next(&it, &each);) {
-		if (each.kind != JSON_STRING)
+		if (each.kind != JSON_KIND_STRING)
 			return false;
 		if (b->n > 0)
 			buf_add_char(b, FILTER_COMMA);
@@ -51,7 +51,7 @@ read_regex(struct filter *f, struct json_value v, bool is_of_type,
 	struct buf text = {0};
 	bool is;
 
-	if (v.kind == JSON_STRING)
+	if (v.kind == JSON_KIND_STRING)
 		json_unescape(&text, v.text);
 	x.regex = buf_slice(&text);
 	is = !buf_failed(&text) && text.n > 0 &&
@@ -84,8 +84,8 @@ filter_json_read(
 	struct json_value document, v;
 	struct json_iter it;
 	struct slice name;
-	bool is =
-	    json_parse(&document, json, NULL) && document.kind == JSON_OBJECT;
+	bool is = json_parse(&document, json, NULL) &&
+		  document.kind == JSON_KIND_OBJECT;
 
 	*f = (struct filter){.since = 0};
 	snprintf(why, PATTERN_WHY_SIZE,
@@ -119,7 +119,7 @@ tidy_value(struct buf *b, struct json_value v)
 	struct json_iter it;
 	const char *before = "[";
 
-	if (v.kind == JSON_STRING) {
+	if (v.kind == JSON_KIND_STRING) {
 		quote_again(b, v.text);
 		return;
 	}

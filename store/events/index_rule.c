@@ -100,14 +100,14 @@ parse_separator(struct index_rule *r, struct slice query)
 }
 
 /*
- * A member of an object; of the kind JSON_NULL if there is none.  Of several
- * the first string counts, and $correlationId only without escapes: existing
- * indexes were numbered so.
+ * A member of an object; of the kind JSON_KIND_NULL if there is none.  Of
+ * several the first string counts, and $correlationId only without escapes:
+ * existing indexes were numbered so.
  */
 static struct json_value
 find_member(struct slice object, struct slice wanted)
 {
-	struct json_value all, value, found = {.kind = JSON_NULL};
+	struct json_value all, value, found = {.kind = JSON_KIND_NULL};
 	bool is_literal = slice_is(wanted, CORRELATION);
 	struct json_iter it;
 	struct slice name;
@@ -117,7 +117,7 @@ find_member(struct slice object, struct slice wanted)
 	for (json_iter_init(&it, all); json_iter_member(&it, &name, &value);) {
 		if (!(is_literal ? slice_eq : json_says)(name, wanted))
 			continue;
-		if (value.kind == JSON_STRING)
+		if (value.kind == JSON_KIND_STRING)
 			return value;
 		found = value;
 	}
@@ -131,7 +131,7 @@ parse_member(struct index_rule *r, struct slice query)
 	struct buf member = {0};
 	bool is;
 
-	if (value.kind == JSON_STRING)
+	if (value.kind == JSON_KIND_STRING)
 		json_unescape(&member, value.text);
 	is = !buf_failed(&member) && member.n > 0 &&
 	     member.n <= INDEX_RULE_MOST_TEXT;
@@ -207,11 +207,11 @@ index_rule_correlation(
 						  member.p, member.n) == NULL))
 		return false;
 	value = find_member(metadata, member);
-	if (value.kind == JSON_STRING)
+	if (value.kind == JSON_KIND_STRING)
 		json_unescape(out, value.text);
-	else if (value.kind == JSON_NUMBER)
+	else if (value.kind == JSON_KIND_NUMBER)
 		buf_add_slice(out, trim_number(value.text));
-	else if (value.kind == JSON_BOOL)
+	else if (value.kind == JSON_KIND_BOOL)
 		buf_add_str(out, value.text.p[0] == 't' ? "True" : "False");
-	return value.kind == JSON_NUMBER || value.kind == JSON_BOOL;
+	return value.kind == JSON_KIND_NUMBER || value.kind == JSON_KIND_BOOL;
 }

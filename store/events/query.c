@@ -57,12 +57,12 @@ read_names(struct parser *p, struct json_value list, bool are_tags)
 	struct json_value v;
 	struct slice name;
 
-	if (list.kind != JSON_ARRAY && list.kind != JSON_NULL)
+	if (list.kind != JSON_KIND_ARRAY && list.kind != JSON_KIND_NULL)
 		return FORM;
 	for (json_iter_init(&it, list); json_iter_next(&it, &v);) {
 		if (p->query->nnames == QUERY_MAX_NAMES)
 			return "A query can list at most 1000 types and tags.";
-		if (v.kind != JSON_STRING)
+		if (v.kind != JSON_KIND_STRING)
 			return odd;
 		name = json_keep(&p->text, v.text);
 		if (name.n == 0 || name.n > longest)
@@ -77,7 +77,7 @@ read_query_item(struct parser *p, struct json_value object)
 {
 	struct query *q = p->query;
 	struct query_item item = {.types = NULL};
-	const char *why = object.kind == JSON_OBJECT ? NULL : FORM;
+	const char *why = object.kind == JSON_KIND_OBJECT ? NULL : FORM;
 	struct json_iter it;
 	struct json_value v;
 	struct slice name;
@@ -116,7 +116,7 @@ read_query_items(struct parser *p, struct json_value object)
 
 	json_iter_init(&it, object);
 	if (!json_iter_member(&it, &name, &items) ||
-	    !json_name_is(name, "items") || items.kind != JSON_ARRAY ||
+	    !json_name_is(name, "items") || items.kind != JSON_KIND_ARRAY ||
 	    json_iter_member(&it, &name, &v))
 		return FORM;
 	json_iter_init(&it, items);

@@ -123,7 +123,7 @@ mentions(struct slice metadata, const char *text)
 static bool
 read_given(struct given *g, struct slice metadata)
 {
-	struct json_value all, v, tags = {.kind = JSON_NULL};
+	struct json_value all, v, tags = {.kind = JSON_KIND_NULL};
 	struct json_iter it;
 	struct slice name;
 
@@ -132,11 +132,11 @@ read_given(struct given *g, struct slice metadata)
 	for (json_iter_init(&it, all); json_iter_member(&it, &name, &v);)
 		if (json_says(name, slice_str(MEMBER)))
 			tags = v;
-	g->is_one_string = tags.kind == JSON_STRING;
-	if (tags.kind != JSON_ARRAY)
+	g->is_one_string = tags.kind == JSON_KIND_STRING;
+	if (tags.kind != JSON_KIND_ARRAY)
 		return !g->is_one_string || take_string(g, tags);
 	for (json_iter_init(&it, tags); json_iter_next(&it, &v);)
-		if (v.kind == JSON_STRING && !take_string(g, v))
+		if (v.kind == JSON_KIND_STRING && !take_string(g, v))
 			return false;
 	return true;
 }

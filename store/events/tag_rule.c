@@ -67,7 +67,7 @@ read_field(struct tag_rules *all, struct slice name, struct json_value v)
 	while (f < TAG_RULE_FIELDS &&
 	       !json_says(name, slice_str(tag_rule_members[f])))
 		f++;
-	if (f == TAG_RULE_FIELDS || v.kind != JSON_STRING)
+	if (f == TAG_RULE_FIELDS || v.kind != JSON_KIND_STRING)
 		return "a tag rule can only have the strings \"tag\", "
 		       "\"from\", "
 		       "\"category\", \"type\" and \"in\"";
@@ -132,7 +132,7 @@ bool
 tag_rules_read(struct tag_rules *all, const struct json_value *document,
     struct json_fault *fault)
 {
-	struct json_value v, list = {.kind = JSON_NULL};
+	struct json_value v, list = {.kind = JSON_KIND_NULL};
 	const char *why = NULL, *at;
 	struct json_iter it;
 	struct slice name;
@@ -141,10 +141,10 @@ tag_rules_read(struct tag_rules *all, const struct json_value *document,
 	for (json_iter_init(&it, *document); json_iter_member(&it, &name, &v);)
 		if (json_says(name, slice_str(TAG_RULES_MEMBER)))
 			list = v;
-	if (list.kind == JSON_NULL)
+	if (list.kind == JSON_KIND_NULL)
 		return true;
 	at = list.text.p;
-	if (list.kind != JSON_ARRAY)
+	if (list.kind != JSON_KIND_ARRAY)
 		why = "\"" TAG_RULES_MEMBER "\" must be an array, such as "
 		      "[" EXAMPLE "]";
 	for (json_iter_init(&it, list); why == NULL && json_iter_next(&it, &v);)

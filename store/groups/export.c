@@ -198,7 +198,7 @@ read_line(struct line *l, struct slice text)
 	struct slice name;
 	size_t i;
 
-	*l = (struct line){.group = {.kind = JSON_NULL}};
+	*l = (struct line){.group = {.kind = JSON_KIND_NULL}};
 	if (!json_parse(&document, text, NULL))
 		return false;
 	json_iter_init(&it, document);
@@ -209,8 +209,9 @@ read_line(struct line *l, struct slice text)
 			return false;
 		*members[i].value = v;
 	}
-	return l->group.kind == JSON_STRING && l->stream.kind == JSON_STRING &&
-	       l->settings.kind == JSON_OBJECT;
+	return l->group.kind == JSON_KIND_STRING &&
+	       l->stream.kind == JSON_KIND_STRING &&
+	       l->settings.kind == JSON_KIND_OBJECT;
 }
 
 /* The place of an event in an index, or in $all. */
@@ -242,7 +243,7 @@ find_place(struct handling *h, struct json_value v, int64_t *place)
 	size_t i = 0;
 	enum err e = ERR_INVALID;
 
-	if (v.kind != JSON_STRING)
+	if (v.kind != JSON_KIND_STRING)
 		return e;
 	json_unescape(&text, v.text);
 	while (i < text.n && text.p[i] >= '0' && text.p[i] <= '9')
@@ -274,7 +275,7 @@ restore_group(struct handling *h, const struct line *l)
 
 	h->key.is_filtered = h->sub.settings.filter_len > 0;
 	h->sub.next = origin_end(&h->origin);
-	if (l->next.kind == JSON_STRING)
+	if (l->next.kind == JSON_KIND_STRING)
 		e = find_place(h, l->next, &h->sub.next);
 	h->sub.start = h->sub.next;
 	h->sub.has_progress =

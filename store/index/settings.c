@@ -35,7 +35,7 @@ static enum err
 read_query(struct txn *tx, enum index_kind kind, struct buf *query)
 {
 	char name[INDEX_SETTINGS_NAME_SIZE];
-	struct json_value all, text = {.kind = JSON_NULL};
+	struct json_value all, text = {.kind = JSON_KIND_NULL};
 	struct stream s;
 	struct page *pg;
 	enum err e;
@@ -51,7 +51,7 @@ read_query(struct txn *tx, enum index_kind kind, struct buf *query)
 	if (e == ERR_OK &&
 	    json_parse(&all, page_entry(pg, 0)->event.data, NULL))
 		text = json_member(all, "query");
-	if (text.kind == JSON_STRING)
+	if (text.kind == JSON_KIND_STRING)
 		json_unescape(query, text.text);
 	else if (e == ERR_OK)
 		e = ERR_NO_EVENT;

@@ -40,7 +40,7 @@ read_text(struct buf *b, const struct event *ev, const char *member)
 
 	buf_reset(b);
 	if (json_parse(&v, ev->data, NULL) &&
-	    (v = json_member(v, member)).kind == JSON_STRING)
+	    (v = json_member(v, member)).kind == JSON_KIND_STRING)
 		json_unescape(b, v.text);
 	return buf_slice(b);
 }

@@ -48,8 +48,8 @@ check_copied(struct store *st, struct slice stream)
 
 	if (e == ERR_OK && !buf_failed(&data) &&
 	    json_parse(&all, buf_slice(&data), NULL) &&
-	    json_member(all, BUILT_IN_COPIED).kind == JSON_NULL &&
-	    json_member(all, BUILT_IN_FOREIGN).kind == JSON_NULL)
+	    json_member(all, BUILT_IN_COPIED).kind == JSON_KIND_NULL &&
+	    json_member(all, BUILT_IN_FOREIGN).kind == JSON_KIND_NULL)
 		e = ERR_TAKEN;
 	buf_fini(&data);
 	return e == ERR_NO_STREAM ? ERR_OK : e;

@@ -46,13 +46,13 @@ add_values(struct partition_scan *s, struct json_value v)
 	struct json_iter it;
 	struct slice name;
 
-	if (v.kind == JSON_STRING)
+	if (v.kind == JSON_KIND_STRING)
 		json_unescape(&text, v.text);
-	add_text(s, v.kind == JSON_NUMBER ? v.text : buf_slice(&text));
+	add_text(s, v.kind == JSON_KIND_NUMBER ? v.text : buf_slice(&text));
 	buf_fini_part(&text, &s->digests);
 	json_iter_init(&it, v);
-	while (v.kind == JSON_OBJECT ? json_iter_member(&it, &name, &part)
-				     : json_iter_next(&it, &part))
+	while (v.kind == JSON_KIND_OBJECT ? json_iter_member(&it, &name, &part)
+					  : json_iter_next(&it, &part))
 		add_values(s, part);
 }
 

@@ -10,7 +10,7 @@
 static void
 pick_state(struct buf *out, struct slice text, bool wants_result)
 {
-	struct json_value array, v, picked = {.kind = JSON_NULL};
+	struct json_value array, v, picked = {.kind = JSON_KIND_NULL};
 	struct json_iter it;
 
 	if (!json_parse(&array, text, NULL))
@@ -20,7 +20,7 @@ pick_state(struct buf *out, struct slice text, bool wants_result)
 		picked = v;
 	if (wants_result && json_iter_next(&it, &v))
 		picked = v;
-	if (picked.kind != JSON_NULL)
+	if (picked.kind != JSON_KIND_NULL)
 		buf_add_slice(out, picked.text);
 }
 

@@ -141,7 +141,7 @@ names_cause(const struct traces *t, struct json_value metadata)
 	const struct json_value v = json_member(metadata, "$causedBy");
 	struct guid id;
 
-	return v.kind == JSON_STRING &&
+	return v.kind == JSON_KIND_STRING &&
 	       guid_parse(&id, slice(v.text.p + 1, v.text.n - 2)) &&
 	       is_cause(t, id);
 }
@@ -173,7 +173,7 @@ add_copy(struct traces *t, const struct entry *e, struct json_value metadata)
 	    .number = e->event.number};
 	struct buf name = {.limit = 6 * PROJECTION_MAX_NAME};
 
-	if (by.kind == JSON_STRING)
+	if (by.kind == JSON_KIND_STRING)
 		json_unescape(&name, by.text);
 	if (name.n > 0 && !buf_failed(&name))
 		copy.projection = xstrndup(name.p, name.n);
@@ -187,7 +187,7 @@ look_at_event(struct txn *tx, struct traces *t, const struct all_row *row)
 {
 	struct entry e = {.event = {.number = row->number}};
 	char name[STREAM_MAX_META_NAME];
-	struct json_value metadata = {.kind = JSON_NULL};
+	struct json_value metadata = {.kind = JSON_KIND_NULL};
 	struct slice target;
 	int64_t number;
 	bool is_link, is_copy;

@@ -19,12 +19,12 @@ is_role_list(struct json_value v)
 	struct json_iter it;
 	struct json_value role;
 
-	if (v.kind == JSON_STRING)
+	if (v.kind == JSON_KIND_STRING)
 		return true;
-	if (v.kind != JSON_ARRAY)
+	if (v.kind != JSON_KIND_ARRAY)
 		return false;
 	for (json_iter_init(&it, v); json_iter_next(&it, &role);)
-		if (role.kind != JSON_STRING)
+		if (role.kind != JSON_KIND_STRING)
 			return false;
 	return true;
 }
@@ -38,7 +38,7 @@ find_flaw(struct slice name, struct json_value list)
 
 	for (i = 0; i < RIGHTS; i++)
 		if (json_says(name, slice_str(rights[i].name)))
-			return list.kind == JSON_NULL || is_role_list(list)
+			return list.kind == JSON_KIND_NULL || is_role_list(list)
 				   ? NULL
 				   : no_lists[i];
 	if ((why = misspelt_find(name, rights, RIGHTS)) != NULL)
@@ -58,7 +58,7 @@ acl_check(struct json_value acl, struct json_fault *fault)
 	    .why =
 		"an access list must be an object, such as {\"$r\": \"$all\", "
 		"\"$w\": [\"ann\", \"staff\"]}"};
-	if (acl.kind != JSON_OBJECT)
+	if (acl.kind != JSON_KIND_OBJECT)
 		return false;
 	for (json_iter_init(&it, acl); json_iter_member(&it, &name, &list);) {
 		fault->at = (size_t)(name.p - acl.text.p) - 1;
@@ -89,7 +89,7 @@ acl_is_meant(struct json_value v)
 bool
 acl_find(struct slice acl, const char *right, struct json_value *list)
 {
-	struct json_value object = {JSON_OBJECT, acl}, v;
+	struct json_value object = {JSON_KIND_OBJECT, acl}, v;
 	struct json_iter it;
 	struct slice name;
 	bool found = false;
@@ -97,7 +97,8 @@ acl_find(struct slice acl, const char *right, struct json_value *list)
 	if (acl.n == 0)
 		return false;
 	for (json_iter_init(&it, object); json_iter_member(&it, &name, &v);)
-		if (json_says(name, slice_str(right)) && v.kind != JSON_NULL) {
+		if (json_says(name, slice_str(right)) &&
+		    v.kind != JSON_KIND_NULL) {
 			*list = v;
 			found = true;
 		}

@@ -76,10 +76,11 @@ refuse_setting(struct subscription_text *t, const char *fmt, ...)
 static struct slice
 bare(const struct subscription_text *t, struct json_value v)
 {
-	if (v.kind == JSON_STRING && t->was_xml)
+	if (v.kind == JSON_KIND_STRING && t->was_xml)
 		return slice(v.text.p + 1, v.text.n - 2);
-	return v.kind == JSON_NUMBER || v.kind == JSON_BOOL ? v.text
-							    : slice("", 0);
+	return v.kind == JSON_KIND_NUMBER || v.kind == JSON_KIND_BOOL
+		   ? v.text
+		   : slice("", 0);
 }
 
 static bool
@@ -131,7 +132,7 @@ static enum err
 read_strategy(struct subscription_settings *s, struct subscription_text *t,
     struct json_value v)
 {
-	struct slice name = v.kind == JSON_STRING
+	struct slice name = v.kind == JSON_KIND_STRING
 				? slice(v.text.p + 1, v.text.n - 2)
 				: slice("?", 1);
 	int i;
@@ -156,8 +157,8 @@ read_strategy(struct subscription_settings *s, struct subscription_text *t,
 static bool
 is_nothing(const struct subscription_text *t, struct json_value v)
 {
-	return v.kind == JSON_NULL ||
-	       (t->was_xml && v.kind == JSON_STRING && v.text.n == 2);
+	return v.kind == JSON_KIND_NULL ||
+	       (t->was_xml && v.kind == JSON_KIND_STRING && v.text.n == 2);
 }
 
 /* It is kept as the "$r" of an access list, which it means. */
@@ -374,10 +375,11 @@ read_member(struct subscription_settings *s, struct subscription_text *t,
 	if (json_name_is(name, "filter"))
 		return read_filter(s, t, v);
 	if (json_name_is(name, STRATEGY))
-		return v.kind == JSON_NULL ? ERR_OK : read_strategy(s, t, v);
+		return v.kind == JSON_KIND_NULL ? ERR_OK
+						: read_strategy(s, t, v);
 	for (i = 0; i < SUBSCRIPTION_SETTINGS; i++)
 		if (json_name_is(name, members[i].name)) {
-			if (v.kind != JSON_NULL)
+			if (v.kind != JSON_KIND_NULL)
 				e = read_number(s, t, i, v);
 			return t->is_foreign ? ERR_OK : e;
 		}
@@ -399,10 +401,10 @@ read_members(struct subscription_settings *s, struct subscription_text *t)
 		return refuse_setting(t, "Line %zu, column %zu: %s.", at.line,
 		    at.column, json_cause(t->json, &fault));
 	}
-	if (document.kind != JSON_OBJECT && !t->was_xml)
+	if (document.kind != JSON_KIND_OBJECT && !t->was_xml)
 		return refuse_setting(t, "The settings must be an object.");
 	json_iter_init(&it, document);
-	while (e == ERR_OK && document.kind == JSON_OBJECT &&
+	while (e == ERR_OK && document.kind == JSON_KIND_OBJECT &&
 	       json_iter_member(&it, &name, &v))
 		e = read_member(s, t, local_name(t, name), v);
 	return e;

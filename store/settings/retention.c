@@ -24,8 +24,8 @@ read_limit(struct category *c, struct slice name, struct json_value v)
 {
 	int64_t n = 0;
 	bool is_valid =
-	    v.kind == JSON_NULL ||
-	    (v.kind == JSON_NUMBER && json_int(v.text, &n) && n > 0);
+	    v.kind == JSON_KIND_NULL ||
+	    (v.kind == JSON_KIND_NUMBER && json_int(v.text, &n) && n > 0);
 
 	if (json_says(name, slice_str("$maxAge"))) {
 		c->max_age = n;
@@ -54,7 +54,7 @@ read_limits(
 
 	*c = (struct category){.max_age = 0};
 	*fault = (struct json_fault){.why = NULL};
-	if (limits.kind != JSON_OBJECT && limits.kind != JSON_NULL)
+	if (limits.kind != JSON_KIND_OBJECT && limits.kind != JSON_KIND_NULL)
 		fault->why = "a category's retention must be an object, such "
 			     "as {\"$maxAge\": 604800}";
 	json_iter_init(&it, limits);
@@ -73,7 +73,7 @@ retention_check(struct json_value all, struct json_fault *fault)
 	struct json_iter it;
 	struct slice name;
 
-	if (all.kind != JSON_OBJECT && all.kind != JSON_NULL) {
+	if (all.kind != JSON_KIND_OBJECT && all.kind != JSON_KIND_NULL) {
 		*fault = (struct json_fault){
 		    .why = "\"" RETENTION_MEMBER "\" must be an object, such "
 			   "as {\"order\": {\"$maxAge\": 604800}}"};

@@ -50,7 +50,7 @@ read_number(struct settings *s, const struct number *n,
 {
 	int64_t read;
 
-	if (v->kind != JSON_NUMBER || !json_int(v->text, &read))
+	if (v->kind != JSON_KIND_NUMBER || !json_int(v->text, &read))
 		return refuse(fault, n->right);
 	if (read >= n->least)
 		*(int64_t *)(void *)((char *)s + n->offset) = read;
@@ -80,14 +80,14 @@ read_member(struct settings *s, struct slice name, const struct json_value *v,
 {
 	size_t i;
 
-	if (v->kind == JSON_NULL)
+	if (v->kind == JSON_KIND_NULL)
 		return true;
 	for (i = 0; i < NUMBERS; i++)
 		if (json_says(name, slice_str(number_members[i].name)))
 			return read_number(s, &number_members[i], v, fault);
 	if (json_says(name, slice_str("$acl")))
 		return read_acl(s, v, fault);
-	if (json_says(name, slice_str("$tmp")) && v->kind != JSON_BOOL)
+	if (json_says(name, slice_str("$tmp")) && v->kind != JSON_KIND_BOOL)
 		return refuse(fault, "\"$tmp\" must be true or false");
 	return true;
 }
@@ -100,7 +100,7 @@ read_members(
 	struct json_value v;
 	struct slice name;
 
-	if (document.kind != JSON_OBJECT)
+	if (document.kind != JSON_KIND_OBJECT)
 		return refuse(fault,
 		    "metadata must be a JSON object, such as {\"$maxCount\": "
 		    "100}");
@@ -148,10 +148,11 @@ may_restrict(struct slice text)
 	/* KurrentDB reads more than JSON, such as names in single quotes. */
 	if (!json_parse(&document, text, NULL))
 		return memchr(text.p, '$', text.n) != NULL;
-	if (document.kind != JSON_OBJECT)
+	if (document.kind != JSON_KIND_OBJECT)
 		return false;
 	for (json_iter_init(&it, document); json_iter_member(&it, &name, &v);)
-		if (json_says(name, slice_str("$acl")) && v.kind != JSON_NULL)
+		if (json_says(name, slice_str("$acl")) &&
+		    v.kind != JSON_KIND_NULL)
 			return true;
 	return false;
 }
@@ -266,7 +267,7 @@ settings_print_truncated(
 	struct json_value v;
 
 	buf_add_char(out, '{');
-	if (json_parse(&v, document, NULL) && v.kind == JSON_OBJECT)
+	if (json_parse(&v, document, NULL) && v.kind == JSON_KIND_OBJECT)
 		print_others(out, v);
 	buf_add_str(out, "\"" TRUNCATE_MEMBER "\":");
 	buf_add_int(out, truncate_before);

@@ -49,7 +49,7 @@ find_reason(const struct event *parked)
 	struct json_value v;
 
 	if (!json_parse(&v, parked->metadata, NULL) ||
-	    (v = json_member(v, "reason")).kind != JSON_STRING)
+	    (v = json_member(v, "reason")).kind != JSON_KIND_STRING)
 		return slice("", 0);
 	return v.text;
 }

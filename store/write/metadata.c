@@ -63,7 +63,7 @@ has_effect(struct slice stream, const struct event *ev, enum demand demand,
 
 	if (demand == DEMAND_USABLE ||
 	    !json_parse(&document, ev->data, fault) ||
-	    document.kind != JSON_OBJECT)
+	    document.kind != JSON_KIND_OBJECT)
 		return true;
 	if (!name_is_meta(stream))
 		has = defaults_have_effect(&document, fault);

@@ -5,16 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-/* jansson's kinds have the names of ours; only its functions serve here. */
-#define JSON_OBJECT JANSSON_OBJECT
-#define JSON_ARRAY  JANSSON_ARRAY
-#define JSON_STRING JANSSON_STRING
-#define JSON_NULL   JANSSON_NULL
 #include <jansson.h>
-#undef JSON_OBJECT
-#undef JSON_ARRAY
-#undef JSON_STRING
-#undef JSON_NULL
 
 #include "lib/buf.h"
 #include "lib/json/json.h"
@@ -58,7 +49,7 @@ walk(struct json_value v)
 	struct json_value part;
 	struct slice name;
 
-	if (v.kind == JSON_STRING)
+	if (v.kind == JSON_KIND_STRING)
 		walk_string(v.text);
 	json_iter_init(&it, v);
 	while (json_iter_next(&it, &part))
@@ -94,7 +85,7 @@ quote(struct slice bytes)
 	json_quote(&text, bytes);
 	assert(text.n <= 6 * bytes.n + 2);
 	assert(json_parse(&v, buf_slice(&text), NULL));
-	assert(v.kind == JSON_STRING && v.text.n == text.n);
+	assert(v.kind == JSON_KIND_STRING && v.text.n == text.n);
 	json_unescape(&said, v.text);
 	assert(json_utf8_valid(buf_slice(&said)));
 	assert(slice_eq(buf_slice(&said), bytes) == json_utf8_valid(bytes));

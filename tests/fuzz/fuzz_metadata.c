@@ -50,7 +50,7 @@ check_settings(const struct settings *s, struct slice document)
 	assert(s->max_count >= 0 && s->max_age >= 0);
 	assert(s->truncate_before >= 0 && s->cache_control >= 0);
 	assert(s->acl.n == 0 ||
-	       (json_parse(&v, s->acl, NULL) && v.kind == JSON_OBJECT));
+	       (json_parse(&v, s->acl, NULL) && v.kind == JSON_KIND_OBJECT));
 	assert(s->acl.n == 0 ||
 	       (s->acl.p >= document.p &&
 		   s->acl.p + s->acl.n <= document.p + document.n));
@@ -73,7 +73,7 @@ check_truncated(struct slice document, const struct settings *before)
 
 	settings_print_truncated(&once, document, TRUNCATE_BEFORE);
 	assert(json_parse(&v, buf_slice(&once), NULL));
-	assert(v.kind == JSON_OBJECT && v.text.n == once.n);
+	assert(v.kind == JSON_KIND_OBJECT && v.text.n == once.n);
 	assert(read_document(&s, v.text));
 	assert(s.truncate_before == TRUNCATE_BEFORE);
 	if (before != NULL) {
@@ -98,7 +98,7 @@ check_lenient(struct slice document)
 		assert(json_parse(&v, buf_slice(&r.name), NULL));
 		assert(json_parse(&v, buf_slice(&r.value), NULL));
 	}
-	if (json_parse(&v, document, NULL) && v.kind == JSON_OBJECT)
+	if (json_parse(&v, document, NULL) && v.kind == JSON_KIND_OBJECT)
 		assert(r.status == LENIENT_JSON_OK);
 	lenient_json_fini(&r);
 }

@@ -200,7 +200,7 @@ add_inside(struct buf *b, struct json_value container)
 	struct slice name;
 
 	json_iter_init(&it, container);
-	if (container.kind == JSON_ARRAY)
+	if (container.kind == JSON_KIND_ARRAY)
 		while (json_iter_next(&it, &v))
 			add_item(b, v);
 	else
@@ -225,31 +225,31 @@ value_add(struct buf *b, struct json_value v)
 	Pb__Value m = PB__VALUE__INIT;
 	struct buf inside = {0};
 
-	if (v.kind == JSON_STRING)
+	if (v.kind == JSON_KIND_STRING)
 		json_unescape(&inside, v.text);
-	else if (v.kind == JSON_ARRAY || v.kind == JSON_OBJECT)
+	else if (v.kind == JSON_KIND_ARRAY || v.kind == JSON_KIND_OBJECT)
 		add_inside(&inside, v);
 	switch (v.kind) {
-	case JSON_NULL:
+	case JSON_KIND_NULL:
 		m.kind_case = PB__VALUE__KIND_NULL;
 		break;
-	case JSON_BOOL:
+	case JSON_KIND_BOOL:
 		m.kind_case = PB__VALUE__KIND_TRUTH;
 		m.truth = slice_is(v.text, "true");
 		break;
-	case JSON_NUMBER:
+	case JSON_KIND_NUMBER:
 		m.kind_case = PB__VALUE__KIND_NUMBER;
 		m.number = number_of(v.text);
 		break;
-	case JSON_STRING:
+	case JSON_KIND_STRING:
 		m.kind_case = PB__VALUE__KIND_TEXT;
 		m.text = message_bytes(buf_slice(&inside));
 		break;
-	case JSON_ARRAY:
+	case JSON_KIND_ARRAY:
 		m.kind_case = PB__VALUE__KIND_LIST;
 		m.list = message_bytes(buf_slice(&inside));
 		break;
-	case JSON_OBJECT:
+	case JSON_KIND_OBJECT:
 		m.kind_case = PB__VALUE__KIND_OBJECT;
 		m.object = message_bytes(buf_slice(&inside));
 		break;

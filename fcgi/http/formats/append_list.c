@@ -40,7 +40,7 @@ read_events(struct reading *rd, struct append *a, struct json_value v)
 	size_t before = rd->body->n;
 	enum err e;
 
-	if (v.kind != JSON_ARRAY)
+	if (v.kind != JSON_KIND_ARRAY)
 		return refuse_at(rd, v.text, "\"events\" must be an array.");
 	if (a->n > 0)
 		return refuse_at(
@@ -57,7 +57,7 @@ read_member(struct reading *rd, struct append *a, struct slice name,
 	if (json_name_is(name, "events"))
 		return read_events(rd, a, v);
 	if (json_name_is(name, "stream")) {
-		if (v.kind != JSON_STRING)
+		if (v.kind != JSON_KIND_STRING)
 			return refuse_at(
 			    rd, v.text, "\"stream\" must be a string.");
 		a->stream = json_keep(&rd->list->names, v.text);
@@ -67,7 +67,7 @@ read_member(struct reading *rd, struct append *a, struct slice name,
 		return refuse_at(rd, name,
 		    "An item can only have the members \"stream\", "
 		    "\"expectedVersion\" and \"events\".");
-	if (v.kind == JSON_NUMBER && header_version(v.text, &a->expected))
+	if (v.kind == JSON_KIND_NUMBER && header_version(v.text, &a->expected))
 		return ERR_OK;
 	return refuse_at(rd, v.text,
 	    "\"expectedVersion\" must be an integer: an event number, or -1 "
@@ -83,7 +83,7 @@ read_item(struct reading *rd, struct json_value item)
 	struct append *a;
 	enum err e = ERR_OK;
 
-	if (item.kind != JSON_OBJECT)
+	if (item.kind != JSON_KIND_OBJECT)
 		return refuse_at(rd, item.text,
 		    "An item must be an object: {\"stream\": ..., "
 		    "\"expectedVersion\": ..., \"events\": [...]}.");
@@ -114,7 +114,7 @@ read_items(struct reading *rd, struct json_value array)
 	struct json_value item;
 	enum err e = ERR_OK;
 
-	if (array.kind != JSON_ARRAY)
+	if (array.kind != JSON_KIND_ARRAY)
 		return refuse_at(
 		    rd, array.text, "\"append\" must be an array of items.");
 	json_iter_init(&it, array);
@@ -130,7 +130,7 @@ read_ids(struct reading *rd, struct task *t, struct json_value array)
 	struct json_iter it;
 	struct guid *ids;
 
-	if (array.kind != JSON_ARRAY || t->ids != NULL)
+	if (array.kind != JSON_KIND_ARRAY || t->ids != NULL)
 		return refuse_at(rd, array.text,
 		    "\"events\" must be an array of ids and must appear only "
 		    "once.");
@@ -142,7 +142,7 @@ read_ids(struct reading *rd, struct task *t, struct json_value array)
 			return refuse_at(rd, v.text,
 			    "There are too many ids: the limit is 4096 per "
 			    "item.");
-		if (v.kind != JSON_STRING ||
+		if (v.kind != JSON_KIND_STRING ||
 		    !guid_parse(
 			&ids[t->nids++], slice(v.text.p + 1, v.text.n - 2)))
 			return refuse_at(
@@ -174,12 +174,12 @@ read_answer(struct reading *rd, struct task *t, struct json_value item)
 	enum err e = ERR_OK;
 
 	json_iter_init(&it, item);
-	while (e == ERR_OK && item.kind == JSON_OBJECT &&
+	while (e == ERR_OK && item.kind == JSON_KIND_OBJECT &&
 	       json_iter_member(&it, &name, &v)) {
 		if (json_name_is(name, "events"))
 			e = read_ids(rd, t, v);
 		else if (json_name_is(name, "subscription") &&
-			 v.kind == JSON_STRING &&
+			 v.kind == JSON_KIND_STRING &&
 			 memchr(v.text.p, '/', v.text.n) != NULL)
 			read_group(rd, t, v.text);
 		else
@@ -205,7 +205,7 @@ read_done(struct reading *rd, struct json_value array)
 	struct json_iter it;
 	enum err e = ERR_OK;
 
-	if (array.kind != JSON_ARRAY || rd->has_done)
+	if (array.kind != JSON_KIND_ARRAY || rd->has_done)
 		return refuse_at(rd, array.text,
 		    "\"done\" must be an array and must appear only once.");
 	rd->has_done = true;
@@ -240,7 +240,7 @@ read_after(struct reading *rd)
 {
 	struct condition *c = rd->list->condition;
 
-	if (rd->after.kind == JSON_NULL)
+	if (rd->after.kind == JSON_KIND_NULL)
 		return ERR_OK;
 	if (c == NULL)
 		return refuse_at(rd, rd->after.text,

@@ -87,9 +87,9 @@ struct reading {
 static enum err
 read_id(struct reading *rd, const struct json_value *v, struct slice *id)
 {
-	if (v->kind == JSON_NULL)
+	if (v->kind == JSON_KIND_NULL)
 		return ERR_OK;
-	if (v->kind == JSON_STRING)
+	if (v->kind == JSON_KIND_STRING)
 		*id = json_keep(&rd->room, v->text);
 	return id->n > 0 ? ERR_OK : new_events_refuse_id(rd->body);
 }
@@ -97,9 +97,9 @@ read_id(struct reading *rd, const struct json_value *v, struct slice *id)
 static enum err
 read_type(struct reading *rd, const struct json_value *v, struct slice *type)
 {
-	if (v->kind == JSON_STRING)
+	if (v->kind == JSON_KIND_STRING)
 		*type = json_keep(&rd->room, v->text);
-	else if (v->kind != JSON_NULL)
+	else if (v->kind != JSON_KIND_NULL)
 		return new_events_refuse(rd->body,
 		    "The \"eventType\" of event %zu must be a string.",
 		    rd->body->n);
@@ -113,8 +113,8 @@ read_type(struct reading *rd, const struct json_value *v, struct slice *type)
 static struct slice
 read_payload(struct reading *rd, const struct json_value *v, bool *is_json)
 {
-	*is_json = v->kind != JSON_STRING && v->kind != JSON_NULL;
-	if (v->kind == JSON_STRING)
+	*is_json = v->kind != JSON_KIND_STRING && v->kind != JSON_KIND_NULL;
+	if (v->kind == JSON_KIND_STRING)
 		return json_keep(&rd->room, v->text);
 	return *is_json ? v->text : slice("", 0);
 }
@@ -129,11 +129,11 @@ body_read_base64(struct new_events *b, const char *name,
 	char *p;
 	bool is;
 
-	if (v->kind == JSON_STRING)
+	if (v->kind == JSON_KIND_STRING)
 		json_unescape(&text, v->text);
 	p = buf_room(room, BASE64_DECODE_LENGTH(text.n) + 1);
 	base64_decode_init(&ctx);
-	is = p != NULL && v->kind == JSON_STRING &&
+	is = p != NULL && v->kind == JSON_KIND_STRING &&
 	     base64_decode_update(&ctx, &n, (uint8_t *)p, text.n, text.p) &&
 	     base64_decode_final(&ctx);
 	if (is)
@@ -166,7 +166,8 @@ is_text_of(struct slice bytes, const struct json_value *v, bool is_json)
 {
 	struct json_value parsed;
 
-	return (is_json || (v->kind != JSON_STRING && v->kind != JSON_NULL)) &&
+	return (is_json || (v->kind != JSON_KIND_STRING &&
+			       v->kind != JSON_KIND_NULL)) &&
 	       json_parse(&parsed, bytes, NULL);
 }
 
@@ -177,11 +178,12 @@ read_data(struct reading *rd, const struct members *m, struct sent_event *ev)
 	enum err e = ERR_OK;
 
 	ev->data = read_payload(rd, &m->data, &is_json);
-	if (m->bytes.kind != JSON_NULL) {
+	if (m->bytes.kind != JSON_KIND_NULL) {
 		e = read_bytes(rd, "dataBase64", &m->bytes, &ev->data);
 		is_json = is_text_of(ev->data, &m->data, m->is_json);
 		ev->is_bytes = !is_json;
-	} else if (m->is_json && rd->are_lines && m->data.kind == JSON_STRING) {
+	} else if (m->is_json && rd->are_lines &&
+		   m->data.kind == JSON_KIND_STRING) {
 		ev->data = m->data.text;
 		is_json = true;
 	}
@@ -197,12 +199,13 @@ read_metadata(
 	enum err e = ERR_OK;
 
 	ev->metadata = read_payload(rd, &m->metadata, &is_json);
-	if (m->metadata_bytes.kind != JSON_NULL) {
+	if (m->metadata_bytes.kind != JSON_KIND_NULL) {
 		e = read_bytes(
 		    rd, "metadataBase64", &m->metadata_bytes, &ev->metadata);
 		is_json = is_text_of(ev->metadata, &m->metadata, false);
 	}
-	if (is_json && (!ev->is_bytes || m->metadata_bytes.kind != JSON_NULL))
+	if (is_json &&
+	    (!ev->is_bytes || m->metadata_bytes.kind != JSON_KIND_NULL))
 		ev->flags |= EVENT_METADATA_IS_JSON;
 	return e;
 }
@@ -214,7 +217,7 @@ add_object(struct reading *rd, struct json_value v)
 	struct members m;
 	enum err e;
 
-	if (v.kind != JSON_OBJECT)
+	if (v.kind != JSON_KIND_OBJECT)
 		return new_events_refuse(rd->body,
 		    "Event %zu is not an object with eventId, eventType, data "
 		    "and metadata.",
@@ -277,7 +280,7 @@ body_read_batch(struct new_events *b, struct slice text)
 	struct json_value array;
 	enum err e = body_parse(b, &text, &array);
 
-	if (e == ERR_OK && array.kind != JSON_ARRAY)
+	if (e == ERR_OK && array.kind != JSON_KIND_ARRAY)
 		return new_events_refuse(b,
 		    "The body must be an array of events: [{\"eventId\": "
 		    "..., \"eventType\": ..., \"data\": ...}].");

@@ -38,7 +38,8 @@ find_kept(const struct event *ev, struct json_iter *it)
 		return false;
 	json_iter_init(&members, v);
 	while (json_iter_member(&members, &name, &v))
-		if (json_says(name, slice_str(KEPT)) && v.kind == JSON_OBJECT) {
+		if (json_says(name, slice_str(KEPT)) &&
+		    v.kind == JSON_KIND_OBJECT) {
 			json_iter_init(it, v);
 			return true;
 		}
@@ -95,9 +96,9 @@ cloud_name_print(struct buf *b, const struct event *ev)
 	if (!find_kept(ev, &it))
 		return;
 	while (json_iter_member(&it, &name, &v))
-		if (v.kind == JSON_STRING && slice_is(name, "source"))
+		if (v.kind == JSON_KIND_STRING && slice_is(name, "source"))
 			json_unescape(&source, v.text);
-		else if (v.kind == JSON_STRING && slice_is(name, "id"))
+		else if (v.kind == JSON_KIND_STRING && slice_is(name, "id"))
 			json_unescape(&id, v.text);
 	print_name(b, buf_slice(&source), buf_slice(&id));
 	buf_fini_part(&source, b);
@@ -167,7 +168,7 @@ print_kept(struct printer *p)
 		p->is_empty_text = p->is_empty_text || slice_is(name, DATA);
 		if (slice_is(name, BINARY) || slice_is(name, DATA))
 			continue;
-		if (slice_is(name, TYPE) && v.kind == JSON_STRING) {
+		if (slice_is(name, TYPE) && v.kind == JSON_KIND_STRING) {
 			content_type = v.text;
 			continue;
 		}
@@ -323,12 +324,12 @@ check_attribute(struct new_events *b, struct slice name, struct json_value v)
 		    "Event %zu has an attribute name with characters other "
 		    "than lowercase letters and digits.",
 		    b->n);
-	if (v.kind == JSON_ARRAY || v.kind == JSON_OBJECT)
+	if (v.kind == JSON_KIND_ARRAY || v.kind == JSON_KIND_OBJECT)
 		return new_events_refuse(b,
 		    "The attribute %.*s of event %zu must be a string, number "
 		    "or boolean.",
 		    n, name.p, b->n);
-	if (says_time && (v.kind != JSON_STRING ||
+	if (says_time && (v.kind != JSON_KIND_STRING ||
 			     !is_time(slice(v.text.p + 1, v.text.n - 2))))
 		return new_events_refuse(b,
 		    "The \"time\" of event %zu must be an RFC 3339 timestamp, "
@@ -349,7 +350,7 @@ static enum err
 take_needed(struct new_events *b, struct buf *place, struct slice name,
     struct json_value v)
 {
-	if (v.kind != JSON_STRING)
+	if (v.kind != JSON_KIND_STRING)
 		return new_events_refuse(b,
 		    "The attribute %.*s of event %zu must be a string.",
 		    (int)name.n, name.p, b->n);
@@ -398,20 +399,20 @@ take_data(struct new_events *b, struct cloud_event *c, struct slice name,
 	if (c->is_raw)
 		return new_events_refuse(
 		    b, "The data must be in the body, not in a header.");
-	if (v.kind != JSON_NULL && c->has_data)
+	if (v.kind != JSON_KIND_NULL && c->has_data)
 		return new_events_refuse(b,
 		    "Event %zu has its data twice: use either \"data\" or "
 		    "\"data_base64\", once.",
 		    b->n);
-	c->has_data = c->has_data || v.kind != JSON_NULL;
-	if (slice_is(name, BINARY) && v.kind == JSON_NULL)
+	c->has_data = c->has_data || v.kind != JSON_KIND_NULL;
+	if (slice_is(name, BINARY) && v.kind == JSON_KIND_NULL)
 		return ERR_OK;
 	if (slice_is(name, BINARY)) {
 		c->is_binary = true;
 		buf_reset(&c->data);
 		return body_read_base64(b, BINARY, &v, &c->data);
 	}
-	if (v.kind != JSON_NULL || c->payload.n == 0)
+	if (v.kind != JSON_KIND_NULL || c->payload.n == 0)
 		c->payload = v.text;
 	return ERR_OK;
 }
@@ -422,7 +423,7 @@ cloud_event_take(struct new_events *b, struct cloud_event *c, struct slice name,
 {
 	if (slice_is(name, DATA) || slice_is(name, BINARY))
 		return take_data(b, c, name, v);
-	if (v.kind == JSON_NULL)
+	if (v.kind == JSON_KIND_NULL)
 		return ERR_OK;
 	if (slice_is(name, "specversion"))
 		return take_version(b, c, v);
@@ -509,7 +510,7 @@ compare_names(const void *a, const void *b)
 static bool
 has_twice(struct slice text, struct slice *name)
 {
-	struct json_value v = {JSON_OBJECT, text};
+	struct json_value v = {JSON_KIND_OBJECT, text};
 	struct slice *names;
 	struct json_iter it;
 	size_t n = 0, i;
@@ -517,7 +518,7 @@ has_twice(struct slice text, struct slice *name)
 	for (json_iter_init(&it, v); json_iter_member(&it, name, &v);)
 		n++;
 	names = xcalloc(n + 1, sizeof(*names));
-	v = (struct json_value){JSON_OBJECT, text};
+	v = (struct json_value){JSON_KIND_OBJECT, text};
 	json_iter_init(&it, v);
 	for (i = 0; i < n && json_iter_member(&it, &names[i], &v);)
 		i++;
@@ -591,7 +592,7 @@ read_object(struct new_events *b, struct slice text, struct json_value v)
 	struct place at;
 	enum err e = ERR_OK;
 
-	if (v.kind != JSON_OBJECT)
+	if (v.kind != JSON_KIND_OBJECT)
 		e = new_events_refuse(b, "Event %zu is not an object.", b->n);
 	json_iter_init(&it, v);
 	while (e == ERR_OK && json_iter_member(&it, &name, &member))
@@ -622,7 +623,7 @@ cloud_event_read_batch(struct new_events *b, struct slice text)
 
 	if (e != ERR_OK)
 		return e;
-	if (array.kind != JSON_ARRAY)
+	if (array.kind != JSON_KIND_ARRAY)
 		return new_events_refuse(
 		    b, "The body must be an array of events.");
 	json_iter_init(&it, array);

@@ -48,7 +48,7 @@ take_attribute(struct new_events *b, struct cloud_event *c, struct slice name,
     struct slice value)
 {
 	struct buf text = {0}, json = {0};
-	struct json_value v = {.kind = JSON_STRING};
+	struct json_value v = {.kind = JSON_KIND_STRING};
 	enum err e = ERR_NO_MEMORY;
 
 	decode_value(&text, header_trim(value));
@@ -127,7 +127,7 @@ print_header(struct buf *h, struct slice name, struct json_value v)
 {
 	struct buf text = {0};
 
-	if (v.kind == JSON_STRING)
+	if (v.kind == JSON_KIND_STRING)
 		json_unescape(&text, v.text);
 	else
 		buf_add_slice(&text, v.text);

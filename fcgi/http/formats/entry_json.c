@@ -60,7 +60,7 @@ is_json_object(struct slice s)
 {
 	struct json_value v;
 
-	return json_parse(&v, s, NULL) && v.kind == JSON_OBJECT;
+	return json_parse(&v, s, NULL) && v.kind == JSON_KIND_OBJECT;
 }
 
 /*

@@ -229,7 +229,7 @@ entry_xml_data(struct buf *b, const struct event *ev)
 	struct json_value v;
 
 	if (event_data_is_json(ev) && json_parse(&v, ev->data, NULL) &&
-	    v.kind != JSON_ARRAY)
+	    v.kind != JSON_KIND_ARRAY)
 		xml_out_json(b, "data", "", ev->data);
 	else
 		xml_out_element(b, "data", ev->data);

@@ -1,6 +1,5 @@
 /*
- * json_body - syntax errors for handlers that read their body with jansson,
- * whose header cannot be included together with lib/json/json.h.
+ * json_body - syntax errors for handlers that read their body with jansson.
  */
 #ifndef FCGI_HTTP_FORMATS_JSON_BODY_H
 #define FCGI_HTTP_FORMATS_JSON_BODY_H

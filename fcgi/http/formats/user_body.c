@@ -44,11 +44,11 @@ local_name(const struct user_body *b, struct slice name)
 static struct json_value
 text_of(const struct user_body *b, struct json_value v)
 {
-	struct json_value text = {JSON_NULL, {NULL, 0}}, member;
+	struct json_value text = {JSON_KIND_NULL, {NULL, 0}}, member;
 	struct json_iter it;
 	struct slice name;
 
-	if (!b->is_xml || v.kind != JSON_OBJECT)
+	if (!b->is_xml || v.kind != JSON_KIND_OBJECT)
 		return v;
 	json_iter_init(&it, v);
 	while (json_iter_member(&it, &name, &member)) {
@@ -68,7 +68,7 @@ is_nil(const struct user_body *b, struct json_value v)
 	struct json_iter it;
 	struct slice name;
 
-	if (!b->is_xml || v.kind != JSON_OBJECT)
+	if (!b->is_xml || v.kind != JSON_KIND_OBJECT)
 		return false;
 	json_iter_init(&it, v);
 	while (json_iter_member(&it, &name, &member))
@@ -84,9 +84,9 @@ read_string(struct user_body *b, const char *name, struct json_value v,
     struct slice *out)
 {
 	v = text_of(b, v);
-	if (v.kind == JSON_NULL)
+	if (v.kind == JSON_KIND_NULL)
 		*out = slice(NULL, 0);
-	else if (v.kind == JSON_STRING)
+	else if (v.kind == JSON_KIND_STRING)
 		*out = json_keep(&b->text, v.text);
 	else
 		return refuse_body(b, "\"%s\" must be a string.", name);
@@ -97,7 +97,7 @@ static enum err
 add_group(struct user_body *b, struct json_value v)
 {
 	v = text_of(b, v);
-	if (v.kind != JSON_STRING)
+	if (v.kind != JSON_KIND_STRING)
 		return refuse_body(
 		    b, "\"groups\" must be an array of strings.");
 	if (b->ngroups == USERS_MAX_GROUPS)
@@ -115,7 +115,7 @@ add_groups(struct user_body *b, struct json_value array)
 	struct json_iter it;
 	enum err e = ERR_OK;
 
-	if (array.kind != JSON_ARRAY)
+	if (array.kind != JSON_KIND_ARRAY)
 		return add_group(b, array);
 	json_iter_init(&it, array);
 	while (e == ERR_OK && json_iter_next(&it, &group))
@@ -146,13 +146,13 @@ read_groups(struct user_body *b, struct json_value v)
 
 	b->ngroups = 0;
 	v = text_of(b, v);
-	has_children = b->is_xml && v.kind == JSON_OBJECT;
-	b->has_groups = b->is_xml || v.kind != JSON_NULL;
-	if (v.kind == JSON_NULL)
+	has_children = b->is_xml && v.kind == JSON_KIND_OBJECT;
+	b->has_groups = b->is_xml || v.kind != JSON_KIND_NULL;
+	if (v.kind == JSON_KIND_NULL)
 		return ERR_OK;
 	if (has_children)
 		return add_children(b, v);
-	if (v.kind != JSON_ARRAY && !b->is_xml)
+	if (v.kind != JSON_KIND_ARRAY && !b->is_xml)
 		return refuse_body(
 		    b, "\"groups\" must be an array of strings.");
 	return add_groups(b, v);
@@ -162,7 +162,7 @@ read_groups(struct user_body *b, struct json_value v)
 static enum err
 read_full_name(struct user_body *b, struct json_value v)
 {
-	if (!b->is_xml || text_of(b, v).kind != JSON_NULL)
+	if (!b->is_xml || text_of(b, v).kind != JSON_KIND_NULL)
 		return read_string(b, "fullName", v, &b->full_name);
 	b->full_name = slice("", 0);
 	return ERR_OK;
@@ -230,7 +230,7 @@ read_members(struct user_body *b, struct slice json)
 		return refuse_body(b, "Line %zu, column %zu: %s.", at.line,
 		    at.column, json_cause(json, &fault));
 	}
-	if (v.kind != JSON_OBJECT)
+	if (v.kind != JSON_KIND_OBJECT)
 		return refuse_body(
 		    b, b->is_xml ? "The root element must have child elements."
 				 : "The body must be a JSON object.");

@@ -136,7 +136,7 @@ configure(struct request *r)
 	    !http_read_body(r, MAX_BODY) || !json_body_check(r))
 		return;
 	if (!json_parse(&v, slice(r->body.p, r->body.n), NULL) ||
-	    (v = json_member(v, "schedule")).kind != JSON_STRING) {
+	    (v = json_member(v, "schedule")).kind != JSON_KIND_STRING) {
 		fail_because(r, ERR_INVALID,
 		    "The body must be an object such as {\"schedule\": \"0 6 * "
 		    "* 6\"}.");

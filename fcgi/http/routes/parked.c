@@ -55,7 +55,7 @@ reason_of(const struct event *link)
 		return slice_str("\"\"");
 	for (json_iter_init(&it, v); json_iter_member(&it, &name, &v);)
 		if (json_says(name, slice_str("reason")) &&
-		    v.kind == JSON_STRING && v.text.n <= MOST_REASON)
+		    v.kind == JSON_KIND_STRING && v.text.n <= MOST_REASON)
 			return v.text;
 	return slice_str("\"\"");
 }

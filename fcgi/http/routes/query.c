@@ -58,7 +58,7 @@ read_option(struct query_request *q, struct slice name, struct json_value v)
 			why = "\"limit\" must be a number from 1 to 4096.";
 	} else if (json_name_is(name, "backwards")) {
 		q->is_back = slice_is(v.text, "true");
-		if (v.kind != JSON_BOOL)
+		if (v.kind != JSON_KIND_BOOL)
 			why = "\"backwards\" must be true or false.";
 	} else {
 		why = "The document can only have the members \"query\", "
@@ -82,12 +82,12 @@ read_query_request(struct request *r, struct query_request *q)
 		return fail_format(r, ERR_INVALID, "Line %zu, column %zu: %s.",
 		    at.line, at.column, json_cause(text, &fault));
 	}
-	if (v.kind != JSON_OBJECT)
+	if (v.kind != JSON_KIND_OBJECT)
 		why = "The body must be an object, such as {\"query\": "
 		      "{\"items\": [{\"tags\": [\"course:7\"]}]}}.";
 	json_iter_init(&it, v);
 	while (why == NULL && json_iter_member(&it, &name, &v))
-		if (v.kind != JSON_NULL)
+		if (v.kind != JSON_KIND_NULL)
 			why = read_option(q, name, v);
 	if (why == NULL && q->filter.query == NULL)
 		q->filter.query =

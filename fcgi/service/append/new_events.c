@@ -165,7 +165,8 @@ is_old_metadata(struct slice type, struct slice json)
 	size_t n = 0;
 
 	if (!slice_is(type, "$user-updated") ||
-	    !json_parse(&document, json, NULL) || document.kind != JSON_OBJECT)
+	    !json_parse(&document, json, NULL) ||
+	    document.kind != JSON_KIND_OBJECT)
 		return false;
 	json_iter_init(&it, document);
 	while (json_iter_member(&it, &name, &v)) {

@@ -17,7 +17,7 @@ parse_range(struct json_value pair, struct stream_range *r)
 	struct json_iter it;
 
 	json_iter_init(&it, pair);
-	return pair.kind == JSON_ARRAY && json_iter_next(&it, &from) &&
+	return pair.kind == JSON_KIND_ARRAY && json_iter_next(&it, &from) &&
 	       json_iter_next(&it, &to) && json_int(from.text, &r->from) &&
 	       json_int(to.text, &r->to);
 }
@@ -49,7 +49,7 @@ parse_ranges(struct removed *set, struct json_value list)
 static struct json_iter
 members_of(struct slice metadata)
 {
-	struct json_value document = {JSON_NULL, slice_str("null")};
+	struct json_value document = {JSON_KIND_NULL, slice_str("null")};
 	struct json_iter it;
 
 	json_parse(&document, metadata, NULL);
@@ -68,7 +68,8 @@ removed_parse(
 	set->visible = visible;
 	set->n = 0;
 	while (json_iter_member(&it, &name, &v))
-		if (json_says(name, slice_str(MEMBER)) && v.kind == JSON_ARRAY)
+		if (json_says(name, slice_str(MEMBER)) &&
+		    v.kind == JSON_KIND_ARRAY)
 			parse_ranges(set, v);
 }
 

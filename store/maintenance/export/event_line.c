@@ -188,7 +188,7 @@ enum {
 static bool
 read_text(struct reading *r, void *out)
 {
-	if (r->value.kind != JSON_STRING)
+	if (r->value.kind != JSON_KIND_STRING)
 		return false;
 	*(struct slice *)out = json_keep(r->memory, r->value.text);
 	return true;
@@ -233,7 +233,7 @@ read_number(struct reading *r, void *out)
 static bool
 read_flag(struct reading *r, void *out)
 {
-	if (r->value.kind != JSON_BOOL)
+	if (r->value.kind != JSON_KIND_BOOL)
 		return false;
 	if (r->value.text.p[0] == 't')
 		*(unsigned int *)out |= r->member->flag;
@@ -245,7 +245,7 @@ read_sent_as(struct reading *r, void *out)
 {
 	*(unsigned int *)out |= r->value.text.p[0] == 't' ? EVENT_SENT_AS_JSON
 							  : EVENT_SENT_AS_BYTES;
-	return r->value.kind == JSON_BOOL;
+	return r->value.kind == JSON_KIND_BOOL;
 }
 
 static bool
@@ -299,7 +299,7 @@ static bool
 read_in_category(struct reading *r, void *out)
 {
 	*(bool *)out = r->value.text.p[0] != 't';
-	return r->value.kind == JSON_BOOL;
+	return r->value.kind == JSON_KIND_BOOL;
 }
 
 #define PLACE(member) offsetof(struct event_line, member)
@@ -490,7 +490,7 @@ event_line_parse(struct event_line *l, struct slice line, struct buf *memory,
 	if (!json_parse(&v, line, &fault))
 		return refuse_json(f, line, &fault);
 	f->at = 0;
-	if (v.kind != JSON_OBJECT)
+	if (v.kind != JSON_KIND_OBJECT)
 		return REFUSE(
 		    f, "each line must be one event, as a JSON object");
 	/*

@@ -46,7 +46,7 @@ is_seconds(struct json_value v)
 static bool
 is_boolean(struct json_value v)
 {
-	return v.kind == JSON_BOOL;
+	return v.kind == JSON_KIND_BOOL;
 }
 
 static bool
@@ -58,7 +58,7 @@ is_acl(struct json_value v)
 	struct slice name;
 
 	for (json_iter_init(&it, v); json_iter_member(&it, &name, &list);)
-		if (list.kind == JSON_NULL)
+		if (list.kind == JSON_KIND_NULL)
 			return false;
 	return acl_check(v, &unused);
 }

@@ -90,8 +90,8 @@ parse_place(struct slice text, uint64_t *place)
 static struct slice
 without_quotes(struct json_value v)
 {
-	return v.kind == JSON_STRING ? slice(v.text.p + 1, v.text.n - 2)
-				     : slice("", 0);
+	return v.kind == JSON_KIND_STRING ? slice(v.text.p + 1, v.text.n - 2)
+					  : slice("", 0);
 }
 
 bool
@@ -292,7 +292,7 @@ parse_index(
 	const struct json_value v = json_member(document, "index");
 	struct index_name name;
 
-	if (v.kind != JSON_STRING)
+	if (v.kind != JSON_KIND_STRING)
 		return false;
 	if (!index_name_parse(json_keep(names, v.text), &name))
 		return parse_key(key, without_quotes(v)) && !is_supplement(key);
@@ -314,7 +314,7 @@ parse_entry(struct index_link *link, struct json_value v, struct buf *names)
 	link->number = (int64_t)number;
 	if (!json_iter_next(&it, &v))
 		return true;
-	if (v.kind == JSON_STRING)
+	if (v.kind == JSON_KIND_STRING)
 		link->stream = json_keep(names, v.text);
 	if (!name_check(link->stream, &why) || !json_iter_next(&it, &v) ||
 	    !json_int(v.text, &link->event) || link->event < 0)
@@ -336,7 +336,7 @@ numbering_parse_block(struct numbering_block *b, struct slice text)
 	    !parse_index(&key, v, &b->names))
 		return false;
 	v = json_member(v, "entries");
-	if (v.kind != JSON_ARRAY)
+	if (v.kind != JSON_KIND_ARRAY)
 		return false;
 	json_iter_init(&it, v);
 	for (b->n = 0; json_iter_next(&it, &v); b->n++) {

@@ -203,7 +203,7 @@ xml_out_name(struct buf *b, struct slice s)
 static bool
 is_plain(const struct json_value *v)
 {
-	return v->kind != JSON_OBJECT && v->kind != JSON_ARRAY;
+	return v->kind != JSON_KIND_OBJECT && v->kind != JSON_KIND_ARRAY;
 }
 
 /* put: what writes a string's text. */
@@ -213,10 +213,10 @@ add_scalar(struct buf *b, const struct json_value *v,
 {
 	struct buf text = {.limit = b->limit};
 
-	if (v->kind == JSON_STRING) {
+	if (v->kind == JSON_KIND_STRING) {
 		json_unescape(&text, v->text);
 		put(b, buf_slice(&text));
-	} else if (v->kind != JSON_NULL) {
+	} else if (v->kind != JSON_KIND_NULL) {
 		buf_add_slice(b, v->text);
 	}
 	buf_fini_part(&text, b);
@@ -357,7 +357,7 @@ is_text(const struct member *m)
 
 	if (!slice_is(buf_slice(&m->name), "#text"))
 		return false;
-	if (m->value.kind != JSON_ARRAY)
+	if (m->value.kind != JSON_KIND_ARRAY)
 		return is_plain(&m->value);
 	json_iter_init(&it, m->value);
 	while (json_iter_next(&it, &item))
@@ -372,7 +372,7 @@ add_text(struct buf *b, struct json_value v)
 	struct json_iter it;
 	struct json_value item;
 
-	if (v.kind != JSON_ARRAY) {
+	if (v.kind != JSON_KIND_ARRAY) {
 		add_scalar(b, &v, xml_out_text);
 		return;
 	}
@@ -421,17 +421,17 @@ add_element(struct buf *b, struct slice name, const char *attributes,
 	buf_add_char(b, '<');
 	buf_add_slice(b, name);
 	buf_add_str(b, attributes);
-	if (v.kind == JSON_OBJECT)
+	if (v.kind == JSON_KIND_OBJECT)
 		add_attributes(b, v);
 	buf_add_char(b, '>');
 	before = b->n;
-	if (v.kind == JSON_OBJECT)
+	if (v.kind == JSON_KIND_OBJECT)
 		add_members(b, v);
-	else if (v.kind == JSON_ARRAY)
+	else if (v.kind == JSON_KIND_ARRAY)
 		add_value(b, name, "", v);
 	else
 		add_scalar(b, &v, xml_out_text);
-	if (b->n == before && v.kind != JSON_STRING && !buf_failed(b)) {
+	if (b->n == before && v.kind != JSON_KIND_STRING && !buf_failed(b)) {
 		b->n--; /* the reference closes what is empty like this */
 		buf_add_str(b, " />");
 		return;
@@ -452,7 +452,7 @@ add_value(struct buf *b, struct slice name, const char *attributes,
 	struct json_iter it;
 	struct json_value item;
 
-	if (v.kind != JSON_ARRAY) {
+	if (v.kind != JSON_KIND_ARRAY) {
 		add_element(b, name, attributes, v);
 		return;
 	}

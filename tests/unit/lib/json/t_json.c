@@ -9,16 +9,7 @@
 
 #include <cmocka.h>
 
-/* jansson's kinds have the names of ours; only its functions serve here. */
-#define JSON_OBJECT JANSSON_OBJECT
-#define JSON_ARRAY  JANSSON_ARRAY
-#define JSON_STRING JANSSON_STRING
-#define JSON_NULL   JANSSON_NULL
 #include <jansson.h>
-#undef JSON_OBJECT
-#undef JSON_ARRAY
-#undef JSON_STRING
-#undef JSON_NULL
 
 #include "lib/buf.h"
 #include "lib/json/json.h"
@@ -324,13 +315,13 @@ a_value_comes_without_blanks_and_with_its_kind(void **state)
 		const char *value;
 		enum json_kind kind;
 	} cases[] = {
-	    {" null ", "null", JSON_NULL},
-	    {"\ttrue", "true", JSON_BOOL},
-	    {"false\n", "false", JSON_BOOL},
-	    {" -1.50 ", "-1.50", JSON_NUMBER},
-	    {" \" a \" ", "\" a \"", JSON_STRING},
-	    {"\r\n[ 1 ] ", "[ 1 ]", JSON_ARRAY},
-	    {" { \"a\" : 1 } ", "{ \"a\" : 1 }", JSON_OBJECT},
+	    {" null ", "null", JSON_KIND_NULL},
+	    {"\ttrue", "true", JSON_KIND_BOOL},
+	    {"false\n", "false", JSON_KIND_BOOL},
+	    {" -1.50 ", "-1.50", JSON_KIND_NUMBER},
+	    {" \" a \" ", "\" a \"", JSON_KIND_STRING},
+	    {"\r\n[ 1 ] ", "[ 1 ]", JSON_KIND_ARRAY},
+	    {" { \"a\" : 1 } ", "{ \"a\" : 1 }", JSON_KIND_OBJECT},
 	};
 	struct json_value v;
 	size_t i;
@@ -378,7 +369,7 @@ an_object_is_walked_in_order_with_raw_names(void **state)
 	assert_true(json_iter_member(&it, &name, &v));
 	assert_slice(name, "a\\\"\\u0062");
 	assert_slice(v.text, "1");
-	assert_int_equal(v.kind, JSON_NUMBER);
+	assert_int_equal(v.kind, JSON_KIND_NUMBER);
 	assert_true(json_iter_member(&it, &name, &v));
 	assert_slice(name, "");
 	assert_slice(v.text, "\"x\"");
@@ -411,7 +402,7 @@ assert_same_scalar(struct json_value v, json_t *tree)
 	struct buf said = {0};
 	json_t *again;
 
-	if (v.kind == JSON_STRING) {
+	if (v.kind == JSON_KIND_STRING) {
 		json_unescape(&said, v.text);
 		assert_int_equal(said.n, json_string_length(tree));
 		assert_memory_equal(said.p == NULL ? "" : said.p,
@@ -454,11 +445,11 @@ assert_same_tree(struct json_value v, json_t *tree)
 	struct json_value value;
 	size_t n = 0;
 
-	if (v.kind == JSON_OBJECT) {
+	if (v.kind == JSON_KIND_OBJECT) {
 		assert_same_members(v, tree);
 		return;
 	}
-	if (v.kind != JSON_ARRAY) {
+	if (v.kind != JSON_KIND_ARRAY) {
 		assert_same_scalar(v, tree);
 		return;
 	}
