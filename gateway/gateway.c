@@ -1,5 +1,7 @@
 #include "config.h"
 
+#include <sys/param.h>
+
 #include "gateway/gateway.h"
 #include "gateway/upstream/fastcgi.h"
 #include "lib/clock.h"
@@ -13,8 +15,7 @@
 static uint64_t
 count_usable_files(const struct gateway *g)
 {
-	return g->max_files - (g->max_files / 2 < OTHER_FILES ? g->max_files / 2
-							      : OTHER_FILES);
+	return g->max_files - (MIN(g->max_files / 2, OTHER_FILES));
 }
 
 /*

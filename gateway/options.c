@@ -6,6 +6,7 @@
 
 #include "gateway/options.h"
 #include "lib/alloc.h"
+#include "lib/array_size.h"
 #include "lib/option.h"
 
 #define NUMBER_DIGITS 9
@@ -310,8 +311,7 @@ complete_keep_alive(struct options *o)
 enum options_wish
 options_read(struct options *o, int argc, char **argv)
 {
-	const char *given[sizeof(known_options) / sizeof(known_options[0])] = {
-	    0};
+	const char *given[ARRAY_SIZE(known_options)] = {0};
 	int code, row, last = 0;
 
 	*o = (struct options){.max_connections = 16384,

@@ -3,6 +3,7 @@
 #include <openssl/err.h>
 #include <openssl/ssl.h>
 #include <stdlib.h>
+#include <sys/param.h>
 
 #include "gateway/connection.h"
 #include "gateway/transport.h"
@@ -65,7 +66,7 @@ bio_read(BIO *bio, char *p, size_t size, size_t *n)
 	struct transport *t = BIO_get_data(bio);
 
 	BIO_clear_retry_flags(bio);
-	*n = size < t->input.n ? size : t->input.n;
+	*n = MIN(size, t->input.n);
 	if (*n == 0) {
 		BIO_set_retry_read(bio);
 		return 0;

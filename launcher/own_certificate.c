@@ -8,6 +8,7 @@
 #include "launcher/arena.h"
 #include "launcher/own_certificate.h"
 #include "launcher/plan.h"
+#include "lib/array_size.h"
 #include "lib/config/text.h"
 #include "lib/config/tls.h"
 #include "lib/tls/bundle.h"
@@ -118,7 +119,7 @@ find_host(X509 *c, const struct plan *p)
 	const char *name;
 	size_t i;
 
-	for (i = 0; i < sizeof(usual) / sizeof(*usual); i++)
+	for (i = 0; i < ARRAY_SIZE(usual); i++)
 		if (X509_check_ip_asc(c, usual[i], 0) == 1 ||
 		    X509_check_host(c, usual[i], 0, 0, NULL) == 1)
 			return usual[i];

@@ -18,6 +18,7 @@
 #include "launcher/network.h"
 #include "launcher/plan.h"
 #include "launcher/supervisor.h"
+#include "lib/array_size.h"
 #include "lib/clock.h"
 #include "lib/files/files.h"
 
@@ -118,11 +119,11 @@ take_over_signals(struct supervision *s)
 	size_t i;
 
 	sigemptyset(&set);
-	for (i = 0; i < sizeof(taken) / sizeof(taken[0]); i++)
+	for (i = 0; i < ARRAY_SIZE(taken); i++)
 		sigaddset(&set, taken[i]);
 	sigprocmask(SIG_BLOCK, &set, NULL);
 	/* Under nohup(1), SIGHUP stays ignored. */
-	for (i = 0; i < sizeof(taken) / sizeof(taken[0]); i++)
+	for (i = 0; i < ARRAY_SIZE(taken); i++)
 		if (signal(taken[i], SIG_DFL) == SIG_IGN && taken[i] == SIGHUP)
 			sigdelset(&set, SIGHUP);
 	if ((s->signals = signalfd(-1, &set, SFD_CLOEXEC | SFD_NONBLOCK)) < 0)

@@ -14,6 +14,7 @@
 #include "launcher/run_lock.h"
 #include "launcher/temporary_folder.h"
 #include "lib/alloc.h"
+#include "lib/array_size.h"
 
 #define PREFIX "/rill-temporary."
 
@@ -74,7 +75,7 @@ temporary_folder_make(size_t longest)
 	char *folder;
 	size_t i;
 
-	for (i = 0; i < sizeof(parents) / sizeof(parents[0]); i++) {
+	for (i = 0; i < ARRAY_SIZE(parents); i++) {
 		if (parents[i] == NULL || *parents[i] != '/' ||
 		    strlen(parents[i]) + strlen(PREFIX "XXXXXX") > longest)
 			continue;

@@ -1,6 +1,7 @@
 #include "config.h"
 
 #include <strings.h>
+#include <sys/param.h>
 #include <time.h>
 
 #include "lib/buf.h"
@@ -62,7 +63,7 @@ parse_item(const struct field *f, struct slice step_text, uint64_t *values)
 		if (range.p == NULL && step_text.p == NULL)
 			to = from;
 	}
-	low = from < to ? from : to;
+	low = MIN(from, to);
 	for (v = low; v <= from || v <= to; v++)
 		if ((v - low) % step == 0)
 			*values |= UINT64_C(1) << v;

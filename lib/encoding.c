@@ -3,6 +3,7 @@
 #include <assert.h>
 #include <stdbool.h>
 
+#include "lib/array_size.h"
 #include "lib/buf.h"
 #include "lib/encoding.h"
 #include "lib/json/json.h"
@@ -49,7 +50,7 @@ encoding_of(struct slice text)
 	};
 	size_t i;
 
-	for (i = 0; i < sizeof(known) / sizeof(known[0]); i++)
+	for (i = 0; i < ARRAY_SIZE(known); i++)
 		if (text.n >= known[i].n &&
 		    memcmp(text.p, known[i].begin, known[i].n) == 0)
 			return known[i].encoding;

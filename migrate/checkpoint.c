@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "lib/alloc.h"
+#include "lib/array_size.h"
 #include "lib/clock.h"
 #include "lib/json/json.h"
 #include "lib/json/string.h"
@@ -122,7 +123,7 @@ read_by_address(struct ctl_mark *m, struct store *st,
 {
 	const char *const schemes[] = {a->has_tls ? "https://" : "http://",
 	    a->has_tls ? "http://" : "https://", ""};
-	const size_t ways = 2 * sizeof(schemes) / sizeof(schemes[0]);
+	const size_t ways = 2 * ARRAY_SIZE(schemes);
 	enum err e = ERR_OK;
 	char *url;
 	size_t i;

@@ -6,6 +6,7 @@
 #include <strings.h>
 
 #include "migrate/default_acl.h"
+#include "lib/array_size.h"
 #include "migrate/selection.h"
 #include "migrate/sources/requests.h"
 #include "rillctl/terminal/text.h"
@@ -92,7 +93,7 @@ ctl_closing_add(struct slice settings)
 		acl = json_object();
 		json_object_set_new(all, "$userStreamAcl", acl);
 	}
-	for (i = 0; i < sizeof(rights) / sizeof(rights[0]); i++)
+	for (i = 0; i < ARRAY_SIZE(rights); i++)
 		if (json_object_get(acl, rights[i]) == NULL)
 			json_object_set_new(
 			    acl, rights[i], json_string(CTL_ACCOUNTS));

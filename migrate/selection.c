@@ -4,6 +4,7 @@
 #include <strings.h>
 
 #include "lib/alloc.h"
+#include "lib/array_size.h"
 #include "lib/buf.h"
 #include "lib/json/json.h"
 #include "lib/json/string.h"
@@ -114,7 +115,7 @@ internal_use(struct slice base)
 		return NULL;
 	memcpy(name, base.p, base.n);
 	name[base.n] = '\0';
-	for (i = 0; i < sizeof(internal) / sizeof(internal[0]); i++)
+	for (i = 0; i < ARRAY_SIZE(internal); i++)
 		if (fnmatch(internal[i].pattern, name, FNM_CASEFOLD) == 0)
 			return internal[i].reason;
 	return NULL;

@@ -3,6 +3,7 @@
 #include <jansson.h>
 #include <stdio.h>
 
+#include "lib/array_size.h"
 #include "lib/log.h"
 #include "migrate/default_acl.h"
 #include "migrate/kurrentdb/event_page.h"
@@ -153,7 +154,7 @@ ctl_unsupported_note(struct ctl_unsupported *u, const struct ctl_part_event *ev)
 	if (!name_is_system(stream) || stream.n > STREAM_MAX_META_NAME ||
 	    slice_is(ev->line.event.type, "$>"))
 		return;
-	for (i = 0; i < sizeof(features) / sizeof(features[0]); i++)
+	for (i = 0; i < ARRAY_SIZE(features); i++)
 		if (slice_starts(stream, features[i].prefix)) {
 			note_feature(u, &features[i], ev);
 			return;

@@ -1,6 +1,7 @@
 #include "config.h"
 
 #include <stdlib.h>
+#include <sys/param.h>
 
 #include "cluster-agent/jobs/group_history.h"
 #include "lib/alloc.h"
@@ -162,7 +163,7 @@ group_history_read(struct group_history *h, struct slice stream,
 
 	mutex_lock(&h->loop.mutex);
 	if ((g = find_ring(h, stream, name)) != NULL)
-		n = g->added < most ? g->added : most;
+		n = MIN(g->added, most);
 	for (i = 0; i < n; i++)
 		samples[i] = g->samples[(g->added - n + i) % most];
 	mutex_unlock(&h->loop.mutex);

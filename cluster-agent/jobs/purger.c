@@ -3,6 +3,7 @@
 #include <jansson.h>
 #include <stdatomic.h>
 #include <stdlib.h>
+#include <sys/param.h>
 
 #include "cluster-agent/cluster.h"
 #include "cluster-agent/jobs/purger.h"
@@ -189,7 +190,7 @@ keep_pace(void *arg)
 
 	txn_run_once(pace->env, TXN_READ, tbl_counters_read, &now);
 	if (now.position != pace->position)
-		clock_sleep_ms(ms < LONGEST_REST_MS ? ms : LONGEST_REST_MS);
+		clock_sleep_ms(MIN(ms, LONGEST_REST_MS));
 	pace->position = now.position;
 	pace->resumed_ms = clock_mono_ms();
 	return pace->go_on(pace->arg);

@@ -2,6 +2,7 @@
 
 #include <inttypes.h>
 #include <string.h>
+#include <sys/param.h>
 
 #include "cluster-agent/cluster.h"
 #include "cluster-agent/cluster_node.h"
@@ -313,7 +314,7 @@ first_needed(const struct coordinator *c, uint64_t pinned)
 		needed = UINT64_MAX;
 	if (needed > pinned)
 		needed = pinned;
-	return needed > by_all ? needed : by_all;
+	return MAX(needed, by_all);
 }
 
 static void *
@@ -399,7 +400,7 @@ note_members(struct coordinator *c)
 				cluster->members[i]->id &&
 			    node->cluster != NULL)
 				last = node->applied;
-		needed = last < needed ? last : needed;
+		needed = MIN(last, needed);
 		if (last < nearby && survey_silence_ms(&c->survey,
 					 cluster->members[i]->id) < AWAY_MS)
 			nearby = last;

@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 #include <unistd.h>
 
 #include "cluster-agent/cluster_node.h"
@@ -129,8 +130,8 @@ send_log(struct sending *s, uint32_t file)
 	path = xasprintf("%s/%s", s->node->conf->data, name);
 	fd = open(path, O_RDONLY | O_CLOEXEC);
 	for (; e == ERR_OK && n > 0 && at < end; at += (uint64_t)n) {
-		n = pread(fd, s->pages.bytes,
-		    end - at < PIECE_BYTES ? end - at : PIECE_BYTES, (off_t)at);
+		n = pread(
+		    fd, s->pages.bytes, MIN(end - at, PIECE_BYTES), (off_t)at);
 		e = n < 0 ? ERR_IO : send_piece(s, s->pages.bytes, (size_t)n);
 	}
 	if (fd >= 0)

@@ -2,6 +2,7 @@
 
 #include <inttypes.h>
 #include <stdlib.h>
+#include <sys/param.h>
 
 #include "cluster-agent/raft/consensus.h"
 #include "cluster-agent/membership/peers.h"
@@ -46,7 +47,7 @@ raft_node_applicable(const struct consensus *c)
 {
 	const uint64_t flushed = raft_log_flushed(c->log);
 
-	return c->commit < flushed ? c->commit : flushed;
+	return MIN(c->commit, flushed);
 }
 
 static enum err
@@ -264,7 +265,7 @@ timeout_due_ms(struct consensus *c)
 		due += c->timeout.ms;
 	if (due < c->promised_ms)
 		due = c->promised_ms;
-	return due < c->stand_back_ms ? c->stand_back_ms : due;
+	return MAX(due, c->stand_back_ms);
 }
 
 static void
@@ -614,8 +615,8 @@ compact_log(struct consensus *c, uint64_t keep_from, uint64_t durable)
 	struct raft_event event = {.type = RAFT_SNAPSHOT};
 	struct raft_snapshot_metadata *m = &event.snapshot.metadata;
 
-	keep_from = raft_log_keep_from(
-	    c->log, keep_from < durable ? keep_from : durable, UINT64_MAX);
+	keep_from =
+	    raft_log_keep_from(c->log, MIN(keep_from, durable), UINT64_MAX);
 	/* The lowest that libraft takes: a follower with it needs no copy. */
 	m->index =
 	    keep_from > c->snapshot.index ? keep_from : c->snapshot.index + 1;
@@ -662,8 +663,8 @@ consensus_tend_log(
 	first = raft_log_first(c->log);
 	keep_from = raft_log_keep_from(c->log, needed, max_bytes);
 	if (c->pinned < keep_from)
-		keep_from = raft_log_keep_from(c->log,
-		    needed > c->pinned ? needed : c->pinned, UINT64_MAX);
+		keep_from = raft_log_keep_from(
+		    c->log, MAX(needed, c->pinned), UINT64_MAX);
 	applied = c->applied;
 	mutex_unlock(&c->mutex);
 	has_spare = has_spare && raft_log_make_spare(folder);

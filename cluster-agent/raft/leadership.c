@@ -1,6 +1,7 @@
 #include "config.h"
 
 #include <inttypes.h>
+#include <sys/param.h>
 
 #include "cluster-agent/raft/members.h"
 #include "cluster-agent/raft/node.h"
@@ -349,8 +350,7 @@ submit_parts(struct proposer *p, struct slice rows)
 
 	c->leading.is_splitting = true;
 	while (rows.n > 0 && leadership_is_ready(c)) {
-		n = rows.n < RAFT_NODE_PART_BYTES ? rows.n
-						  : RAFT_NODE_PART_BYTES;
+		n = MIN(rows.n, RAFT_NODE_PART_BYTES);
 		buf_reset(&part);
 		buf_add_char(
 		    &part, (char)((parts == 0 ? CONSENSUS_FIRST_PART : 0) |

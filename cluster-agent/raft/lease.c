@@ -1,6 +1,7 @@
 #include "config.h"
 
 #include <stdlib.h>
+#include <sys/param.h>
 
 #include "cluster-agent/raft/lease.h"
 
@@ -48,7 +49,7 @@ lease_max_timeout(const struct election_timeout *t)
 {
 	const int64_t slow = SLOW_HEARTBEATS * t->heartbeat_ms;
 
-	return slow > MAX_TIMEOUT_MS ? slow : MAX_TIMEOUT_MS;
+	return MAX(slow, MAX_TIMEOUT_MS);
 }
 
 void
@@ -74,8 +75,7 @@ lease_note_delay(struct election_timeout *t, int64_t delay_ms, int64_t now)
 		lease_adopt_timeout(t, slow, now);
 		t->grow_ms = now + t->ms;
 	} else if (needed > t->ms && now >= t->grow_ms) {
-		lease_adopt_timeout(
-		    t, needed < 2 * t->ms ? needed : 2 * t->ms, now);
+		lease_adopt_timeout(t, MIN(needed, 2 * t->ms), now);
 		t->grow_ms = now + t->ms;
 	} else {
 		t->shrink_ms = now + CALM_MS;

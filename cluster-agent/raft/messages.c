@@ -1,6 +1,7 @@
 #include "config.h"
 
 #include <stdlib.h>
+#include <sys/param.h>
 
 #include "cluster-agent/membership/peers.h"
 #include "cluster-agent/raft/members.h"
@@ -102,7 +103,7 @@ send_entries(
 	if (f == NULL || leadership_is_mute(c) || !peers_can_send(c->peers, to))
 		return;
 	if (f->sent > after)
-		after = f->sent < last ? f->sent : last;
+		after = MIN(f->sent, last);
 	do
 		after = send_batch(c, to, after, last);
 	while (after < last && !c->is_halted);
@@ -238,7 +239,7 @@ skip_applied(const struct consensus *c, struct raft_append_entries *a)
 	if (a->prev_log_index >= c->snapshot.index)
 		return;
 	n = c->snapshot.index - a->prev_log_index;
-	n = n < a->n_entries ? n : a->n_entries;
+	n = MIN(n, a->n_entries);
 	a->entries += n;
 	a->n_entries -= (unsigned int)n;
 	a->prev_log_index = c->snapshot.index;

@@ -4,6 +4,7 @@
 #include <nettle/hmac.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 
 #include "fcgi/auth/credentials.h"
 #include "fcgi/auth/throttle.h"
@@ -154,12 +155,6 @@ remaining(const struct entry *e, int64_t now)
 	return e != NULL && e->until > now ? e->until - now : 0;
 }
 
-static int64_t
-longer(int64_t a, int64_t b)
-{
-	return a > b ? a : b;
-}
-
 int64_t
 throttle_wait(struct throttle *t, const struct attempt *at)
 {
@@ -173,10 +168,10 @@ throttle_wait(struct throttle *t, const struct attempt *at)
 		key = make_key(t, at, (enum kind)kind);
 		found[kind] = find_entry(t, &key, at->now);
 	}
-	wait = longer(remaining(found[PAIR], at->now),
+	wait = MAX(remaining(found[PAIR], at->now),
 	    remaining(found[ADDRESS], at->now));
 	if (found[PAIR] != NULL)
-		wait = longer(wait, remaining(found[LOGIN], at->now));
+		wait = MAX(wait, remaining(found[LOGIN], at->now));
 	mutex_unlock(&t->mutex);
 	return wait;
 }
@@ -235,7 +230,7 @@ count_failure(struct throttle *t, const struct attempt *at, enum kind kind)
 		e->kind = kind;
 	}
 	e->failures++;
-	e->until = longer(e->until, at->now + penalty(e->failures, free));
+	e->until = MAX(e->until, at->now + penalty(e->failures, free));
 	return e->failures > free && is_due(t, e, at->now) ? e->failures : 0;
 }
 

@@ -1,6 +1,7 @@
 #include "config.h"
 
 #include <stdlib.h>
+#include <sys/param.h>
 
 #include "fcgi/grpc/call.h"
 #include "fcgi/grpc/compression.h"
@@ -290,8 +291,7 @@ peek_message(struct request *r, struct slice *head)
 		(void)compression_inflate(r, a.bytes, DUPLEX_HEAD_BYTES);
 		a.bytes = buf_slice(&r->body);
 	}
-	*head = slice(a.bytes.p,
-	    a.bytes.n < DUPLEX_HEAD_BYTES ? a.bytes.n : DUPLEX_HEAD_BYTES);
+	*head = slice(a.bytes.p, MIN(a.bytes.n, DUPLEX_HEAD_BYTES));
 	return a.length;
 }
 

@@ -2,6 +2,7 @@
 
 #include <malloc.h>
 #include <stdlib.h>
+#include <sys/param.h>
 #define ZLIB_CONST
 #include <zlib.h>
 
@@ -83,7 +84,7 @@ inflate_all(struct request *r, z_stream *z, size_t max)
 
 	while (result == Z_OK && e == ERR_OK && r->body.n <= max) {
 		n = max + 1 - r->body.n;
-		z->avail_out = (uInt)(n < STEP_BYTES ? n : STEP_BYTES);
+		z->avail_out = (uInt)(MIN(n, STEP_BYTES));
 		z->next_out = (Bytef *)intake_room(r, z->avail_out);
 		if (z->next_out == NULL)
 			return ERR_NO_MEMORY;

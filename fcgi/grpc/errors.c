@@ -1,6 +1,7 @@
 #include "config.h"
 
 #include <inttypes.h>
+#include <sys/param.h>
 
 #include "fcgi/grpc/errors.h"
 #include "fcgi/grpc/status_details.h"
@@ -169,7 +170,7 @@ add_facts(struct request *r, struct buf *b)
 static bool
 print_quoted(struct buf *b, const char *kind, struct slice name, const char *is)
 {
-	size_t n = name.n < MAX_QUOTED ? name.n : MAX_QUOTED;
+	size_t n = MIN(name.n, MAX_QUOTED);
 
 	if (name.p == NULL)
 		return false;

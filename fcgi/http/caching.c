@@ -5,6 +5,7 @@
 #include "fcgi/http/response.h"
 #include "fcgi/server/request.h"
 #include "fcgi/server/server.h"
+#include "lib/array_size.h"
 #include "lib/config/conf.h"
 #include "store/read/stream.h"
 
@@ -244,7 +245,7 @@ is_plain(const struct request *r)
 
 	    !slice_is(request_header(r, HEADER_METHOD), "GET"))
 		return false;
-	for (i = 0; i < sizeof(others) / sizeof(others[0]); i++)
+	for (i = 0; i < ARRAY_SIZE(others); i++)
 		if (request_has(r, others[i]))
 			return false;
 	return true;

@@ -7,6 +7,7 @@
 #include "fcgi/server/header.h"
 #include "fcgi/server/request.h"
 #include "fcgi/server/uri.h"
+#include "lib/array_size.h"
 #include "lib/clock.h"
 #include "lib/json/pointer.h"
 #include "store/events/filter.h"
@@ -233,7 +234,7 @@ filtering_print_expression(struct buf *b, struct request *r)
 	char mark = '?';
 	size_t i;
 
-	for (i = 0; i < sizeof(names) / sizeof(names[0]); i++) {
+	for (i = 0; i < ARRAY_SIZE(names); i++) {
 		if (!uri_query(&r->uri, names[i], &value))
 			continue;
 		buf_printf(b, "%c%s=", mark, names[i]);

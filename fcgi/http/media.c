@@ -5,9 +5,9 @@
 
 #include "fcgi/http/media.h"
 #include "fcgi/server/header.h"
+#include "lib/array_size.h"
 #include "lib/buf.h"
 
-#define COUNT(a)   (sizeof(a) / sizeof(*(a)))
 #define RANGES_MAX 32
 #define Q_ONE      1000
 
@@ -65,10 +65,10 @@ static const struct {
 };
 
 /* The types in their order; any is that for a client that takes any. */
-#define LIST(any, ...)                                              \
-	{                                                           \
-		(const enum media[]){__VA_ARGS__},                  \
-		    COUNT(((const enum media[]){__VA_ARGS__})), any \
+#define LIST(any, ...)                                                   \
+	{                                                                \
+		(const enum media[]){__VA_ARGS__},                       \
+		    ARRAY_SIZE(((const enum media[]){__VA_ARGS__})), any \
 	}
 
 #define ATOM_OR_PLAIN \
@@ -169,7 +169,7 @@ media_is_xml(enum media m)
 static bool
 is_renamed(struct media_choice c)
 {
-	assert(c.type > MEDIA_NONE && c.type < COUNT(names));
+	assert(c.type > MEDIA_NONE && c.type < ARRAY_SIZE(names));
 	return c.kurrent && names[c.type].kurrent != NULL;
 }
 
@@ -368,7 +368,7 @@ format_choose(const struct media_list *list, struct slice format,
 {
 	size_t i;
 
-	for (i = 0; i < COUNT(formats); i++) {
+	for (i = 0; i < ARRAY_SIZE(formats); i++) {
 		if (!header_is(format, formats[i].value))
 			continue;
 		if (!media_is_listed(list, formats[i].type))

@@ -9,6 +9,7 @@
 #include "fcgi/server/request.h"
 #include "fcgi/server/server.h"
 #include "fcgi/service/master.h"
+#include "lib/array_size.h"
 #include "store/process/role.h"
 #include "store/process/store.h"
 #include "store/write/append.h"
@@ -71,7 +72,7 @@ read_require_master(struct request *r, bool *required)
 	size_t i;
 
 	*required = false;
-	for (i = 0; i < sizeof(names) / sizeof(names[0]) && !is_decided; i++) {
+	for (i = 0; i < ARRAY_SIZE(names) && !is_decided; i++) {
 		if (!request_has(r, names[i]))
 			continue;
 		if (!header_bool(request_header(r, names[i]), &wanted))

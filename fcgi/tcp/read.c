@@ -2,6 +2,7 @@
 
 #include <stdio.h>
 #include <stdlib.h>
+#include <sys/param.h>
 
 #include "fcgi/server/request.h"
 #include "fcgi/server/server.h"
@@ -256,11 +257,11 @@ set_next(Pb__TcpStreamRead *m, const struct reading *rd)
 
 	m->last = rd->source.stream.last;
 	if (rd->is_back) {
-		next = next < m->last ? next : m->last;
+		next = MIN(next, m->last);
 		m->is_end = next < rd->begin;
 		m->next = m->is_end ? -1 : next;
 	} else {
-		next = next > rd->begin ? next : rd->begin;
+		next = MAX(next, rd->begin);
 		m->is_end = next > m->last;
 		m->next = m->is_end ? m->last + 1 : next;
 	}

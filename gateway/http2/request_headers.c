@@ -4,8 +4,8 @@
 
 #include "gateway/http2/request_headers.h"
 #include "gateway/upstream/fastcgi.h"
+#include "lib/array_size.h"
 
-#define COUNT(a)       (sizeof(a) / sizeof((a)[0]))
 #define LONGEST_NAME   256
 #define LENGTH_DIGITS  18
 #define TIMEOUT_DIGITS 8 /* gRPC allows no more */
@@ -68,7 +68,7 @@ take_path(struct request *r, struct slice path)
 	r->is_append =
 	    r->wants_details ||
 	    slice_is(path, "/event_store.client.streams.Streams/Append");
-	for (i = 0; i < COUNT(two_way); i++)
+	for (i = 0; i < ARRAY_SIZE(two_way); i++)
 		if (slice_is(path, two_way[i]))
 			r->is_two_way = true;
 }
@@ -131,7 +131,7 @@ take_timeout(struct request *r, struct slice timeout)
 	if (timeout.n == 0)
 		return;
 	n = read_number(slice(timeout.p, timeout.n - 1), TIMEOUT_DIGITS);
-	for (i = 0; n >= 0 && i < COUNT(units); i++)
+	for (i = 0; n >= 0 && i < ARRAY_SIZE(units); i++)
 		if (timeout.p[timeout.n - 1] == units[i].unit)
 			r->timeout_ms = n * units[i].many / units[i].of_ms;
 }
@@ -218,7 +218,7 @@ request_add(struct request *r, struct slice name, struct slice value)
 		r->is_too_large = true;
 		return;
 	}
-	for (i = 0; i < COUNT(known_fields) && known == NULL; i++)
+	for (i = 0; i < ARRAY_SIZE(known_fields) && known == NULL; i++)
 		if (slice_is(name, known_fields[i].name))
 			known = &known_fields[i];
 	if (known == NULL) {

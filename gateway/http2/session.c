@@ -7,6 +7,7 @@
 #include "gateway/http2/session.h"
 #include "gateway/transport.h"
 #include "lib/alloc.h"
+#include "lib/array_size.h"
 
 #define CONNECTION_WINDOW 1048576
 /*
@@ -183,8 +184,8 @@ send_settings(struct session *s)
 	    {NGHTTP2_SETTINGS_INITIAL_WINDOW_SIZE, CALL_WINDOW},
 	    {NGHTTP2_SETTINGS_MAX_HEADER_LIST_SIZE, REQUEST_HEAD_MAX},
 	};
-	int result = nghttp2_submit_settings(s->h2, NGHTTP2_FLAG_NONE, settings,
-	    sizeof(settings) / sizeof(settings[0]));
+	int result = nghttp2_submit_settings(
+	    s->h2, NGHTTP2_FLAG_NONE, settings, ARRAY_SIZE(settings));
 
 	if (result != 0)
 		return result;

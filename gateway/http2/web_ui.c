@@ -1,9 +1,12 @@
 #include "config.h"
 
+#include <sys/param.h>
+
 #include "gateway/http2/call.h"
 #include "gateway/http2/session.h"
 #include "gateway/http2/web_ui.h"
 #include "gateway/upstream/fastcgi.h"
+#include "lib/array_size.h"
 
 #define VERSION_WORD "HTTP/1.0"
 
@@ -51,7 +54,7 @@ web_ui_ask(struct call *c)
 	buf_add_char(out, ' ');
 	buf_add_slice(out, find_parameter(c, "REQUEST_URI"));
 	buf_add_str(out, " " VERSION_WORD "\r\n");
-	for (i = 0; i < sizeof(headers) / sizeof(headers[0]); i++)
+	for (i = 0; i < ARRAY_SIZE(headers); i++)
 		if ((value = find_parameter(c, headers[i][0])).n > 0)
 			buf_printf(out, "%s: %.*s\r\n", headers[i][1],
 			    (int)value.n, value.p);
@@ -63,7 +66,7 @@ web_ui_ask(struct call *c)
 struct slice
 web_ui_adapt(struct call *c, struct slice bytes)
 {
-	size_t n = bytes.n < c->unwanted ? bytes.n : c->unwanted;
+	size_t n = MIN(bytes.n, c->unwanted);
 
 	c->unwanted -= n;
 	return slice_from(bytes, n);

@@ -5,6 +5,7 @@
 
 #include "gateway/tcp/requests.h"
 #include "gateway/tcp/send.h"
+#include "lib/array_size.h"
 #include "protocol/relay.h"
 
 /* Questions that workers have at a time: each answer may have megabytes. */
@@ -324,7 +325,7 @@ static const struct known_command {
 void
 tcp_requests_take(struct tcp_requests *all, const struct package *p)
 {
-	const size_t n = sizeof(known_commands) / sizeof(known_commands[0]);
+	const size_t n = ARRAY_SIZE(known_commands);
 	const struct known_command *known = known_commands;
 	char why[100];
 

@@ -1,5 +1,7 @@
 #include "config.h"
 
+#include <sys/param.h>
+
 #include "gateway/tcp/send.h"
 #include "lib/clock.h"
 #include "protocol/relay.h"
@@ -46,7 +48,7 @@ tcp_count_unread(struct tcp_session *s)
 {
 	struct metrics *m = &s->gateway->metrics;
 	size_t left = output_buffer_left(&s->output);
-	size_t answers = s->answered < left ? s->answered : left;
+	size_t answers = MIN(s->answered, left);
 	/* What the gateway answers itself, such as a ping, counts as a request.
 	 */
 	size_t requests =

@@ -1,5 +1,7 @@
 #include "config.h"
 
+#include <sys/param.h>
+
 #include "gateway/upstream/fastcgi.h"
 #include "lib/be.h"
 
@@ -41,7 +43,7 @@ fastcgi_add_content(
 	size_t n;
 
 	while (content.n > 0) {
-		n = content.n < LARGEST_CONTENT ? content.n : LARGEST_CONTENT;
+		n = MIN(content.n, LARGEST_CONTENT);
 		add_header(b, (int)stream, n);
 		buf_add(b, content.p, n);
 		content = slice_from(content, n);
@@ -85,7 +87,7 @@ fastcgi_add_management(struct buf *b, int type)
 static struct slice
 take_some(struct slice *rest, size_t *n)
 {
-	struct slice taken = slice(rest->p, rest->n < *n ? rest->n : *n);
+	struct slice taken = slice(rest->p, MIN(rest->n, *n));
 
 	*rest = slice_from(*rest, taken.n);
 	*n -= taken.n;

@@ -15,6 +15,7 @@
 #include "launcher/settings/kurrentdb_network.h"
 #include "launcher/settings/overrides.h"
 #include "launcher/settings/yaml_file.h"
+#include "lib/array_size.h"
 #include "lib/config/conf.h"
 #include "lib/config/tls.h"
 #include "store/accounts/account.h"
@@ -331,7 +332,7 @@ apply_projection_limits(struct plan *p, const struct overrides *o)
 	int n;
 
 	p->projector_options = json_object();
-	for (i = 0; i < sizeof(limits) / sizeof(limits[0]); i++) {
+	for (i = 0; i < ARRAY_SIZE(limits); i++) {
 		n = overrides_number(o, limits[i].name,
 		    overrides_are_v5(o) ? 0 : limits[i].by_default);
 		if (n > 0)

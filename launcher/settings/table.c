@@ -6,6 +6,7 @@
 
 #include "launcher/arena.h"
 #include "launcher/settings/table.h"
+#include "lib/array_size.h"
 
 #define KEY_SIZE        128
 #define MAX_ITEM_DIGITS 6
@@ -202,7 +203,7 @@ static const struct setting table[] = {
 	"Force*",
 	.note = "it concerns KurrentDB's runtime"},
 };
-#define ROWS (sizeof(table) / sizeof(table[0]))
+#define ROWS ARRAY_SIZE(table)
 
 /* Lower case, with colons between sections and no other punctuation. */
 static const char *

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "lib/alloc.h"
+#include "lib/array_size.h"
 #include "lib/config/cluster.h"
 #include "lib/config/text.h"
 #include "lib/json/json.h"
@@ -125,7 +126,7 @@ static const struct conf_member members[] = {
     {FIELD(gossip_expiry_seconds), .read = conf_read_unsigned,
 	.max = INT32_MAX},
 };
-#define MEMBERS (sizeof(members) / sizeof(members[0]))
+#define MEMBERS ARRAY_SIZE(members)
 
 static bool
 is_tcp_host(const char *text)
@@ -161,7 +162,7 @@ static const struct conf_member node_members[] = {
 	.read = conf_read_unsigned,
 	.max = 65535},
 };
-#define NODE_MEMBERS (sizeof(node_members) / sizeof(node_members[0]))
+#define NODE_MEMBERS ARRAY_SIZE(node_members)
 
 /* Each address is that of one node. */
 static enum err

@@ -3,6 +3,7 @@
 #include <stdlib.h>
 
 #include "lib/alloc.h"
+#include "lib/array_size.h"
 #include "lib/config/text.h"
 #include "lib/config/tls.h"
 #include "lib/json/json.h"
@@ -18,7 +19,7 @@ static const struct conf_member tls_members[] = {
     {FIELD(client_certificates), .read = conf_read_bool,
 	.must = "true or false"},
 };
-#define MEMBERS (sizeof(tls_members) / sizeof(tls_members[0]))
+#define MEMBERS ARRAY_SIZE(tls_members)
 
 static enum err
 fill_section(struct conf_tls *t, struct json_value v, struct conf_fault *fault)

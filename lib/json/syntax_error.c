@@ -2,11 +2,11 @@
 
 #include <stdbool.h>
 #include <strings.h>
+#include <sys/param.h>
 
+#include "lib/array_size.h"
 #include "lib/encoding.h"
 #include "lib/json/syntax_error.h"
-
-#define COUNT(a) (sizeof(a) / sizeof((a)[0]))
 
 /* What stands where a name, value, colon, comma or bracket should. */
 struct habit {
@@ -96,7 +96,7 @@ find_mark(struct slice rest)
 {
 	size_t i;
 
-	for (i = 0; i < COUNT(marks); i++)
+	for (i = 0; i < ARRAY_SIZE(marks); i++)
 		if (slice_starts(rest, marks[i].begin))
 			return marks[i].why;
 	return NULL;
@@ -107,7 +107,7 @@ find_word(struct slice rest)
 {
 	size_t i, n;
 
-	for (i = 0; i < COUNT(words); i++) {
+	for (i = 0; i < ARRAY_SIZE(words); i++) {
 		n = strlen(words[i].begin);
 		if (rest.n >= n &&
 		    strncasecmp(rest.p, words[i].begin, n) == 0 &&
@@ -199,7 +199,7 @@ static bool
 is_no_utf8(struct slice rest)
 {
 	return rest.n > 0 &&
-	       json_utf8_length(slice(rest.p, rest.n < 4 ? rest.n : 4)) == 0;
+	       json_utf8_length(slice(rest.p, MIN(rest.n, 4))) == 0;
 }
 
 /* c: the byte that stands there; 0 at the text's end. */

@@ -1,8 +1,10 @@
 #include "config.h"
 
 #include <string.h>
+#include <sys/param.h>
 
 #include "lib/regex/dotnet_syntax.h"
+#include "lib/array_size.h"
 #include "lib/regex/unicode_blocks.h"
 
 #define MOST_DEPTH 100 /* of groups, and of subtractions */
@@ -188,7 +190,7 @@ copy_digits(struct reader *r, const char *digits, size_t most)
 {
 	size_t n = span(r->rest, digits);
 
-	copy(r, n < most ? n : most);
+	copy(r, MIN(n, most));
 }
 
 /* An escape that means the same within a class and outside. */
@@ -365,7 +367,7 @@ copy_plain_head(struct reader *r)
 	    "(?:", "(?=", "(?!", "(?>", "(?<=", "(?<!"};
 	size_t i;
 
-	for (i = 0; i < sizeof(heads) / sizeof(heads[0]); i++)
+	for (i = 0; i < ARRAY_SIZE(heads); i++)
 		if (copy_if(r, heads[i]))
 			return true;
 	return copy_named_head(r) ||

@@ -2,6 +2,7 @@
 
 #include <stdio.h>
 #include <stdlib.h>
+#include <sys/param.h>
 #include <time.h>
 
 #define PCRE2_CODE_UNIT_WIDTH 8
@@ -327,7 +328,7 @@ match_utf8(struct pattern *p, struct slice text, size_t *cost)
 	by_time = a.began_us < 0
 		      ? 0
 		      : (size_t)(thread_time_us() - a.began_us) / EVENT_US;
-	*cost += by_steps > by_time ? by_steps : by_time;
+	*cost += MAX(by_steps, by_time);
 	if (found >= 0)
 		return ERR_OK;
 	if (found == PCRE2_ERROR_NOMATCH)

@@ -1,6 +1,7 @@
 #include "config.h"
 
 #include "lib/regex/unicode_blocks.h"
+#include "lib/array_size.h"
 
 static const struct unicode_block blocks[] = {
     {"IsBasicLatin", 0x0000, 0x007f},
@@ -118,7 +119,7 @@ unicode_block_find(struct slice name)
 {
 	size_t i;
 
-	for (i = 0; i < sizeof(blocks) / sizeof(blocks[0]); i++)
+	for (i = 0; i < ARRAY_SIZE(blocks); i++)
 		if (slice_is(name, blocks[i].name))
 			return &blocks[i];
 	return NULL;

@@ -7,6 +7,7 @@
 #include <sys/stat.h>
 
 #include "lib/alloc.h"
+#include "lib/array_size.h"
 #include "lib/files/files.h"
 #include "lib/tls/bundle.h"
 #include "lib/tls/certificates.h"
@@ -41,7 +42,7 @@ is_certificate_name(const char *name)
 	const char *dot = strrchr(name, '.');
 	size_t i;
 
-	for (i = 0; dot != NULL && i < sizeof(endings) / sizeof(*endings); i++)
+	for (i = 0; dot != NULL && i < ARRAY_SIZE(endings); i++)
 		if (strcasecmp(dot, endings[i]) == 0)
 			return true;
 	return false;

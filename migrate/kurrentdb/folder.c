@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include "lib/alloc.h"
+#include "lib/array_size.h"
 #include "lib/buf.h"
 #include "lib/clock.h"
 #include "lib/files/files.h"
@@ -75,7 +76,7 @@ refuse_folder(const char *path, struct ctl_fault *fault)
 	    "%s is not a KurrentDB data folder: it has no " WRITER
 	    " and no chunk files",
 	    path);
-	for (i = 0; i < sizeof(usual) / sizeof(usual[0]); i++) {
+	for (i = 0; i < ARRAY_SIZE(usual); i++) {
 		inner = xasprintf("%s/%s", path, usual[i]);
 		if (files_have(inner, WRITER))
 			ctl_fault_set(fault, ERR_INVALID,

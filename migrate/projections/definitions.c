@@ -7,6 +7,7 @@
 #include <strings.h>
 
 #include "lib/alloc.h"
+#include "lib/array_size.h"
 #include "lib/log.h"
 #include "migrate/context.h"
 #include "migrate/projections/definitions.h"
@@ -170,7 +171,7 @@ set_members(json_t *d, const struct conversion *c)
 	json_t *config = json_object();
 	size_t i;
 
-	for (i = 0; i < sizeof(settings) / sizeof(settings[0]); i++)
+	for (i = 0; i < ARRAY_SIZE(settings); i++)
 		json_object_set(
 		    config, settings[i], json_object_get(there, settings[i]));
 	json_object_update_new(

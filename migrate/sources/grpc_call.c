@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "lib/array_size.h"
 #include "lib/hex.h"
 #include "migrate/sources/grpc_call.h"
 #include "store/events/page.h"
@@ -63,7 +64,7 @@ judge_status(struct ctl_http *h, struct ctl_call *call)
 		    header_or(h, "leader-endpoint-port", "?"));
 		return ERR_UNAVAILABLE;
 	}
-	for (i = 0; i < sizeof(lasting) / sizeof(lasting[0]); i++)
+	for (i = 0; i < ARRAY_SIZE(lasting); i++)
 		if (lasting[i].status == call->grpc_status) {
 			call->may_pass = false;
 			return lasting[i].e;

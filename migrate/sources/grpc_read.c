@@ -2,6 +2,7 @@
 
 #include <stdio.h>
 #include <stdlib.h>
+#include <sys/param.h>
 
 #include "lib/alloc.h"
 #include "lib/json/string.h"
@@ -53,7 +54,7 @@ set_all(struct read_request *q, const struct ctl_reading *r)
 	q->options.all = &q->all;
 	q->options.with_flags = true;
 	q->position.commit = p->commit;
-	q->position.prepare = p->prepare < p->commit ? p->prepare : p->commit;
+	q->position.prepare = MIN(p->prepare, p->commit);
 	if (r->at_end || p->commit == 0) {
 		q->all.from_case = r->at_end ? PB__ALL_FROM__FROM_END
 					     : PB__ALL_FROM__FROM_START;

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "lib/alloc.h"
+#include "lib/array_size.h"
 #include "migrate/sources/grpc_call.h"
 #include "migrate/sources/grpc_read.h"
 #include "migrate/sources/handshake.h"
@@ -95,7 +96,7 @@ speaks_protocol(char *node, const struct protocol *p)
 static bool
 advise_protocol(const struct ctl_address *a, char *node)
 {
-	const size_t n = sizeof(protocols) / sizeof(protocols[0]);
+	const size_t n = ARRAY_SIZE(protocols);
 	const struct protocol *p = protocols, *typed = protocols;
 	struct ctl_address better = *a;
 

@@ -7,6 +7,7 @@
 #include <strings.h>
 
 #include "lib/alloc.h"
+#include "lib/array_size.h"
 #include "lib/buf.h"
 #include "lib/hex.h"
 #include "rillctl/client/address.h"
@@ -159,8 +160,7 @@ read_option(struct ctl_address *a, struct slice value)
 		return read_path(&a->certificate, value);
 	if (is_word(name, "userKeyFile"))
 		return read_path(&a->key, value);
-	if (name.n == 0 ||
-	    is_among(name, ignored, sizeof(ignored) / sizeof(ignored[0])))
+	if (name.n == 0 || is_among(name, ignored, ARRAY_SIZE(ignored)))
 		return true;
 	/* Anything else may be the end of a password. */
 	return ctl_text_fail(false,
@@ -260,8 +260,7 @@ ctl_address_read(struct ctl_address *a, char *typed)
 	a->discovers = is_word(slice_from(scheme, plus), DISCOVER);
 	if (a->discovers)
 		scheme.n = plus;
-	return is_among(
-		   scheme, schemes, sizeof(schemes) / sizeof(schemes[0])) ||
+	return is_among(scheme, schemes, ARRAY_SIZE(schemes)) ||
 	       refuse_scheme(a);
 }
 

@@ -7,6 +7,7 @@
 #include <time.h>
 
 #include "lib/alloc.h"
+#include "lib/array_size.h"
 #include "lib/clock.h"
 #include "rillctl/client/filters.h"
 #include "rillctl/client/http.h"
@@ -32,7 +33,7 @@ seconds_of(const char *unit, size_t n)
 	int64_t seconds = 0;
 	size_t i;
 
-	for (i = 0; i < sizeof(units) / sizeof(units[0]); i++)
+	for (i = 0; i < ARRAY_SIZE(units); i++)
 		if (strstr(units[i].names, word) != NULL)
 			seconds = units[i].seconds;
 	free(word);

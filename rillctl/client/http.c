@@ -8,6 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <strings.h>
+#include <sys/param.h>
 #include <sysexits.h>
 
 #include "lib/alloc.h"
@@ -241,7 +242,7 @@ static void
 keep_why(struct exchange *x, struct slice bytes)
 {
 	size_t room = sizeof(x->call->why) - 1 - x->nwhy;
-	size_t n = bytes.n < room ? bytes.n : room;
+	size_t n = MIN(bytes.n, room);
 
 	memcpy(x->call->why + x->nwhy, bytes.p, n);
 	x->nwhy += n;

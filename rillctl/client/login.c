@@ -12,6 +12,7 @@
 #include <unistd.h>
 
 #include "lib/alloc.h"
+#include "lib/array_size.h"
 #include "lib/encoding.h"
 #include "rillctl/client/address.h"
 #include "rillctl/client/http.h"
@@ -24,7 +25,7 @@
 /* What ends or stops a program at the keyboard. */
 static const int signals[] = {SIGINT, SIGTERM, SIGHUP, SIGQUIT, SIGTSTP};
 
-#define SIGNALS (sizeof(signals) / sizeof(signals[0]))
+#define SIGNALS ARRAY_SIZE(signals)
 
 static volatile sig_atomic_t caught;
 

@@ -3,6 +3,7 @@
 #include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 
 #include "lib/alloc.h"
 #include "lib/json/string.h"
@@ -122,7 +123,7 @@ ctl_walk_read(struct ctl_walk *w)
 	if (w->from < 0 && w->backwards)
 		w->place = xstrdup("head");
 	else
-		go_to(w, w->from < 0 ? 0 : w->from);
+		go_to(w, MAX(w->from, 0));
 	e = read_pages(w);
 	w->from = number_of_place(w);
 	free(w->place);

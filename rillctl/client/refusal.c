@@ -1,5 +1,6 @@
 #include "config.h"
 
+#include "lib/array_size.h"
 #include "rillctl/client/http.h"
 #include "rillctl/client/refusal.h"
 #include "rillctl/terminal/text.h"
@@ -45,7 +46,7 @@ skip_status(const char *why)
 	    "Server Is Not Ready. "};
 	size_t i;
 
-	for (i = 0; i < sizeof(names) / sizeof(names[0]); i++)
+	for (i = 0; i < ARRAY_SIZE(names); i++)
 		if (slice_starts(slice_str(why), names[i]))
 			return why + strlen(names[i]);
 	return why;

@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 
 #include "lib/json/string.h"
 #include "rillctl/commands/append_batch.h"
@@ -124,7 +125,7 @@ ctl_batch_send(struct ctl_batch *b)
 	size_t done = 0, n;
 
 	while (done < b->n) {
-		n = b->n - done < b->most ? b->n - done : b->most;
+		n = MIN(b->n - done, b->most);
 		if ((e = post_events(b, done, n)) == ERR_OK) {
 			done += n;
 			if (b->most < CTL_BATCH_EVENTS)

@@ -13,6 +13,7 @@
 #include <sysexits.h>
 
 #include "lib/alloc.h"
+#include "lib/array_size.h"
 #include "lib/config/conf.h"
 #include "rillctl/client/local_node.h"
 #include "rillctl/client/remote.h"
@@ -168,7 +169,7 @@ offer_targets(const struct completion *c)
 	    "start", "end", "number=", "position=", "time="};
 	size_t i;
 
-	for (i = 0; i < sizeof(targets) / sizeof(targets[0]); i++)
+	for (i = 0; i < ARRAY_SIZE(targets); i++)
 		ctl_quoting_offer(&c->line, targets[i]);
 }
 
@@ -342,7 +343,7 @@ offer_times(const struct completion *c, const char *before)
 	    "now", "today", "yesterday", "15m", "1h", "7d"};
 	size_t i;
 
-	for (i = 0; i < sizeof(times) / sizeof(times[0]); i++)
+	for (i = 0; i < ARRAY_SIZE(times); i++)
 		offer_with(c, before, times[i], "");
 }
 
@@ -414,7 +415,7 @@ complete_line(struct completion *c)
 	const struct ctl_option *open = find_open_option(&c->line);
 	const char **paths[] = {&c->args.passfile, &c->args.data,
 	    &c->args.config, &c->args.cacert, &c->args.cert, &c->args.key};
-	char *expanded[sizeof(paths) / sizeof(paths[0])];
+	char *expanded[ARRAY_SIZE(paths)];
 	bool is_joined = has_joined_value(c->line.last);
 	size_t i;
 
@@ -423,7 +424,7 @@ complete_line(struct completion *c)
 	if (!ctl_args_read(&c->args, c->line.nwords, c->line.words))
 		return;
 	c->args.is_completing = true;
-	for (i = 0; i < sizeof(paths) / sizeof(paths[0]); i++)
+	for (i = 0; i < ARRAY_SIZE(paths); i++)
 		expanded[i] = expand_home(paths[i]);
 	if (open != NULL)
 		offer_value(

@@ -8,9 +8,11 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 #include <sysexits.h>
 
 #include "lib/alloc.h"
+#include "lib/array_size.h"
 #include "rillctl/client/remote.h"
 #include "rillctl/commands/commands.h"
 #include "rillctl/options/args.h"
@@ -248,7 +250,7 @@ print_pages(struct ctl_remote *r, struct ctl_table *table, const char *list,
     get_rows_f *get_rows)
 {
 	int64_t left = r->args->count < 0 ? INT64_MAX : r->args->count;
-	int64_t next = r->args->from < 0 ? 0 : r->args->from, from = -1;
+	int64_t next = MAX(r->args->from, 0), from = -1;
 	char path[PATH_SIZE];
 	const json_t *page;
 	int status;
@@ -257,7 +259,7 @@ print_pages(struct ctl_remote *r, struct ctl_table *table, const char *list,
 		from = next;
 		snprintf(path, sizeof(path),
 		    GROUP "/%s?from=%" PRId64 "&count=%" PRId64, list, from,
-		    left < PAGE ? left : PAGE);
+		    MIN(left, PAGE));
 		if ((status = ctl_remote_get(r, path)) != EX_OK)
 			return status;
 		page = get_rows(r);
@@ -277,7 +279,7 @@ describe_consumer(const json_t *consumer)
 	json_t *known = json_array();
 	size_t i;
 
-	for (i = 0; i < sizeof(members) / sizeof(members[0]); i++)
+	for (i = 0; i < ARRAY_SIZE(members); i++)
 		if (ctl_text_of(consumer, members[i])[0] != '\0')
 			json_array_append(
 			    known, json_object_get(consumer, members[i]));

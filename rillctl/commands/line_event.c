@@ -1,6 +1,7 @@
 #include "config.h"
 
 #include "lib/alloc.h"
+#include "lib/array_size.h"
 #include "lib/encoding.h"
 #include "lib/guid.h"
 #include "lib/json/string.h"
@@ -56,7 +57,7 @@ is_known(struct slice name)
 {
 	size_t i;
 
-	for (i = 0; i < sizeof(members) / sizeof(members[0]); i++)
+	for (i = 0; i < ARRAY_SIZE(members); i++)
 		if (json_name_is(name, members[i]))
 			return true;
 	return false;

@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 #include <sysexits.h>
 
 #include "lib/alloc.h"
@@ -169,7 +170,7 @@ await_next_feed(struct feed *feed)
 
 	if (feed->retry_ms < 0 || feed->retry_ms >= LONGEST_RETRY_MS)
 		feed->retry_ms = USUAL_RETRY_MS;
-	clock_sleep_ms(ms < feed->retry_ms ? ms : feed->retry_ms);
+	clock_sleep_ms(MIN(ms, feed->retry_ms));
 }
 
 /*
@@ -255,7 +256,7 @@ show_from_start(struct feed *feed, const struct ctl_args *args)
 	if (!args->follow)
 		return read_stream(&walk, args->subject, true);
 	feed->left = args->count;
-	feed->floor = args->from < 0 ? 0 : args->from;
+	feed->floor = MAX(args->from, 0);
 	feed->after = feed->floor - 1;
 	return follow_stream(feed);
 }

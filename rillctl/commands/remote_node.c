@@ -14,6 +14,7 @@
 #include <unistd.h>
 
 #include "lib/alloc.h"
+#include "lib/array_size.h"
 #include "lib/clock.h"
 #include "rillctl/client/remote.h"
 #include "rillctl/commands/commands.h"
@@ -56,7 +57,7 @@ static const struct figure {
     {"rill_processes", "processes", "processes", false},
 };
 
-#define FIGURES (sizeof(figures) / sizeof(figures[0]))
+#define FIGURES ARRAY_SIZE(figures)
 
 /* A line of /metrics: a name, a space and a number. */
 static void

@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "lib/alloc.h"
+#include "lib/array_size.h"
 #include "rillctl/commands/commands.h"
 #include "rillctl/commands/syntax.h"
 #include "rillctl/options/args.h"
@@ -176,7 +177,7 @@ consider_command(struct ctl_spelling *s, const char *known)
 	size_t i;
 
 	ctl_spelling_consider(s, known);
-	for (i = 0; i < sizeof(synonyms) / sizeof(synonyms[0]); i++)
+	for (i = 0; i < ARRAY_SIZE(synonyms); i++)
 		if (strcmp(synonyms[i][0], s->typed) == 0 &&
 		    strcmp(synonyms[i][1], known) == 0)
 			*s = (struct ctl_spelling){s->typed, known, SIZE_MAX};

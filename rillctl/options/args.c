@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "lib/alloc.h"
+#include "lib/array_size.h"
 #include "rillctl/options/args.h"
 #include "rillctl/options/spelling.h"
 #include "rillctl/terminal/text.h"
@@ -126,7 +127,7 @@ const struct ctl_option ctl_args_options[] = {
     {.name = NULL},
 };
 
-#define ROWS     (sizeof(ctl_args_options) / sizeof(ctl_args_options[0]) - 1)
+#define ROWS     (ARRAY_SIZE(ctl_args_options) - 1)
 #define LETTERS  ":fn:"
 #define FIRST_ID 256 /* what getopt_long returns for the first row */
 
@@ -255,7 +256,7 @@ static const struct {
     {"r", "reader"}, {"re", "reader"}, {"rea", "reader"},
     {"w", "with-streams"}};
 
-#define ABBREVIATIONS (sizeof(abbreviations) / sizeof(abbreviations[0]))
+#define ABBREVIATIONS ARRAY_SIZE(abbreviations)
 
 static struct option
 option_for(const char *name, size_t row)

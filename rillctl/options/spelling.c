@@ -2,6 +2,7 @@
 
 #include <ctype.h>
 #include <string.h>
+#include <sys/param.h>
 
 #include "rillctl/options/spelling.h"
 #include "rillctl/terminal/text.h"
@@ -21,12 +22,6 @@ keep_letters(char out[LETTERS], const char *name)
 	return n;
 }
 
-static size_t
-lesser(size_t a, size_t b)
-{
-	return a < b ? a : b;
-}
-
 /* Letters to add, remove, replace or swap with a neighbour. */
 static size_t
 count_edits(const char *a, const char *b)
@@ -37,11 +32,11 @@ count_edits(const char *a, const char *b)
 		d[i][0] = d[0][i] = i;
 	for (i = 1; i <= na; i++)
 		for (j = 1; j <= nb; j++) {
-			d[i][j] = lesser(lesser(d[i - 1][j], d[i][j - 1]) + 1,
+			d[i][j] = MIN(MIN(d[i - 1][j], d[i][j - 1]) + 1,
 			    d[i - 1][j - 1] + (a[i - 1] != b[j - 1]));
 			if (i > 1 && j > 1 && a[i - 1] == b[j - 2] &&
 			    a[i - 2] == b[j - 1])
-				d[i][j] = lesser(d[i][j], d[i - 2][j - 2] + 1);
+				d[i][j] = MIN(d[i][j], d[i - 2][j - 2] + 1);
 		}
 	return d[na][nb];
 }

@@ -4,6 +4,7 @@
 #include <stdint.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/param.h>
 
 #include "rillctl/terminal/report.h"
 #include "rillctl/terminal/table.h"
@@ -45,8 +46,7 @@ add_lag(json_t *m, const json_t *master)
 	json_int_t lag = (json_int_t)(count_events(master) - count_events(m));
 
 	if (json_is_integer(at) && master != NULL)
-		json_object_set_new(
-		    m, "behind", json_integer(lag > 0 ? lag : 0));
+		json_object_set_new(m, "behind", json_integer(MAX(lag, 0)));
 }
 
 /* What sets a node apart from a member that votes. */

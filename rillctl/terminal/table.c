@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 #include <unistd.h>
 #include <wchar.h>
 
@@ -135,7 +136,7 @@ print_cells(const struct ctl_table *t, const json_t *row, bool is_aligned)
 		is_number = t->columns[i].kind == CTL_TABLE_NUMBER;
 		if (is_aligned) {
 			room = t->widths[i] - width_of(cell);
-			room = room < 0 ? 0 : room;
+			room = MAX(room, 0);
 			printf(
 			    "%*s%s", spaces + (is_number ? room : 0), "", cell);
 			spaces = GAP + (is_number ? 0 : room);

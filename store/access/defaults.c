@@ -6,6 +6,7 @@
 #include <stdlib.h>
 
 #include "lib/alloc.h"
+#include "lib/array_size.h"
 #include "lib/json/json.h"
 #include "lib/json/line_column.h"
 #include "lib/json/string.h"
@@ -317,8 +318,7 @@ defaults_have_effect(
 	struct json_value v;
 	struct json_iter it;
 
-	if (!misspelt_is_none_of(
-		*document, names, sizeof(names) / sizeof(names[0]), fault))
+	if (!misspelt_is_none_of(*document, names, ARRAY_SIZE(names), fault))
 		return false;
 	json_iter_init(&it, *document);
 	while (json_iter_member(&it, &name, &v))

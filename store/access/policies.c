@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "lib/alloc.h"
+#include "lib/array_size.h"
 #include "lib/identity.h"
 #include "store/access/policies.h"
 #include "store/read/stream.h"
@@ -94,7 +95,7 @@ is_valid_policy(const json_t *policy)
 	const json_t *roles, *role;
 	size_t i, j;
 
-	for (i = 0; i < sizeof(rights) / sizeof(rights[0]); i++) {
+	for (i = 0; i < ARRAY_SIZE(rights); i++) {
 		roles = json_object_get(policy, rights[i]);
 		if (!json_is_array(roles))
 			return false;

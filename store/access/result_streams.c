@@ -1,7 +1,9 @@
 #include "config.h"
 
 #include <stdlib.h>
+#include <sys/param.h>
 
+#include "lib/array_size.h"
 #include "lib/buf.h"
 #include "lib/identity.h"
 #include "lib/json/json.h"
@@ -234,7 +236,7 @@ fits_pattern(struct json_value pattern, struct slice stream)
 	    buf_failed(&text) ? slice_str(PARTITION) : buf_slice(&text);
 	for (i = 0; i < all.n; i++)
 		if (slice_starts(slice_from(all, i), PARTITION)) {
-			head.n = head.n < i ? head.n : i;
+			head.n = MIN(head.n, i);
 			tail = slice_from(all, i + strlen(PARTITION));
 		}
 	fits = slice_begins(stream, head) && ends_with(stream, tail);
@@ -294,8 +296,8 @@ check_version(
 	if (c->reads_all)
 		return ERR_OK;
 	if (is_owner(c, definition) &&
-	    (e = check_same_account(c,
-		 version < c->position ? version : c->position)) != ERR_DENIED)
+	    (e = check_same_account(c, MIN(version, c->position))) !=
+		ERR_DENIED)
 		return e;
 	return check_sources(c, version, definition.text);
 }
@@ -462,7 +464,7 @@ may_hold_results(struct slice name, const struct settings *s)
 	if (!slice_starts(name, NAME_OF_OUTPUT))
 		return s->acl.n > 0 || s->max_count > 0 || s->max_age > 0 ||
 		       s->truncate_before > 0 || s->cache_control > 0;
-	for (i = 0; i < sizeof(endings) / sizeof(endings[0]); i++)
+	for (i = 0; i < ARRAY_SIZE(endings); i++)
 		if (ends_with(name, slice_str(endings[i])))
 			return true;
 	return false;

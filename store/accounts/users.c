@@ -2,6 +2,7 @@
 
 #include <stdio.h>
 
+#include "lib/array_size.h"
 #include "lib/buf.h"
 #include "lib/clock.h"
 #include "lib/identity.h"
@@ -639,7 +640,7 @@ users_warn_of_default(struct store *st)
 	bool is_there;
 	size_t i;
 
-	for (i = 0; i < sizeof(logins) / sizeof(logins[0]); i++)
+	for (i = 0; i < ARRAY_SIZE(logins); i++)
 		if (users_look_for_default(st, logins[i], &is_there) ==
 			ERR_OK &&
 		    is_there)

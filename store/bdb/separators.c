@@ -1,6 +1,7 @@
 #include "config.h"
 
 #include <string.h>
+#include <sys/param.h>
 
 #include "lib/clock.h"
 #include "store/bdb/compact.h"
@@ -182,7 +183,7 @@ static enum err
 replace_separator(
     const struct renewal *r, const struct step *old, const struct key *first)
 {
-	const size_t n = old->key.n < first->n ? old->key.n : first->n;
+	const size_t n = MIN(old->key.n, first->n);
 	unsigned char padded[KEY_MOST] = {0};
 	struct item_head head = old->head;
 	DBT head_dbt = tbl_dbt(&head, sizeof(head));

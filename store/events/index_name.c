@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "store/events/index_name.h"
+#include "lib/array_size.h"
 
 static const struct {
 	const char *prefix;
@@ -14,7 +15,7 @@ static const struct {
     {"$category-", INDEX_CATEGORY_STREAMS},
     {"$tag-", INDEX_TAG},
 };
-#define PREFIXES (sizeof(kinds) / sizeof(kinds[0]))
+#define PREFIXES ARRAY_SIZE(kinds)
 
 bool
 index_name_parse(struct slice stream, struct index_name *name)

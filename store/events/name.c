@@ -3,6 +3,7 @@
 #include <assert.h>
 #include <string.h>
 
+#include "lib/array_size.h"
 #include "lib/json/json.h"
 #include "store/events/name.h"
 
@@ -58,10 +59,10 @@ name_is_reserved(struct slice name)
 	    "$stats-", "$tag-", "$user-"};
 	size_t i;
 
-	for (i = 0; i < sizeof(names) / sizeof(names[0]); i++)
+	for (i = 0; i < ARRAY_SIZE(names); i++)
 		if (slice_is(name, names[i]))
 			return true;
-	for (i = 0; i < sizeof(prefixes) / sizeof(prefixes[0]); i++)
+	for (i = 0; i < ARRAY_SIZE(prefixes); i++)
 		if (slice_starts(name, prefixes[i]))
 			return true;
 	return false;

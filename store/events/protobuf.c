@@ -1,5 +1,7 @@
 #include "config.h"
 
+#include <sys/param.h>
+
 #include "lib/be.h"
 #include "lib/buf.h"
 #include "store/events/page.h"
@@ -83,7 +85,7 @@ message_read(
 	size_t limit = page_bytes(pg) + MOST_TIMES * s.n + MOST_PARTS;
 	void *m;
 
-	page_limit(pg, limit < PAGE_MAX_BYTES ? limit : PAGE_MAX_BYTES);
+	page_limit(pg, MIN(limit, PAGE_MAX_BYTES));
 	m = protobuf_c_message_unpack(
 	    kind, &allocator, s.n, (const uint8_t *)s.p);
 	page_limit(pg, PAGE_MAX_BYTES);

@@ -1,6 +1,7 @@
 #include "config.h"
 
 #include <stdlib.h>
+#include <sys/param.h>
 
 #include "lib/alloc.h"
 #include "lib/buf.h"
@@ -25,17 +26,11 @@ struct parser {
 	struct buf text; /* has room for all names */
 };
 
-static size_t
-at_most(size_t n, size_t most)
-{
-	return n < most ? n : most;
-}
-
 static struct parser
 begin_query(struct slice json)
 {
-	size_t items = at_most(json.n / LEAST_BYTES + 1, QUERY_MAX_ITEMS);
-	size_t names = at_most(json.n / LEAST_BYTES, QUERY_MAX_NAMES);
+	size_t items = MIN(json.n / LEAST_BYTES + 1, QUERY_MAX_ITEMS);
+	size_t names = MIN(json.n / LEAST_BYTES, QUERY_MAX_NAMES);
 	struct query *q = xmalloc(sizeof(*q) + items * sizeof(*q->items) +
 				  names * sizeof(struct slice) + 2 * json.n);
 	struct parser p = {.query = q};

@@ -2,6 +2,7 @@
 
 #include <inttypes.h>
 
+#include "lib/array_size.h"
 #include "lib/buf.h"
 #include "lib/clock.h"
 #include "lib/identity.h"
@@ -192,7 +193,7 @@ read_line(struct line *l, struct slice text)
 	} members[] = {{"group", &l->group}, {"stream", &l->stream},
 	    {"settings", &l->settings}, {"next", &l->next},
 	    {"unanswered", &l->unanswered}, {"paused", &l->paused}};
-	const size_t n = sizeof(members) / sizeof(members[0]);
+	const size_t n = ARRAY_SIZE(members);
 	struct json_value document, v;
 	struct json_iter it;
 	struct slice name;

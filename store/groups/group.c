@@ -2,6 +2,7 @@
 
 #include <stdio.h>
 #include <stdlib.h>
+#include <sys/param.h>
 
 #include "lib/identity.h"
 #include "store/events/filter_json.h"
@@ -143,11 +144,11 @@ back_off(const struct subscription_settings *s, uint32_t retries)
 {
 	int64_t first = s->numbers[SUBSCRIPTION_RETRY_DELAY],
 		most = s->numbers[SUBSCRIPTION_MAX_RETRY_DELAY],
-		delay = first << (retries < 31 ? retries : 31);
+		delay = first << (MIN(retries, 31));
 
 	if (most < first)
 		return first;
-	return delay < most ? delay : most;
+	return MIN(delay, most);
 }
 
 enum err

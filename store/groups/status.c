@@ -1,6 +1,7 @@
 #include "config.h"
 
 #include <stdlib.h>
+#include <sys/param.h>
 
 #include "lib/clock.h"
 #include "lib/identity.h"
@@ -76,9 +77,8 @@ count_live(struct walk *w, struct status *st)
 	if (s->settings.numbers[SUBSCRIPTION_START] >= 0)
 		e = reposition_find(&w->h.origin, &creation, &first);
 	if (e == ERR_OK)
-		e = backlog_count(
-		    &w->h.origin, first > s->start ? first : s->start, &n);
-	st->live = (uint32_t)(n < maximum ? n : maximum);
+		e = backlog_count(&w->h.origin, MAX(first, s->start), &n);
+	st->live = (uint32_t)(MIN(n, maximum));
 	return e;
 }
 

@@ -1,5 +1,7 @@
 #include "config.h"
 
+#include <sys/param.h>
+
 #include "lib/clock.h"
 #include "lib/log.h"
 #include "store/bdb/compact.h"
@@ -70,7 +72,7 @@ rest_if_others_append(const struct work *w, uint64_t last_end)
 	int64_t ms = REST_FACTOR * (clock_mono_ms() - w->begun) + 1;
 
 	if (w->u->end != last_end)
-		clock_sleep_ms(ms < LONGEST_REST ? ms : LONGEST_REST);
+		clock_sleep_ms(MIN(ms, LONGEST_REST));
 }
 
 static enum err

@@ -5,6 +5,7 @@
 #include <stdatomic.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 #include <unistd.h>
 
 #include "lib/alloc.h"
@@ -123,7 +124,7 @@ beat_still_ms(struct beat_watch *w, uint64_t mark, int64_t now_ms)
 		w->mark = mark;
 		w->still_ms = 0;
 	} else {
-		w->still_ms += passed < LOOK_MS ? passed : LOOK_MS;
+		w->still_ms += MIN(passed, LOOK_MS);
 	}
 	return w->still_ms;
 }

@@ -3,6 +3,7 @@
 #include <jansson.h>
 #include <stdlib.h>
 
+#include "lib/array_size.h"
 #include "lib/clock.h"
 #include "lib/identity.h"
 #include "store/accounts/own_event.h"
@@ -383,7 +384,7 @@ pass_first_names(json_t *names, const struct projection_names *q)
 	size_t i, n = 0;
 
 	json_object_foreach(names, name, value)
-		if (n < sizeof(sorted) / sizeof(sorted[0]))
+		if (n < ARRAY_SIZE(sorted))
 			sorted[n++] = name;
 	qsort(sorted, n, sizeof(sorted[0]), compare_names);
 	for (i = 0; i < n && i < PAGE_NAMES; i++)

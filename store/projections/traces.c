@@ -5,6 +5,7 @@
 #include <stdlib.h>
 
 #include "lib/alloc.h"
+#include "lib/array_size.h"
 #include "lib/buf.h"
 #include "lib/json/string.h"
 #include "store/bdb/tables/all.h"
@@ -152,7 +153,7 @@ has_only_marks(struct json_value metadata)
 {
 	static const char *const marks[] = {
 	    "$causedBy", "$s", "$c", "$p", "$v", "$projection"};
-	const size_t n = sizeof(marks) / sizeof(marks[0]);
+	const size_t n = ARRAY_SIZE(marks);
 	struct json_value v;
 	struct json_iter it;
 	struct slice name;

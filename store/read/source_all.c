@@ -1,5 +1,7 @@
 #include "config.h"
 
+#include <sys/param.h>
+
 #include "store/access/access.h"
 #include "store/access/defaults.h"
 #include "store/bdb/tables/all.h"
@@ -88,9 +90,7 @@ find_end(struct txn *tx, struct source *s)
 	s->offsets_end = move.has_offsets ? move.end : 0;
 	e = tbl_counters_get(tx, &counters);
 	/* The append that passed the floor may not be acknowledged yet. */
-	s->beyond =
-	    (int64_t)(counters.floor > counters.position ? counters.floor
-							 : counters.position);
+	s->beyond = (int64_t)(MAX(counters.floor, counters.position));
 	return e;
 }
 

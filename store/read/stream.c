@@ -1,6 +1,7 @@
 #include "config.h"
 
 #include <stdlib.h>
+#include <sys/param.h>
 
 #include "lib/alloc.h"
 #include "lib/clock.h"
@@ -24,12 +25,6 @@
 /* So few events of one stream are not worth a bulk read of their own. */
 #define FEW_NEIGHBOURS 4
 
-static int64_t
-later(int64_t a, int64_t b)
-{
-	return a > b ? a : b;
-}
-
 static void
 find_limits(struct stream *s, const struct stream_record *r)
 {
@@ -37,7 +32,7 @@ find_limits(struct stream *s, const struct stream_record *r)
 	    settings_limits(&s->settings, s->last, clock_now_ticks());
 	int64_t n = r->last - r->first + 1; /* not removed */
 
-	s->first = later(limits.first, r->first);
+	s->first = MAX(limits.first, r->first);
 	s->oldest = limits.oldest;
 	s->mean_bytes = n <= 0 ? 0 : (size_t)(r->bytes / (uint64_t)n);
 }
@@ -237,7 +232,7 @@ enum err
 stream_page(struct txn *tx, const struct stream *s,
     const struct stream_range *range, struct page *pg)
 {
-	struct events_range r = range_of(s, later(range->from, s->first),
+	struct events_range r = range_of(s, MAX(range->from, s->first),
 	    range->to < s->last ? range->to : s->last);
 	size_t i, hidden = 0, n = page_count(pg);
 	enum err e;

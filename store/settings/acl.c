@@ -1,5 +1,6 @@
 #include "config.h"
 
+#include "lib/array_size.h"
 #include "lib/json/string.h"
 #include "lib/spelling.h"
 #include "store/settings/acl.h"
@@ -11,7 +12,7 @@
 
 static const struct misspelt_name rights[] = {EACH(MISSPELT_NAME)};
 static const char *const no_lists[] = {EACH(NO_LIST)};
-#define RIGHTS (sizeof(rights) / sizeof(rights[0]))
+#define RIGHTS ARRAY_SIZE(rights)
 
 static bool
 is_role_list(struct json_value v)

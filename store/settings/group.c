@@ -6,6 +6,7 @@
 #include <string.h>
 #include <strings.h>
 
+#include "lib/array_size.h"
 #include "lib/buf.h"
 #include "lib/json/json.h"
 #include "lib/json/line_column.h"
@@ -334,7 +335,7 @@ find_meant(struct slice name)
 	fold_name(letters, name);
 	if ((meant = find_most_alike(letters)) != NULL)
 		return meant;
-	for (i = 0; i < sizeof(signs) / sizeof(signs[0]); i++)
+	for (i = 0; i < ARRAY_SIZE(signs); i++)
 		if (strstr(letters, signs[i].part) != NULL)
 			return signs[i].meant;
 	return NULL;

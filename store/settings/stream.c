@@ -4,6 +4,7 @@
 #include <stddef.h>
 #include <string.h>
 
+#include "lib/array_size.h"
 #include "lib/clock.h"
 #include "lib/json/json.h"
 #include "lib/json/string.h"
@@ -32,7 +33,7 @@ static const struct number {
     {"$cacheControl", offsetof(struct settings, cache_control), 1,
 	"\"$cacheControl\" must be a whole number of seconds, such as 10"},
 };
-#define NUMBERS (sizeof(number_members) / sizeof(number_members[0]))
+#define NUMBERS ARRAY_SIZE(number_members)
 
 #define TEXT_OF(n)  TEXT_OF_(n)
 #define TEXT_OF_(n) #n
@@ -208,8 +209,7 @@ are_spelt(const struct json_value *document, size_t n, struct json_fault *fault)
 bool
 settings_are_spelt(const struct json_value *document, struct json_fault *fault)
 {
-	return are_spelt(
-	    document, sizeof(member_names) / sizeof(member_names[0]), fault);
+	return are_spelt(document, ARRAY_SIZE(member_names), fault);
 }
 
 bool

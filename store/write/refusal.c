@@ -2,6 +2,7 @@
 
 #include <inttypes.h>
 #include <stdlib.h>
+#include <sys/param.h>
 
 #include "lib/alloc.h"
 #include "store/events/name.h"
@@ -62,7 +63,7 @@ static int
 compare_names(struct slice a, struct slice b)
 {
 	bool are_accounts = name_is_account(a) && name_is_account(b);
-	size_t i, n = a.n < b.n ? a.n : b.n;
+	size_t i, n = MIN(a.n, b.n);
 	int d = are_accounts || n == 0 ? 0 : memcmp(a.p, b.p, n);
 
 	for (i = 0; are_accounts && i < n && d == 0; i++)

@@ -1,6 +1,7 @@
 #include "config.h"
 
 #include <assert.h>
+#include <sys/param.h>
 
 #include "lib/clock.h"
 #include "store/access/defaults.h"
@@ -120,7 +121,7 @@ look_up(struct rows *rs, const struct target *t, struct slice name,
 		return e;
 	limits = settings_limits(&settings, r->last, clock_now_ticks());
 	s->id = r->id;
-	s->first = limits.first > r->first ? limits.first : r->first;
+	s->first = MAX(limits.first, r->first);
 	s->last = r->last;
 	s->oldest = limits.oldest;
 	return ERR_OK;

@@ -5,13 +5,19 @@
 #include "config.h"
 
 #include <assert.h>
+#include <fcntl.h>
 #include <stdint.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
 
+#include "lib/array_size.h"
 #include "lib/files/files.h"
 #include "migrate/kurrentdb/folder_reader.h"
 
 #define FILE_HEAD 3
-#define FILES     (sizeof(file_names) / sizeof(file_names[0]))
+#define FILES     ARRAY_SIZE(file_names)
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t n);
 

@@ -14,6 +14,7 @@
 #include "fcgi/auth/checks.h"
 #include "fcgi/http/formats/json_out.h"
 #include "fcgi/server/request.h"
+#include "lib/array_size.h"
 #include "lib/config/conf.h"
 #include "lib/encoding.h"
 #include "store/bdb/env_copy.h"
@@ -421,7 +422,7 @@ who_breaks_a_contract_ends(void **state)
 	size_t i, went_on = 0;
 
 	(void)state;
-	for (i = 0; i < COUNT(deeds); i++) {
+	for (i = 0; i < ARRAY_SIZE(deeds); i++) {
 		f = (struct fixture){.store = NULL};
 		fixture_make_dir(&f);
 		if (!child_fails_assertion(deeds[i].body, &f)) {

@@ -5,6 +5,7 @@
 #include "fcgi/grpc/messages/group_settings.h"
 #include "fcgi/server/request.h"
 #include "fcgi/service/groups.h"
+#include "lib/array_size.h"
 #include "lib/buf.h"
 #include "lib/clock.h"
 #include "lib/json/json.h"
@@ -225,9 +226,8 @@ group_settings_read(
 	if (!read_settings(o, &t->settings, why))
 		return fail_because(r, ERR_INVALID, why);
 	n = (unsigned int)o->settings->old_strategy;
-	t->settings.strategy = n < sizeof(by_number) / sizeof(by_number[0])
-				   ? by_number[n]
-				   : SUBSCRIPTION_STRATEGIES;
+	t->settings.strategy =
+	    n < ARRAY_SIZE(by_number) ? by_number[n] : SUBSCRIPTION_STRATEGIES;
 	return check_filter(r, &t->settings) &&
 	       groups_check_settings(r, t, message_text(o->settings->strategy));
 }

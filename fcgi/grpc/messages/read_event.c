@@ -1,5 +1,7 @@
 #include "config.h"
 
+#include <sys/param.h>
+
 #include "fcgi/grpc/messages/read_event.h"
 #include "lib/be.h"
 #include "lib/buf.h"
@@ -272,7 +274,7 @@ read_event_add(
 		set_recorded(&m.link, e->stream, &e->event, form);
 	m.position = MESSAGE_POSITION(e->event.position);
 	m.with_retries = form.with_retries;
-	m.retries = e->retries > INT32_MAX ? INT32_MAX : e->retries;
+	m.retries = MIN(e->retries, INT32_MAX);
 	add_message(b, &m);
 	buf_fini_part(&m.event.room, b);
 	buf_fini_part(&m.link.room, b);

@@ -11,6 +11,7 @@
 #include "fcgi/server/request.h"
 #include "fcgi/service/members.h"
 #include "fcgi/service/node_info.h"
+#include "lib/array_size.h"
 #include "store/events/protobuf.h"
 
 #define STREAMS "/event_store.client.streams.streams/"
@@ -47,7 +48,7 @@ struct method {
 static void
 set_method(struct method *m, const char *path)
 {
-	const size_t n = sizeof(features) / sizeof(features[0]);
+	const size_t n = ARRAY_SIZE(features);
 	size_t i;
 
 	assert(strlen(path) < sizeof(m->path));

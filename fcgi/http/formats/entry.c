@@ -5,6 +5,7 @@
 #include "fcgi/http/formats/entry.h"
 #include "fcgi/server/header.h"
 #include "fcgi/server/uri.h"
+#include "lib/array_size.h"
 #include "store/read/link.h"
 
 enum embed
@@ -22,7 +23,7 @@ embed_parse(struct slice s)
 	};
 	size_t i;
 
-	for (i = 0; i < sizeof(names) / sizeof(names[0]); i++)
+	for (i = 0; i < ARRAY_SIZE(names); i++)
 		if (header_is(s, names[i].name))
 			return names[i].embed;
 	return EMBED_NONE;

@@ -2,6 +2,7 @@
 
 #include <inttypes.h>
 #include <stdio.h>
+#include <sys/param.h>
 
 #include "fcgi/http/formats/group_doc.h"
 #include "fcgi/http/formats/xml/out.h"
@@ -416,7 +417,7 @@ add_page_link(struct subscription_doc *d, int64_t offset, int64_t count,
 
 	buf_add_slice(&url, d->base);
 	buf_printf(&url, "/subscriptions?offset=%" PRId64 "&count=%" PRId64,
-	    offset < 0 ? 0 : offset, count);
+	    MAX(offset, 0), count);
 	add_relation(d, buf_slice(&url), relation);
 	buf_fini_part(&url, d->out.buf);
 }

@@ -1,6 +1,7 @@
 #include "config.h"
 
 #include "fcgi/http/formats/projection_doc.h"
+#include "lib/array_size.h"
 #include "lib/buf.h"
 #include "lib/spelling.h"
 
@@ -26,8 +27,7 @@ projection_doc_has_misspelt(struct slice settings, struct buf *why)
 		return false;
 	json_iter_init(&it, document);
 	while (meant == NULL && json_iter_member(&it, &name, &v))
-		meant = misspelt_find(
-		    name, names, sizeof(names) / sizeof(names[0]));
+		meant = misspelt_find(name, names, ARRAY_SIZE(names));
 	if (meant == NULL)
 		return false;
 	buf_add_char(why, '"');

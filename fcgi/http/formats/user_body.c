@@ -5,6 +5,7 @@
 
 #include "fcgi/http/formats/user_body.h"
 #include "fcgi/http/formats/xml/tree.h"
+#include "lib/array_size.h"
 #include "lib/encoding.h"
 #include "lib/json/json.h"
 #include "lib/json/line_column.h"
@@ -183,8 +184,7 @@ check_other(struct user_body *b, struct slice name)
 	const char *why = NULL;
 
 	if (!slice_starts(name, "@")) /* an attribute of XML */
-		why = misspelt_find(
-		    name, names, sizeof(names) / sizeof(names[0]));
+		why = misspelt_find(name, names, ARRAY_SIZE(names));
 	return why == NULL
 		   ? ERR_OK
 		   : refuse_body(b, "\"%.*s\": %s.", (int)name.n, name.p, why);
@@ -204,7 +204,7 @@ read_member(struct user_body *b, struct slice name, struct json_value v)
 	name = local_name(b, name);
 	if (is_nil(b, v))
 		return ERR_OK;
-	for (i = 0; i < sizeof(strings) / sizeof(strings[0]); i++)
+	for (i = 0; i < ARRAY_SIZE(strings); i++)
 		if (json_name_is(name, strings[i].name))
 			return read_string(
 			    b, strings[i].name, v, strings[i].value);

@@ -17,6 +17,7 @@
 #include "fcgi/server/request.h"
 #include "fcgi/server/server.h"
 #include "fcgi/service/stats/statistics.h"
+#include "lib/array_size.h"
 #include "lib/clock.h"
 #include "lib/config/conf.h"
 #include "store/process/stats/history.h"
@@ -150,7 +151,7 @@ print_columns(struct json_out *o)
 	size_t i;
 
 	json_out_open_member(o, "columns", '[');
-	for (i = 0; i < sizeof(columns) / sizeof(columns[0]); i++) {
+	for (i = 0; i < ARRAY_SIZE(columns); i++) {
 		json_out_item(o);
 		json_out_plain(o, slice_str(columns[i]));
 	}
@@ -166,11 +167,10 @@ print_sample(struct json_out *o, const struct history_sample *s)
 	    s->behind};
 	size_t i;
 
-	_Static_assert(sizeof(values) / sizeof(values[0]) ==
-			   sizeof(columns) / sizeof(columns[0]),
+	_Static_assert(ARRAY_SIZE(values) == ARRAY_SIZE(columns),
 	    "a column for each value");
 	json_out_item(o);
-	for (i = 0; i < sizeof(values) / sizeof(values[0]); i++)
+	for (i = 0; i < ARRAY_SIZE(values); i++)
 		buf_printf(o->buf, "%c%" PRIu64, i == 0 ? '[' : ',', values[i]);
 	buf_add_char(o->buf, ']');
 }

@@ -12,6 +12,7 @@
 #include "fcgi/server/request.h"
 #include "fcgi/server/server.h"
 #include "fcgi/service/node_info.h"
+#include "lib/array_size.h"
 #include "lib/buf.h"
 #include "lib/clock.h"
 #include "lib/config/conf.h"
@@ -66,7 +67,7 @@ static const struct field {
     {"nodePriority", PRIORITY},
 };
 
-#define FIELDS (sizeof(fields) / sizeof(fields[0]))
+#define FIELDS ARRAY_SIZE(fields)
 
 /* Of one member, as JSON and XML have them. */
 struct values {

@@ -11,6 +11,7 @@
 #include "fcgi/server/server.h"
 #include "fcgi/service/groups.h"
 #include "fcgi/service/read.h"
+#include "lib/array_size.h"
 #include "lib/config/conf.h"
 #include "lib/identity.h"
 #include "lib/log.h"
@@ -73,7 +74,7 @@ void
 group_reply_result(struct request *r, enum err e)
 {
 	char why[LOG_QUOTE_SIZE + 80], quoted[LOG_QUOTE_SIZE] = "";
-	const size_t n = sizeof(outcomes) / sizeof(outcomes[0]);
+	const size_t n = ARRAY_SIZE(outcomes);
 	struct subscription_doc d;
 	size_t i = 0;
 

@@ -20,6 +20,7 @@
 #include "fcgi/service/node_info.h"
 #include "fcgi/service/operations.h"
 #include "fcgi/service/projections/projector.h"
+#include "lib/array_size.h"
 #include "lib/config/conf.h"
 #include "lib/config/tls.h"
 #include "lib/identity.h"
@@ -400,7 +401,7 @@ show_options(struct request *r)
 		return;
 	caching_never(r);
 	json_out_open(&out, '[');
-	for (i = 0; i < sizeof(options) / sizeof(options[0]); i++)
+	for (i = 0; i < ARRAY_SIZE(options); i++)
 		print_option(&out, &options[i], r);
 	json_out_close(&out, ']');
 }

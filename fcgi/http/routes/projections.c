@@ -20,6 +20,7 @@
 #include "fcgi/service/projections/owner.h"
 #include "fcgi/service/projections/projections.h"
 #include "fcgi/service/projections/status.h"
+#include "lib/array_size.h"
 #include "lib/identity.h"
 #include "store/projections/migrated.h"
 #include "store/projections/progress.h"
@@ -60,7 +61,7 @@ print_urls(struct json_out *o, struct slice base, struct slice name)
 	    {"disableCommandUrl", "/command/disable"}};
 	size_t i;
 
-	for (i = 0; i < sizeof(urls) / sizeof(urls[0]); i++) {
+	for (i = 0; i < ARRAY_SIZE(urls); i++) {
 		json_out_name(o, urls[i][0]);
 		buf_add_char(o->buf, '"');
 		buf_add_slice(o->buf, base);
@@ -386,7 +387,7 @@ read_dialect(struct request *r, const char **dialect)
 	struct slice asked = request_query(r, "dialect");
 	size_t i;
 
-	for (i = 0; i < sizeof(known) / sizeof(known[0]); i++)
+	for (i = 0; i < ARRAY_SIZE(known); i++)
 		if (header_is(asked, known[i]))
 			*dialect = known[i];
 	return asked.n == 0 || *dialect != NULL ||

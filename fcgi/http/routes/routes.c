@@ -4,6 +4,7 @@
 #include "fcgi/http/routes/routes.h"
 #include "fcgi/server/header.h"
 #include "fcgi/server/request.h"
+#include "lib/array_size.h"
 #include "lib/log.h"
 
 extern const struct resource http_info_routes[], http_indexes_routes[],
@@ -42,7 +43,7 @@ routes_find(struct request *r)
 	size_t i;
 
 	/* Most paths differ in their first letter, which saves the call. */
-	for (i = 0; i < sizeof(tables) / sizeof(tables[0]); i++)
+	for (i = 0; i < ARRAY_SIZE(tables); i++)
 		for (res = tables[i]; res->path != NULL; res++)
 			if (res->path[1] == initial &&
 			    uri_match(&r->uri, res->path, r->args))

@@ -3,6 +3,8 @@
  */
 #include "config.h"
 
+#include <sys/param.h>
+
 #include "fcgi/http/caching.h"
 #include "fcgi/http/formats/json_out.h"
 #include "fcgi/http/media.h"
@@ -40,7 +42,7 @@ position_of_key(const struct rule_list *l, struct slice key)
 
 	while (l->all.rules[i].kind != INDEX_TAG || l->all.rules[i].id != id)
 		i++;
-	return l->all.marks[i] < l->end ? l->all.marks[i] : l->end;
+	return MIN(l->all.marks[i], l->end);
 }
 
 static void

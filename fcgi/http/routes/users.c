@@ -16,6 +16,7 @@
 #include "fcgi/server/server.h"
 #include "fcgi/server/uri.h"
 #include "fcgi/service/accounts.h"
+#include "lib/array_size.h"
 #include "lib/clock.h"
 #include "lib/identity.h"
 #include "store/accounts/account.h"
@@ -111,7 +112,7 @@ add_links(struct document *d, const struct account *a)
 	size_t i;
 
 	json_out_open_member(&d->out, "links", '[');
-	for (i = 0; i < sizeof(links) / sizeof(links[0]); i++) {
+	for (i = 0; i < ARRAY_SIZE(links); i++) {
 		buf_reset(&url);
 		add_url(&url, d->request, a->login, links[i].path);
 		json_out_open_item(&d->out, '{');

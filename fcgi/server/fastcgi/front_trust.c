@@ -5,6 +5,7 @@
 #include <pwd.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <sys/param.h>
 #include <unistd.h>
 
 #include "fcgi/server/fastcgi/front_trust.h"
@@ -217,7 +218,7 @@ front_trust_check(const struct request *r)
 		return needed;
 	if (!atomic_exchange(&t->has_warned[needed], true))
 		warn_of_peer(&peer, needed);
-	return granted > own ? granted : own;
+	return MAX(granted, own);
 }
 
 void

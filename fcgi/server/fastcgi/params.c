@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "fcgi/server/fastcgi/params.h"
+#include "lib/array_size.h"
 
 #define OLDER "HTTP_ES_"
 #define NEWER "HTTP_KURRENT_"
@@ -116,8 +117,8 @@ compare_name(const void *key, const void *item)
 static bool
 find_header(struct slice name, enum request_header *h)
 {
-	const struct known *found = bsearch(&name, names,
-	    sizeof(names) / sizeof(names[0]), sizeof(names[0]), compare_name);
+	const struct known *found = bsearch(
+	    &name, names, ARRAY_SIZE(names), sizeof(names[0]), compare_name);
 
 	if (found != NULL)
 		*h = found->header;

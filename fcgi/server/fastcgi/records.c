@@ -6,6 +6,7 @@
 #include <poll.h>
 #include <stdint.h>
 #include <sys/ioctl.h>
+#include <sys/param.h>
 #include <sys/socket.h>
 #include <sys/uio.h>
 
@@ -269,12 +270,6 @@ records_write(const FCGX_Request *r, struct slice s, size_t *n)
 	return true;
 }
 
-static size_t
-smaller(size_t a, size_t b)
-{
-	return a < b ? a : b;
-}
-
 /* A header is whole.  False: it is not of a body. */
 static bool
 begin_record(struct records_body *b)
@@ -297,14 +292,14 @@ take_records(struct records_body *b, struct slice s, struct buf *to)
 
 	for (; s.n > 0; s = slice_from(s, n)) {
 		if (b->content > 0) {
-			n = smaller(b->content, s.n);
+			n = MIN(b->content, s.n);
 			buf_add(to, s.p, n);
 			b->content -= n;
 		} else if (b->padding > 0) {
-			n = smaller(b->padding, s.n);
+			n = MIN(b->padding, s.n);
 			b->padding -= n;
 		} else {
-			n = smaller(sizeof(b->header) - b->nheader, s.n);
+			n = MIN(sizeof(b->header) - b->nheader, s.n);
 			memcpy(b->header + b->nheader, s.p, n);
 			b->nheader += n;
 			if (b->nheader == sizeof(b->header) && !begin_record(b))

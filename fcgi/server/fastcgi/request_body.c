@@ -2,6 +2,7 @@
 
 #include <fcntl.h>
 #include <stdio.h>
+#include <sys/param.h>
 
 #include "fcgi/server/fastcgi/request_body.h"
 #include "fcgi/server/request.h"
@@ -159,7 +160,7 @@ intake_read_part(struct request *r, size_t n)
 	size_t got = 0, k;
 
 	do {
-		k = read_step(r, n - got < STEP_BYTES ? n - got : STEP_BYTES);
+		k = read_step(r, MIN(n - got, STEP_BYTES));
 		got += k;
 	} while (k == STEP_BYTES && got < n);
 	return got;

@@ -37,7 +37,7 @@ admission_max_message(const struct conf *c)
 {
 	size_t n = c->max_append_bytes + c->max_append_bytes / 2;
 
-	return n > LEAST_MESSAGE ? n : LEAST_MESSAGE;
+	return MAX(n, LEAST_MESSAGE);
 }
 
 struct question {

@@ -5,6 +5,7 @@
 #include <stdatomic.h>
 #include <stdlib.h>
 #include <sys/eventfd.h>
+#include <sys/param.h>
 #include <unistd.h>
 
 #include "fcgi/auth/auth.h"
@@ -431,8 +432,7 @@ take_turn(struct batch_call *b, struct request *r)
 	r->wait.gives_way = can_send && has_more;
 	r->wait.owes_answers &= b->submitted > 0;
 	r->wait.results_fd = b->fd;
-	return duplex_wait(
-		   r, b->due_ms < b->stalls_ms ? b->due_ms : b->stalls_ms) ||
+	return duplex_wait(r, MIN(b->due_ms, b->stalls_ms)) ||
 	       fail_because(r, ERR_UNAVAILABLE, RESTARTING);
 }
 

@@ -73,8 +73,7 @@ batch_append_begin(struct batch_call *b, const struct identity *who,
     const struct guid *id, struct slice name)
 {
 	size_t size = b->codec->append_size,
-	       all =
-		   size + (name.n < STREAM_MAX_NAME ? name.n : STREAM_MAX_NAME);
+	       all = size + (MIN(name.n, STREAM_MAX_NAME));
 	struct batch_append *a = xcalloc(1, all);
 	const char *why;
 

@@ -8,6 +8,7 @@
 #include "fcgi/server/server.h"
 #include "fcgi/service/append/admission.h"
 #include "fcgi/service/append/new_events.h"
+#include "lib/array_size.h"
 #include "lib/config/conf.h"
 #include "lib/encoding.h"
 #include "lib/json/json.h"
@@ -144,7 +145,7 @@ is_old_member(struct slice raw_name)
 	    "deleteRole", "metaReadRole", "metaWriteRole"};
 	size_t i;
 
-	for (i = 0; i < sizeof(names) / sizeof(names[0]); i++)
+	for (i = 0; i < ARRAY_SIZE(names); i++)
 		if (slice_is(raw_name, names[i]))
 			return true;
 	return false;

@@ -9,6 +9,7 @@
 #include "fcgi/service/projections/owner.h"
 #include "fcgi/service/projections/projector.h"
 #include "fcgi/service/projections/status.h"
+#include "lib/array_size.h"
 #include "lib/buf.h"
 #include "lib/config/conf.h"
 #include "store/process/transaction.h"
@@ -22,7 +23,7 @@
 /* The built-in projections, in the order in which they are listed. */
 static const enum index_kind own[] = {INDEX_STREAMS, INDEX_CATEGORY_STREAMS,
     INDEX_CATEGORY, INDEX_TYPE, INDEX_CORRELATION};
-#define OWN (sizeof(own) / sizeof(own[0]))
+#define OWN ARRAY_SIZE(own)
 
 /*
  * Their definition without the source, in the form in which others are stored.

@@ -1,5 +1,7 @@
 #include "config.h"
 
+#include <sys/param.h>
+
 #include "store/events/page.h"
 #include "store/groups/delivery/dispatch.h"
 #include "store/groups/delivery/fetch.h"
@@ -480,8 +482,7 @@ note_progress(struct dispatch *d, int64_t before)
 		h->is_changed = true;
 	s->look = look;
 	if (d->is_pinned)
-		h->consumer.scan_from =
-		    d->first_own < before ? d->first_own : before;
+		h->consumer.scan_from = MIN(d->first_own, before);
 }
 
 static enum err

@@ -1,5 +1,7 @@
 #include "config.h"
 
+#include <sys/param.h>
+
 #include "store/bdb/tables/groups.h"
 #include "store/events/page.h"
 #include "store/groups/parked/list.h"
@@ -20,8 +22,7 @@ visit(
 	if ((e = source_begin(tx, s, pg, &number)) != ERR_OK ||
 	    (e = parked_load_removed(tx, &s->stream, &removed)) != ERR_OK)
 		return e;
-	number =
-	    removed_skip(&removed, number > list->from ? number : list->from);
+	number = removed_skip(&removed, MAX(number, list->from));
 	while (number <= s->stream.last && found < list->n &&
 	       missing < SOURCE_MOST_HIDDEN) {
 		page_reset(pg);

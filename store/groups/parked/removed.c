@@ -2,6 +2,7 @@
 
 #include <assert.h>
 #include <inttypes.h>
+#include <sys/param.h>
 
 #include "lib/json/json.h"
 #include "lib/json/string.h"
@@ -35,9 +36,8 @@ parse_ranges(struct removed *set, struct json_value list)
 	while (set->n < REMOVED_MOST_RANGES && json_iter_next(&it, &pair)) {
 		if (!parse_range(pair, &r))
 			continue;
-		r.from =
-		    r.from < set->visible.from ? set->visible.from : r.from;
-		r.to = r.to > set->visible.to ? set->visible.to : r.to;
+		r.from = MAX(r.from, set->visible.from);
+		r.to = MIN(r.to, set->visible.to);
 		if (r.from < lowest || r.from > r.to)
 			continue;
 		set->ranges[set->n++] = r;

@@ -6,6 +6,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 #include <unistd.h>
 
 #include "lib/alloc.h"
@@ -105,12 +106,6 @@ check_pages(struct table_check *t, const void *bytes, size_t n)
 	return true;
 }
 
-static size_t
-least(size_t a, size_t b)
-{
-	return a < b ? a : b;
-}
-
 static bool
 begin_record(struct log_check *l)
 {
@@ -169,13 +164,13 @@ check_records(struct log_check *l, const void *bytes, size_t n)
 
 	while (p < end && !l->is_over) {
 		if (l->nhead < HEAD_BYTES) {
-			some = least(HEAD_BYTES - l->nhead, (size_t)(end - p));
+			some = MIN(HEAD_BYTES - l->nhead, (size_t)(end - p));
 			memcpy(l->head + l->nhead, p, some);
 			l->nhead += some;
 			if (l->nhead == HEAD_BYTES && !begin_record(l))
 				return false;
 		} else {
-			some = least(l->left, (size_t)(end - p));
+			some = MIN(l->left, (size_t)(end - p));
 			sum_up(l, p, some);
 			if (l->left == 0 && !end_record(l))
 				return false;

@@ -1,5 +1,7 @@
 #include "config.h"
 
+#include <sys/param.h>
+
 #include "lib/clock.h"
 #include "store/bdb/compact.h"
 #include "store/bdb/tables/counters.h"
@@ -189,7 +191,7 @@ write_and_rest(struct env *env, struct sweep *s)
 	e = txn_run_once(env, TXN_WRITE_LATER, retire_unused, s);
 	ms = REST_FACTOR * (clock_mono_ms() - s->locked_at + 1);
 	if (e == ERR_OK && s->position != position)
-		clock_sleep_ms(ms < LONGEST_REST ? ms : LONGEST_REST);
+		clock_sleep_ms(MIN(ms, LONGEST_REST));
 	return e;
 }
 

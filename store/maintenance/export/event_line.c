@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "lib/array_size.h"
 #include "lib/clock.h"
 #include "lib/json/json.h"
 #include "lib/json/string.h"
@@ -13,7 +14,6 @@
 #include "store/maintenance/export/event_line.h"
 #include "store/write/erasure.h"
 
-#define COUNT(a)   (sizeof(a) / sizeof((a)[0]))
 #define HEAD_BYTES 1024 /* names, quotes and numbers of a line */
 
 /* A byte that is escaped becomes at most six. */
@@ -353,7 +353,7 @@ find_member(struct slice name)
 {
 	size_t i;
 
-	for (i = 0; i < COUNT(members); i++)
+	for (i = 0; i < ARRAY_SIZE(members); i++)
 		if (slice_is(name, members[i].name))
 			return &members[i];
 	return NULL;
@@ -391,7 +391,7 @@ refuse_missing(struct event_line_fault *f, unsigned int missing)
 	char names[100] = "";
 	size_t i, n = 0;
 
-	for (i = 0; i < COUNT(members); i++) {
+	for (i = 0; i < ARRAY_SIZE(members); i++) {
 		if ((members[i].seen & missing) == 0)
 			continue;
 		missing &= ~members[i].seen;

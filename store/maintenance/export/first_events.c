@@ -1,5 +1,6 @@
 #include "config.h"
 
+#include "lib/array_size.h"
 #include "store/access/case_sensitivity.h"
 #include "store/bdb/tables/all.h"
 #include "store/bdb/tables/events.h"
@@ -17,7 +18,7 @@ first_events_are_in(struct slice stream)
 	    name_is_meta(stream) ? name_base(stream) : stream;
 	size_t i;
 
-	for (i = 0; i < sizeof(names) / sizeof(names[0]); i++)
+	for (i = 0; i < ARRAY_SIZE(names); i++)
 		if (slice_is(base, names[i]))
 			return true;
 	return false;

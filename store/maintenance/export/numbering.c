@@ -2,6 +2,7 @@
 
 #include <inttypes.h>
 #include <stdlib.h>
+#include <sys/param.h>
 
 #include "lib/be.h"
 #include "lib/hex.h"
@@ -57,7 +58,7 @@ numbering_read_header(struct txn *tx, void *header)
 	    (e = tbl_all_read_back(tx, h->end, &last, &n)) != ERR_OK)
 		return e;
 	h->events_end = n > 0 ? last.position + 1 : 0;
-	h->floor = counters.floor > h->end ? counters.floor : h->end;
+	h->floor = MAX(counters.floor, h->end);
 	return identify_store(tx, &h->store);
 }
 

@@ -4,6 +4,7 @@
 #include <unistd.h>
 
 #include "lib/alloc.h"
+#include "lib/array_size.h"
 #include "lib/be.h"
 #include "lib/clock.h"
 #include "lib/mutex.h"
@@ -23,7 +24,7 @@
 /* The index is the number on the wire. */
 static const enum err outcomes[] = {
     ERR_NOT_ACKED, ERR_OK, ERR_NOT_MASTER, ERR_DEADLOCK};
-#define OUTCOMES (sizeof(outcomes) / sizeof(outcomes[0]))
+#define OUTCOMES ARRAY_SIZE(outcomes)
 
 struct agent_link {
 	const char *dir;

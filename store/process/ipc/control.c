@@ -13,6 +13,7 @@
 #include <unistd.h>
 
 #include "lib/alloc.h"
+#include "lib/array_size.h"
 #include "lib/clock.h"
 #include "store/process/ipc/control.h"
 
@@ -35,7 +36,7 @@ static const struct {
     {ERR_UNAVAILABLE, "unavailable"},
 };
 
-#define WORDS (sizeof(words) / sizeof(words[0]))
+#define WORDS ARRAY_SIZE(words)
 
 const char *
 control_error_word(enum err e)

@@ -1,5 +1,6 @@
 #include "config.h"
 
+#include "lib/array_size.h"
 #include "lib/be.h"
 #include "lib/identity.h"
 #include "store/bdb/tables/consumers.h"
@@ -29,7 +30,7 @@ static const enum err outcomes[] = {
     [19] = ERR_GROUP_SETTINGS,
     [20] = ERR_TOO_COMPLEX,
 };
-#define OUTCOMES (sizeof(outcomes) / sizeof(outcomes[0]))
+#define OUTCOMES ARRAY_SIZE(outcomes)
 
 bool
 msg_is(struct slice m, unsigned char kind)

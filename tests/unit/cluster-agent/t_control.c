@@ -11,6 +11,7 @@
 
 #include "cluster-agent/control.h"
 #include "lib/alloc.h"
+#include "lib/array_size.h"
 #include "lib/clock.h"
 #include "lib/log.h"
 #include "store/process/ipc/control.h"
@@ -299,7 +300,7 @@ hostile_requests_are_refused_with_a_sentence(void **state)
 	char answer[4096];
 	size_t i;
 
-	for (i = 0; i < COUNT(hostiles); i++) {
+	for (i = 0; i < ARRAY_SIZE(hostiles); i++) {
 		exchange(*state, hostiles[i].text, hostiles[i].n, answer);
 		if (strstr(answer, "\"refusal\"") == NULL ||
 		    strstr(answer, hostiles[i].part) == NULL)
@@ -342,13 +343,13 @@ clients_that_say_nothing_do_not_keep_others_out(void **state)
 	char text[512];
 	size_t i;
 
-	for (i = 0; i < COUNT(fds); i++)
+	for (i = 0; i < ARRAY_SIZE(fds); i++)
 		fds[i] = connect_to(*state);
 	assert_int_equal(send(fds[0], "{", 1, 0), 1);
 	assert_echoes(*state);
 	text[recv(fds[0], text, sizeof(text) - 1, 0)] = '\0';
 	assert_non_null(strstr(text, "No request arrived"));
-	for (i = 0; i < COUNT(fds); i++)
+	for (i = 0; i < ARRAY_SIZE(fds); i++)
 		close(fds[i]);
 }
 
@@ -359,12 +360,12 @@ a_client_that_does_not_read_is_left(void **state)
 	int fds[CONTROL_THREADS];
 	size_t i;
 
-	for (i = 0; i < COUNT(fds); i++) {
+	for (i = 0; i < ARRAY_SIZE(fds); i++) {
 		fds[i] = connect_to(*state);
 		send(fds[i], request, sizeof(request) - 1, 0);
 	}
 	assert_echoes(*state);
-	for (i = 0; i < COUNT(fds); i++)
+	for (i = 0; i < ARRAY_SIZE(fds); i++)
 		close(fds[i]);
 }
 
@@ -414,7 +415,7 @@ each_error_has_a_word_of_its_own(void **state)
 	size_t i, j;
 
 	(void)state;
-	for (i = 0; i < COUNT(errors); i++)
+	for (i = 0; i < ARRAY_SIZE(errors); i++)
 		for (j = 0; j < i; j++)
 			assert_string_not_equal(control_error_word(errors[i]),
 			    control_error_word(errors[j]));

@@ -8,6 +8,7 @@
 #include "fcgi/http/errors.h"
 #include "fcgi/http/response.h"
 #include "lib/alloc.h"
+#include "lib/array_size.h"
 #include "tests/unit/fixtures/request.h"
 
 #define MASTER "http://127.0.0.1:2114"
@@ -148,7 +149,7 @@ an_error_has_the_trailers_of_its_own_facts(void **state)
 	size_t i;
 
 	(void)state;
-	for (i = 0; i < COUNT(cases); i++) {
+	for (i = 0; i < ARRAY_SIZE(cases); i++) {
 		r = begin_failed(&grpc_protocol, cases[i].e);
 		r->failure.expected = -1;
 		r->failure.actual = 7;

@@ -9,8 +9,7 @@
 #include <cmocka.h>
 
 #include "gateway/endpoint.h"
-
-#define COUNT(a) (sizeof(a) / sizeof((a)[0]))
+#include "lib/array_size.h"
 
 static struct endpoint
 endpoint(const char *text)
@@ -32,7 +31,7 @@ endpoints_are_read_and_printed(void **state)
 	size_t i;
 
 	(void)state;
-	for (i = 0; i < COUNT(cases); i++) {
+	for (i = 0; i < ARRAY_SIZE(cases); i++) {
 		e = endpoint(cases[i]);
 		s = endpoint_socket_address(&e);
 		e = endpoint_of(&s);
@@ -52,7 +51,7 @@ what_is_no_endpoint_is_refused(void **state)
 	size_t i;
 
 	(void)state;
-	for (i = 0; i < COUNT(cases); i++)
+	for (i = 0; i < ARRAY_SIZE(cases); i++)
 		assert_false(endpoint_read(&e, cases[i]));
 }
 
@@ -67,11 +66,11 @@ only_this_machine_reaches_a_loopback_address(void **state)
 	size_t i;
 
 	(void)state;
-	for (i = 0; i < COUNT(here); i++) {
+	for (i = 0; i < ARRAY_SIZE(here); i++) {
 		e = endpoint(here[i]);
 		assert_true(endpoint_is_loopback(&e));
 	}
-	for (i = 0; i < COUNT(elsewhere); i++) {
+	for (i = 0; i < ARRAY_SIZE(elsewhere); i++) {
 		e = endpoint(elsewhere[i]);
 		assert_false(endpoint_is_loopback(&e));
 	}
@@ -93,7 +92,7 @@ a_proxy_says_who_connects_to_whom(void **state)
 	size_t i;
 
 	(void)state;
-	for (i = 0; i < COUNT(cases); i++) {
+	for (i = 0; i < ARRAY_SIZE(cases); i++) {
 		client = endpoint(cases[i].client);
 		server = endpoint(cases[i].server);
 		buf_reset(&line);

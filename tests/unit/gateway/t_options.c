@@ -9,8 +9,8 @@
 #include <cmocka.h>
 
 #include "gateway/options.h"
+#include "lib/array_size.h"
 
-#define COUNT(a)   (sizeof(a) / sizeof((a)[0]))
 #define MOST_WORDS 16
 
 /* Read words that stand between blanks; they stay in line. */
@@ -36,8 +36,8 @@ workers_are_all_words_up_to_the_next_option(void **state)
 
 	(void)state;
 	assert_int_equal(read_line(&o, line), OPTIONS_RUN);
-	assert_int_equal(o.nworkers, COUNT(expected));
-	for (i = 0; i < COUNT(expected); i++)
+	assert_int_equal(o.nworkers, ARRAY_SIZE(expected));
+	for (i = 0; i < ARRAY_SIZE(expected); i++)
 		assert_string_equal(o.workers[i], expected[i]);
 	assert_int_equal(o.ports[0].at.port, 1);
 	options_fini(&o);
@@ -128,7 +128,7 @@ others_are_wrong(void **state)
 	size_t i;
 
 	(void)state;
-	for (i = 0; i < COUNT(cases); i++) {
+	for (i = 0; i < ARRAY_SIZE(cases); i++) {
 		assert_int_equal(read_line(&o, cases[i]), OPTIONS_WRONG);
 		options_fini(&o);
 	}

@@ -8,9 +8,8 @@
 
 #include <cmocka.h>
 
+#include "lib/array_size.h"
 #include "lib/clock.h"
-
-#define COUNT(a) (sizeof(a) / sizeof((a)[0]))
 
 static void
 times_are_printed_in_utc_without_needless_zeros(void **state)
@@ -34,7 +33,7 @@ times_are_printed_in_utc_without_needless_zeros(void **state)
 	size_t i, n;
 
 	(void)state;
-	for (i = 0; i < COUNT(cases); i++) {
+	for (i = 0; i < ARRAY_SIZE(cases); i++) {
 		n = clock_print(out, cases[i].ticks);
 		assert_string_equal(out, cases[i].text);
 		assert_int_equal(n, strlen(out));
@@ -67,12 +66,12 @@ whole_times_come_back(void **state)
 	size_t i;
 
 	(void)state;
-	for (i = 0; i < COUNT(texts); i++) {
+	for (i = 0; i < ARRAY_SIZE(texts); i++) {
 		assert_true(clock_parse_whole(&ticks, slice_str(texts[i])));
 		clock_print_whole(out, ticks);
 		assert_string_equal(out, texts[i]);
 	}
-	for (i = 0; i < COUNT(wrong); i++)
+	for (i = 0; i < ARRAY_SIZE(wrong); i++)
 		assert_false(clock_parse_whole(&ticks, slice_str(wrong[i])));
 }
 
@@ -103,12 +102,12 @@ times_are_read_as_people_write_them(void **state)
 	size_t i;
 
 	(void)state;
-	for (i = 0; i < COUNT(texts); i++) {
+	for (i = 0; i < ARRAY_SIZE(texts); i++) {
 		assert_true(clock_parse(&ticks, slice_str(texts[i][0])));
 		clock_print(out, ticks);
 		assert_string_equal(out, texts[i][1]);
 	}
-	for (i = 0; i < COUNT(wrong); i++)
+	for (i = 0; i < ARRAY_SIZE(wrong); i++)
 		assert_false(clock_parse(&ticks, slice_str(wrong[i])));
 }
 

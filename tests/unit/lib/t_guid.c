@@ -7,9 +7,8 @@
 
 #include <cmocka.h>
 
+#include "lib/array_size.h"
 #include "lib/guid.h"
-
-#define COUNT(a) (sizeof(a) / sizeof((a)[0]))
 
 #define TEXT "fbf4a1a1-b4a3-4dfe-a01f-ec52c34e16e4"
 
@@ -41,7 +40,7 @@ other_forms_of_it_are_read_as_well(void **state)
 
 	(void)state;
 	assert_true(guid_parse(&plain, slice_str(TEXT)));
-	for (i = 0; i < COUNT(forms); i++) {
+	for (i = 0; i < ARRAY_SIZE(forms); i++) {
 		assert_true(guid_parse(&g, slice_str(forms[i])));
 		assert_int_equal(guid_cmp(&g, &plain), 0);
 	}
@@ -69,7 +68,7 @@ anything_else_is_refused_and_changes_nothing(void **state)
 	size_t i;
 
 	(void)state;
-	for (i = 0; i < COUNT(wrong); i++)
+	for (i = 0; i < ARRAY_SIZE(wrong); i++)
 		assert_false(guid_parse(&g, slice_str(wrong[i])));
 	assert_false(guid_parse(&g, slice(TEXT "\0", GUID_TEXT_LEN + 1)));
 	assert_false(guid_parse(&g, slice(NULL, 0)));

@@ -9,9 +9,8 @@
 
 #include <cmocka.h>
 
+#include "lib/array_size.h"
 #include "lib/identity.h"
-
-#define COUNT(a) (sizeof(a) / sizeof((a)[0]))
 
 static struct identity *
 make(const char *login, const char *group, const char *other)
@@ -149,7 +148,7 @@ what_no_identity_made_is_refused(void **state)
 	size_t i;
 
 	(void)state;
-	for (i = 0; i < COUNT(cases); i++)
+	for (i = 0; i < ARRAY_SIZE(cases); i++)
 		assert_int_equal(identity_decode(&id, cases[i]), ERR_CORRUPT);
 	assert_null(id);
 }

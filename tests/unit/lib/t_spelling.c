@@ -10,9 +10,8 @@
 
 #include <cmocka.h>
 
+#include "lib/array_size.h"
 #include "lib/spelling.h"
-
-#define COUNT(a) (sizeof(a) / sizeof((a)[0]))
 
 static const struct misspelt_name known[] = {
     {"$acl", "acl"},
@@ -29,7 +28,8 @@ meant(const char *name)
 	const char *why;
 
 	snprintf(json, sizeof(json), "\"%s\"", name);
-	why = misspelt_find(slice(json + 1, strlen(name)), known, COUNT(known));
+	why = misspelt_find(
+	    slice(json + 1, strlen(name)), known, ARRAY_SIZE(known));
 	return why == NULL ? "" : why;
 }
 
@@ -58,7 +58,7 @@ what_resembles_a_name_is_found(void **state)
 	size_t i;
 
 	(void)state;
-	for (i = 0; i < COUNT(cases); i++)
+	for (i = 0; i < ARRAY_SIZE(cases); i++)
 		assert_string_equal(meant(cases[i].name), cases[i].meant);
 }
 
@@ -72,7 +72,7 @@ what_is_right_or_something_else_is_not(void **state)
 	size_t i;
 
 	(void)state;
-	for (i = 0; i < COUNT(names); i++)
+	for (i = 0; i < ARRAY_SIZE(names); i++)
 		assert_string_equal(meant(names[i]), "");
 }
 

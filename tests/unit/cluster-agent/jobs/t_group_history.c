@@ -4,6 +4,7 @@
 #include <stdio.h>
 
 #include "cluster-agent/jobs/group_history.h"
+#include "lib/array_size.h"
 #include "lib/clock.h"
 #include "lib/identity.h"
 #include "store/groups/task.h"
@@ -60,13 +61,13 @@ new_samples_replace_the_oldest(void **state)
 
 	manage(n, TASK_MAKE, "g");
 	start(n);
-	while (look("g") < COUNT(samples))
+	while (look("g") < ARRAY_SIZE(samples))
 		clock_sleep_ms(1);
 	fixture_post(&n->f, "s", -1, "abc");
 	do {
 		clock_sleep_ms(1);
-		assert_int_equal(look("g"), COUNT(samples));
-		for (i = 1; i < COUNT(samples); i++)
+		assert_int_equal(look("g"), ARRAY_SIZE(samples));
+		for (i = 1; i < ARRAY_SIZE(samples); i++)
 			assert_true(
 			    samples[i - 1].backlog <= samples[i].backlog);
 	} while (samples[0].backlog != 3);

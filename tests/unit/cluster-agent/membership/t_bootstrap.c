@@ -2,6 +2,7 @@
 #include "config.h"
 
 #include "cluster-agent/membership/bootstrap.h"
+#include "lib/array_size.h"
 #include "tests/unit/fixtures/survey.h"
 
 #define OURS   7
@@ -77,7 +78,7 @@ the_best_store_of_a_majority_founds(void **state)
 	size_t i;
 
 	(void)state;
-	for (i = 0; i < COUNT(cases); i++) {
+	for (i = 0; i < ARRAY_SIZE(cases); i++) {
 		scene_begin(&s, cases[i].stores);
 		if (decide(&s) != cases[i].step)
 			fail_msg("%s: step %d", cases[i].stores, decide(&s));
@@ -165,8 +166,8 @@ a_later_term_beats_a_longer_log(void **state)
 	size_t i, k;
 
 	(void)state;
-	for (i = 0; i < COUNT(rising); i++)
-		for (k = 0; k < COUNT(rising); k++)
+	for (i = 0; i < ARRAY_SIZE(rising); i++)
+		for (k = 0; k < ARRAY_SIZE(rising); k++)
 			assert_int_equal(
 			    founding_compare(&rising[i], &rising[k]) > 0,
 			    i > k);
@@ -236,7 +237,7 @@ a_store_is_replaced_only_if_nothing_is_lost(void **state)
 	size_t i;
 
 	(void)state;
-	for (i = 0; i < COUNT(cases); i++) {
+	for (i = 0; i < ARRAY_SIZE(cases); i++) {
 		scene_cluster(&c, OURS, "v")->is_rebuilt = cases[i].is_rebuilt;
 		c.origin = scene_store(cases[i].origin);
 		v = scene_store(cases[i].store);
@@ -332,7 +333,7 @@ of_two_clusters_at_most_one_is_given_up(void **state)
 	size_t i;
 
 	(void)state;
-	for (i = 0; i < COUNT(cases); i++)
+	for (i = 0; i < ARRAY_SIZE(cases); i++)
 		if (gives_up(cases[i].first, cases[i].second, true) !=
 			(cases[i].loser == 1) ||
 		    gives_up(cases[i].second, cases[i].first, false) !=

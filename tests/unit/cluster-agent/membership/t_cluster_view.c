@@ -1,6 +1,7 @@
 /* The statuses that other nodes send, and questions to a survey of them. */
 #include "config.h"
 
+#include "lib/array_size.h"
 #include "lib/config/text.h"
 #include "tests/unit/fixtures/survey.h"
 
@@ -79,7 +80,7 @@ a_status_with_a_malformed_cluster_is_refused(void **state)
 	scene_cluster(&c[2], 7, "vv")->members[1]->id = 0;
 	scene_cluster(&c[3], 7, "vv")->members[1]->listen = no_port;
 	scene_cluster(&c[4], 7, "vrrrrrrrrrrrrrrrr");
-	for (i = 0; i < COUNT(c); i++) {
+	for (i = 0; i < ARRAY_SIZE(c); i++) {
 		s.nodes[1].cluster = &c[i].c;
 		if (is_accepted(&s.nodes[1]))
 			fail_msg("cluster %zu was accepted", i);
@@ -136,7 +137,7 @@ a_majority_is_one_of_the_voters(void **state)
 	size_t i;
 
 	(void)state;
-	for (i = 0; i < COUNT(cases); i++) {
+	for (i = 0; i < ARRAY_SIZE(cases); i++) {
 		scene_begin(&s, cases[i].heard);
 		scene_cluster(&c, 7, cases[i].members);
 		if (survey_has_majority(&s.survey, &c.c, cases[i].without) !=

@@ -4,6 +4,7 @@
 #include <stdio.h>
 
 #include "cluster-agent/membership/reconfiguration.h"
+#include "lib/array_size.h"
 #include "tests/unit/fixtures/survey.h"
 
 static struct scene s;
@@ -60,7 +61,7 @@ listed_nodes_are_admitted_and_then_get_a_vote(void **state)
 	size_t i;
 
 	(void)state;
-	for (i = 0; i < COUNT(cases); i++) {
+	for (i = 0; i < ARRAY_SIZE(cases); i++) {
 		begin(cases[i].stores, cases[i].members);
 		if (strcmp(plan(), cases[i].plan) != 0)
 			fail_msg("case %zu: \"%s\"", i, plan());
@@ -222,7 +223,7 @@ a_waiting_node_replaces_a_member_that_is_gone(void **state)
 	size_t i;
 
 	(void)state;
-	for (i = 0; i < COUNT(cases); i++) {
+	for (i = 0; i < ARRAY_SIZE(cases); i++) {
 		begin_with_gossip_seeds(cases[i].stores, cases[i].members);
 		if (strcmp(plan(), cases[i].plan) != 0)
 			fail_msg("case %zu: \"%s\"", i, plan());

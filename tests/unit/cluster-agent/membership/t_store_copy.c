@@ -11,6 +11,7 @@
 
 #include "cluster-agent/membership/store_copy.h"
 #include "lib/alloc.h"
+#include "lib/array_size.h"
 #include "lib/files/files.h"
 #include "lib/log.h"
 #include "store/process/ipc/channel.h"
@@ -75,7 +76,7 @@ make_old_store(struct fixture *f)
 
 	log_init("test", LOG_LEVEL_ERROR);
 	fixture_make_dir(f);
-	for (i = 0; i < COUNT(old_files); i++)
+	for (i = 0; i < ARRAY_SIZE(old_files); i++)
 		close(files_open(f->dir, old_files[i]));
 	close(files_open(f->dir, "notes.txt"));
 }
@@ -85,7 +86,7 @@ expect_old_store(const struct fixture *f)
 {
 	size_t i;
 
-	for (i = 0; i < COUNT(old_files); i++)
+	for (i = 0; i < ARRAY_SIZE(old_files); i++)
 		assert_int_equal(size_of(f, old_files[i]), 0);
 	assert_int_equal(size_of(f, "log.0000000006"), MISSING);
 	assert_false(files_have(f->dir, "copy"));
@@ -96,9 +97,9 @@ expect_new_store(const struct fixture *f)
 {
 	size_t i;
 
-	for (i = 0; i < COUNT(new_files); i++)
+	for (i = 0; i < ARRAY_SIZE(new_files); i++)
 		assert_int_equal(size_of(f, new_files[i]), NEW);
-	for (i = 0; i < COUNT(old_files); i++)
+	for (i = 0; i < ARRAY_SIZE(old_files); i++)
 		assert_int_not_equal(size_of(f, old_files[i]), 0);
 	assert_true(files_have(f->dir, "notes.txt"));
 }
@@ -137,7 +138,7 @@ fetch(const struct fixture *f, struct sender s)
 	size_t i;
 	enum err e;
 
-	for (i = 0; i < COUNT(new_files); i++)
+	for (i = 0; i < ARRAY_SIZE(new_files); i++)
 		add_file(&wire, new_files[i]);
 	if (s.extra_file != NULL)
 		add_file(&wire, s.extra_file);
@@ -193,7 +194,7 @@ a_failed_fetch_leaves_nothing(void **state)
 
 	(void)state;
 	make_old_store(&f);
-	for (i = 0; i < COUNT(senders); i++) {
+	for (i = 0; i < ARRAY_SIZE(senders); i++) {
 		assert_int_equal(fetch(&f, senders[i]), ERR_IO);
 		expect_old_store(&f);
 		assert_false(files_have(f.dir, "all.db"));
@@ -242,7 +243,8 @@ a_crash_at_any_step_leaves_the_old_store_or_the_new(void **state)
 	}
 	assert_int_equal(status, 0);
 	assert_true(olds > 0);
-	assert_true(c.step > (int)(COUNT(old_files) + COUNT(new_files)));
+	assert_true(
+	    c.step > (int)(ARRAY_SIZE(old_files) + ARRAY_SIZE(new_files)));
 }
 
 static void

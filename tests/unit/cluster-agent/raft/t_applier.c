@@ -8,6 +8,7 @@
 #include "cluster-agent/raft/consensus.h"
 #include "cluster-agent/raft/members.h"
 #include "lib/alloc.h"
+#include "lib/array_size.h"
 #include "store/bdb/tables/tbl.h"
 #include "store/bdb/write_set.h"
 #include "tests/unit/fixtures/store.h"
@@ -195,7 +196,7 @@ a_log_that_takes_several_transactions_is_applied_whole(void **state)
 	static const char *const keys[] = {"a", "b", "c"};
 	size_t i;
 
-	for (i = 0; i < COUNT(keys); i++) {
+	for (i = 0; i < ARRAY_SIZE(keys); i++) {
 		add_sized_part(FIRST, keys[i], 700000);
 		add_sized_part(0, keys[i], 700000);
 		add_sized_part(LAST, keys[i], 700000);
@@ -214,7 +215,7 @@ the_tables_note_the_members_and_when_there_were_enough(void **state)
 	struct cluster_row row = {0};
 	size_t i;
 
-	for (i = 0; i < COUNT(steps); i++) {
+	for (i = 0; i < ARRAY_SIZE(steps); i++) {
 		add_voters(steps[i].voters);
 		replay(*state);
 		assert_int_equal(

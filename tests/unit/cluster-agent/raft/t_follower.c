@@ -4,6 +4,7 @@
  */
 #include "config.h"
 
+#include "lib/array_size.h"
 #include "store/process/role.h"
 #include "tests/unit/fixtures/raft.h"
 
@@ -379,7 +380,7 @@ malformed_messages_are_refused(void **state)
 	size_t i;
 
 	rig_start(r, "vvv");
-	for (i = 0; i < COUNT(m); i++)
+	for (i = 0; i < ARRAY_SIZE(m); i++)
 		m[i] = heartbeat(3, 10);
 	m[0].type = 0;
 	m[1].type = RAFT_TIMEOUT_NOW + 1;
@@ -391,7 +392,7 @@ malformed_messages_are_refused(void **state)
 	m[7].sent_ms = -1;
 	m[8].type = RAFT_REQUEST_VOTE;
 	rig_add_writes(&m[8], "1");
-	for (i = 0; i < COUNT(m); i++)
+	for (i = 0; i < ARRAY_SIZE(m); i++)
 		if (rig_receive(r, &m[i]))
 			fail_msg("message %zu was taken", i);
 	assert_false(consensus_receive(r->consensus, slice_str("\xff")));
@@ -408,7 +409,7 @@ malformed_entries_are_refused(void **state)
 	size_t i;
 
 	rig_start(r, "vvv");
-	for (i = 0; i < COUNT(terms); i++) {
+	for (i = 0; i < ARRAY_SIZE(terms); i++) {
 		rig_add_writes(&m, terms[i]);
 		assert_false(rig_receive(r, &m));
 	}

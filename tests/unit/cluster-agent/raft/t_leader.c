@@ -9,6 +9,7 @@
 
 #include "cluster-agent/raft/node.h"
 #include "lib/alloc.h"
+#include "lib/array_size.h"
 #include "lib/clock.h"
 #include "tests/unit/fixtures/raft.h"
 
@@ -241,7 +242,7 @@ a_change_of_members_travels_alone(void **state)
 	rig_elect(r);
 	rig_drop_sent();
 	reject(r, 14, RIG_APPLIED);
-	for (i = 0; i < COUNT(expected); i++)
+	for (i = 0; i < ARRAY_SIZE(expected); i++)
 		assert_int_equal(
 		    rig_take(3, RAFT_APPEND_ENTRIES)->n_entries, expected[i]);
 }
@@ -348,7 +349,7 @@ a_large_write_set_becomes_several_entries(void **state)
 	become_sole_master(r, "v");
 	assert_int_equal(
 	    write_bytes(r, 2 * RAFT_NODE_PART_BYTES + 1), BARRIER + 3);
-	for (i = 0; i < COUNT(flags); i++) {
+	for (i = 0; i < ARRAY_SIZE(flags); i++) {
 		assert_int_equal(
 		    consensus_read(r->consensus, BARRIER + 1 + i, &entry, &b),
 		    ERR_OK);

@@ -2,6 +2,7 @@
 #include "config.h"
 
 #include "cluster-agent/raft/lease.h"
+#include "lib/array_size.h"
 #include "tests/unit/fixtures/store.h"
 
 #define HEARTBEAT_MS 100
@@ -32,7 +33,7 @@ a_majority_includes_the_leader(void **state)
 	size_t n;
 
 	(void)state;
-	for (n = 0; n < COUNT(expected); n++) {
+	for (n = 0; n < ARRAY_SIZE(expected); n++) {
 		int64_t times[] = {30, 10, 50, 40, 20};
 
 		assert_int_equal(lease_majority(times, n), expected[n]);
@@ -73,7 +74,7 @@ lasting_delays_double_it_up_to_a_limit(void **state)
 	size_t i;
 
 	(void)state;
-	for (i = 0; i < COUNT(steps); i++) {
+	for (i = 0; i < ARRAY_SIZE(steps); i++) {
 		lease_note_delay(&t, 2000, now += t.ms);
 		assert_int_equal(t.ms, steps[i]);
 	}

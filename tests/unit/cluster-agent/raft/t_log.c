@@ -8,6 +8,7 @@
 
 #include "cluster-agent/raft/log.h"
 #include "lib/alloc.h"
+#include "lib/array_size.h"
 #include "lib/files/files.h"
 #include "lib/log.h"
 #include "tests/unit/fixtures/store.h"
@@ -183,7 +184,7 @@ a_torn_last_entry_is_dropped(void **state)
 	size_t i;
 
 	append(d, "a");
-	for (i = 0; i < COUNT(kept); i++) {
+	for (i = 0; i < ARRAY_SIZE(kept); i++) {
 		append(d, "b");
 		assert_int_equal(
 		    truncate(path_of(d, FIRST), RECORD_BYTES + kept[i]), 0);
@@ -198,7 +199,7 @@ the_checksum_covers_each_field(void **state)
 	struct disk *d = *state;
 	size_t i;
 
-	for (i = 0; i < COUNT(fields); i++) {
+	for (i = 0; i < ARRAY_SIZE(fields); i++) {
 		append(d, "a");
 		damage(d, FIRST, fields[i]);
 		expect_after_restart(d, "");
@@ -339,7 +340,7 @@ what_is_needed_is_kept_as_far_as_there_is_room(void **state)
 	size_t i;
 
 	fill_three_segments(d);
-	for (i = 0; i < COUNT(cases); i++)
+	for (i = 0; i < ARRAY_SIZE(cases); i++)
 		assert_int_equal(raft_log_keep_from(d->log, cases[i].needed,
 				     cases[i].max_bytes),
 		    cases[i].first);

@@ -5,6 +5,7 @@
 
 #include "cluster-agent/raft/members.h"
 #include "lib/alloc.h"
+#include "lib/array_size.h"
 #include "tests/unit/fixtures/store.h"
 
 #define AT_COUNT 1
@@ -117,7 +118,7 @@ a_wrong_version_count_or_id_is_refused(void **state)
 	size_t i;
 
 	(void)state;
-	for (i = 0; i < COUNT(wrong); i++) {
+	for (i = 0; i < ARRAY_SIZE(wrong); i++) {
 		raw = encode("vv", "h:1");
 		((char *)raw.base)[wrong[i].at] = wrong[i].byte;
 		if (is_readable(raw.base, raw.len))

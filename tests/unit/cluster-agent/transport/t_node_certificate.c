@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "cluster-agent/transport/node_certificate.h"
+#include "lib/array_size.h"
 #include "lib/config/cluster.h"
 #include "tests/unit/fixtures/store.h"
 
@@ -87,7 +88,7 @@ a_wildcard_stands_for_one_first_label(void **state)
 	size_t i;
 
 	(void)state;
-	for (i = 0; i < COUNT(cases); i++)
+	for (i = 0; i < ARRAY_SIZE(cases); i++)
 		if (node_certificate_name_matches(
 			cases[i].name, cases[i].pattern) != cases[i].matches)
 			fail_msg("%s, %s", cases[i].name, cases[i].pattern);
@@ -115,7 +116,7 @@ a_node_has_the_name_a_host_and_the_key_usages(void **state)
 	size_t i;
 
 	(void)state;
-	for (i = 0; i < COUNT(cases); i++)
+	for (i = 0; i < ARRAY_SIZE(cases); i++)
 		if (strstr(why = verdict(cases[i].peer, usual, NULL),
 			cases[i].why) == NULL)
 			fail_msg("case %zu: %s", i, why);

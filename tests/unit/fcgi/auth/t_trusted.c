@@ -15,10 +15,9 @@
 #include "fcgi/server/client.h"
 #include "fcgi/server/request.h"
 #include "fcgi/server/server.h"
+#include "lib/array_size.h"
 #include "lib/config/conf.h"
 #include "lib/identity.h"
-
-#define COUNT(a) (sizeof(a) / sizeof((a)[0]))
 
 /* A request from peer, with X-Forwarded-For and ES-TrustedAuth. */
 static void
@@ -86,7 +85,7 @@ a_login_may_have_groups(void **state)
 	size_t i, k;
 
 	(void)state;
-	for (i = 0; i < COUNT(cases); i++) {
+	for (i = 0; i < ARRAY_SIZE(cases); i++) {
 		who = who_is(slice_str(cases[i].value));
 		assert_non_null(who);
 		for (k = 0; cases[i].roles[k] != NULL; k++) {
@@ -107,7 +106,7 @@ what_names_nobody_is_refused(void **state)
 	size_t i;
 
 	(void)state;
-	for (i = 0; i < COUNT(cases); i++)
+	for (i = 0; i < ARRAY_SIZE(cases); i++)
 		assert_null(who_is(slice_str(cases[i])));
 	for (i = 0; i < 300; i++)
 		memcpy(many + 2 + 2 * i, "g,", 2);
@@ -158,7 +157,7 @@ the_client_is_the_last_one_that_is_no_proxy(void **state)
 	size_t i;
 
 	(void)state;
-	for (i = 0; i < COUNT(cases); i++) {
+	for (i = 0; i < ARRAY_SIZE(cases); i++) {
 		make(&r, cases[i].peer, cases[i].forwarded);
 		client_address(&r, &got);
 		assert_true(

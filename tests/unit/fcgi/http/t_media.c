@@ -10,9 +10,8 @@
 #include <cmocka.h>
 
 #include "fcgi/http/media.h"
+#include "lib/array_size.h"
 #include "lib/buf.h"
-
-#define COUNT(a) (sizeof(a) / sizeof(*(a)))
 
 #define ATOM_JSON   "application/vnd.eventstore.atom+json"
 #define EVENT_JSON  "application/vnd.eventstore.event+json"
@@ -30,7 +29,7 @@ static const enum media full_types[] = {
     MEDIA_HTML,
 };
 static const struct media_list full = {
-    full_types, COUNT(full_types), MEDIA_ATOM_JSON};
+    full_types, ARRAY_SIZE(full_types), MEDIA_ATOM_JSON};
 
 /* By Accept, its name, or "" for none. */
 static const char *
@@ -198,7 +197,7 @@ an_item_that_cannot_be_read_is_skipped(void **state)
 	size_t i;
 
 	(void)state;
-	for (i = 0; i < COUNT(items); i++) {
+	for (i = 0; i < ARRAY_SIZE(items); i++) {
 		feed_is(items[i], "");
 		snprintf(accept, sizeof(accept), "%s, " EVENT_JSON ";q=0.1",
 		    items[i]);
@@ -362,7 +361,7 @@ the_fault_of_a_charset_is_named(void **state)
 	size_t i;
 
 	(void)state;
-	for (i = 0; i < COUNT(sound); i++)
+	for (i = 0; i < ARRAY_SIZE(sound); i++)
 		assert_null(media_charset_fault(slice_str(sound[i])));
 	assert_non_null(strstr(media_charset_fault(slice_str(
 				   "application/json; charset=iso-8859-1")),

@@ -13,6 +13,7 @@
 #include "fcgi/http/response.h"
 #include "fcgi/server/request.h"
 #include "fcgi/server/server.h"
+#include "lib/array_size.h"
 #include "lib/config/conf.h"
 
 static unsigned char sent[] = "[1, 2";
@@ -124,7 +125,7 @@ any_other_is_replaced_by_one_of_its_own(void **state)
 	size_t i;
 
 	(void)state;
-	for (i = 0; i < sizeof(wrong) / sizeof(wrong[0]); i++) {
+	for (i = 0; i < ARRAY_SIZE(wrong); i++) {
 		assert_int_equal(strlen(id_of(&server, wrong[i])), 16);
 		assert_int_equal(server.next_id, 0xabc + i + 1);
 	}

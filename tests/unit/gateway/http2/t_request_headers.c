@@ -10,8 +10,7 @@
 
 #include "gateway/http2/request_headers.h"
 #include "gateway/upstream/fastcgi.h"
-
-#define COUNT(a) (sizeof(a) / sizeof((a)[0]))
+#include "lib/array_size.h"
 
 static struct request r;
 
@@ -127,7 +126,7 @@ a_time_is_read_in_all_its_units(void **state)
 	size_t i;
 
 	(void)state;
-	for (i = 0; i < COUNT(cases); i++) {
+	for (i = 0; i < ARRAY_SIZE(cases); i++) {
 		r.timeout_ms = -1;
 		add("grpc-timeout", cases[i].text);
 		assert_int_equal(r.timeout_ms, cases[i].ms);
@@ -145,7 +144,7 @@ an_id_that_could_be_more_of_a_log_line_is_not_taken(void **state)
 	memset(long_id, 'a', REQUEST_ID_SIZE);
 	request_add(&r, slice_str("x-request-id"), slice(NULL, 0));
 	assert_string_equal(r.id, "");
-	for (i = 0; i < COUNT(cases); i++) {
+	for (i = 0; i < ARRAY_SIZE(cases); i++) {
 		add("x-request-id", cases[i]);
 		assert_string_equal(r.id, "");
 	}

@@ -9,8 +9,7 @@
 #include <cmocka.h>
 
 #include "gateway/upstream/cgi_response.h"
-
-#define COUNT(a) (sizeof(a) / sizeof((a)[0]))
+#include "lib/array_size.h"
 
 static bool
 keep_piece(void *body, struct slice piece)
@@ -78,7 +77,7 @@ answers_are_read_in_pieces_of_any_size(void **state)
 	size_t i, n;
 
 	(void)state;
-	for (i = 0; i < COUNT(cases); i++)
+	for (i = 0; i < ARRAY_SIZE(cases); i++)
 		for (n = 1; n <= strlen(cases[i].said); n++)
 			assert_string_equal(
 			    read_in_pieces(&made, slice_str(cases[i].said), n),
@@ -105,7 +104,7 @@ what_is_no_answer_is_broken(void **state)
 	size_t i, n;
 
 	(void)state;
-	for (i = 0; i < COUNT(cases); i++)
+	for (i = 0; i < ARRAY_SIZE(cases); i++)
 		for (n = 1; n <= strlen(cases[i]); n++)
 			assert_string_equal(
 			    read_in_pieces(&made, slice_str(cases[i]), n),
@@ -125,7 +124,7 @@ an_answer_that_is_cut_off_may_not_end(void **state)
 	size_t i;
 
 	(void)state;
-	for (i = 0; i < COUNT(cases); i++)
+	for (i = 0; i < ARRAY_SIZE(cases); i++)
 		assert_string_equal(
 		    read_in_pieces(&made, slice_str(cases[i]), 7), "cut off");
 	buf_fini(&made);

@@ -9,6 +9,7 @@
 #include <cmocka.h>
 
 #include "gateway/upstream/fastcgi.h"
+#include "lib/array_size.h"
 
 static void
 parameters_are_read_as_they_were_written(void **state)
@@ -95,7 +96,7 @@ what_is_no_fastcgi_is_broken(void **state)
 	size_t i, n;
 
 	(void)state;
-	for (i = 0; i < sizeof(cases) / sizeof(cases[0]); i++)
+	for (i = 0; i < ARRAY_SIZE(cases); i++)
 		for (n = 1; n <= cases[i].n; n++)
 			assert_int_equal(
 			    read_in_pieces(slice(cases[i].records, cases[i].n),

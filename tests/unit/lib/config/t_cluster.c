@@ -10,11 +10,10 @@
 
 #include <cmocka.h>
 
+#include "lib/array_size.h"
 #include "lib/config/cluster.h"
 #include "lib/config/text.h"
 #include "lib/json/json.h"
-
-#define COUNT(a) (sizeof(a) / sizeof((a)[0]))
 
 #define A "{\"listen\": \"10.0.0.1:7001\", \"url\": \"http://a:2113\"}"
 #define B "{\"listen\": \"10.0.0.2:7001\", \"url\": \"http://b:2113\"}"
@@ -223,7 +222,7 @@ wrong_seeds_and_credentials_are_refused(void **state)
 	size_t i;
 
 	(void)state;
-	for (i = 0; i < COUNT(wrong); i++) {
+	for (i = 0; i < ARRAY_SIZE(wrong); i++) {
 		assert_int_equal(
 		    read_text(&c, &fault, wrong[i].text), ERR_INVALID);
 		if (strstr(fault.why, wrong[i].why) == NULL)
@@ -273,7 +272,7 @@ what_is_wrong_is_refused_with_its_place(void **state)
 	size_t i;
 
 	(void)state;
-	for (i = 0; i < COUNT(wrong); i++) {
+	for (i = 0; i < ARRAY_SIZE(wrong); i++) {
 		assert_int_equal(
 		    read_text(&c, &fault, wrong[i].text), ERR_INVALID);
 		assert_null(c);

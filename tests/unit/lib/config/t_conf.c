@@ -11,11 +11,10 @@
 
 #include <cmocka.h>
 
+#include "lib/array_size.h"
 #include "lib/config/cluster.h"
 #include "lib/config/conf.h"
 #include "lib/slice.h"
-
-#define COUNT(a) (sizeof(a) / sizeof((a)[0]))
 
 /* A folder of the test's own with a rill.json in it. */
 struct place {
@@ -222,7 +221,7 @@ a_number_out_of_range_or_of_another_type_is_refused(void **state)
 	char text[128], why[128];
 	size_t i;
 
-	for (i = 0; i < COUNT(cases); i++) {
+	for (i = 0; i < ARRAY_SIZE(cases); i++) {
 		snprintf(text, sizeof(text),
 		    "{\n \"data\": \"/x\",\n\n \"%s\": %s\n}", cases[i].key,
 		    cases[i].value);
@@ -284,7 +283,7 @@ addresses_are_read_and_names_refused(void **state)
 	assert_true(address_is_in(&c->trusted_auth, &a));
 	assert_false(address_is_in(&c->trusted_proxies, &a));
 	conf_free(&c);
-	for (i = 0; i < COUNT(wrong); i++) {
+	for (i = 0; i < ARRAY_SIZE(wrong); i++) {
 		snprintf(text, sizeof(text),
 		    "{\"data\":\"/x\",\"trusted_auth\":%s}", wrong[i]);
 		assert_int_equal(
@@ -320,7 +319,7 @@ an_unknown_key_is_refused_with_the_known_ones(void **state)
 	char text[64], why[CONF_WHY_SIZE];
 	size_t i;
 
-	for (i = 0; i < COUNT(names); i++) {
+	for (i = 0; i < ARRAY_SIZE(names); i++) {
 		snprintf(text, sizeof(text), "{\"data\":\"/x\",\n\"%s\":{}}",
 		    names[i]);
 		snprintf(why, sizeof(why), "2: \"%s\" %s", names[i], known);
@@ -370,7 +369,7 @@ a_folder_must_be_a_plain_path(void **state)
 	struct conf *c;
 	size_t i;
 
-	for (i = 0; i < COUNT(values); i++) {
+	for (i = 0; i < ARRAY_SIZE(values); i++) {
 		snprintf(text, sizeof(text), "{\"data\":%s}", values[i]);
 		assert_int_equal(
 		    read_bytes(p, &c, text, strlen(text)), ERR_INVALID);
@@ -428,7 +427,7 @@ an_address_of_a_server_is_accepted(void **state)
 	struct conf *c;
 	size_t i;
 
-	for (i = 0; i < COUNT(urls); i++) {
+	for (i = 0; i < ARRAY_SIZE(urls); i++) {
 		snprintf(text, sizeof(text), "{\"data\":\"/x\",\"url\":\"%s\"}",
 		    urls[i]);
 		c = accepted(*state, text);
@@ -452,7 +451,7 @@ anything_else_is_no_address(void **state)
 	struct conf *c;
 	size_t i;
 
-	for (i = 0; i < COUNT(urls); i++) {
+	for (i = 0; i < ARRAY_SIZE(urls); i++) {
 		snprintf(text, sizeof(text), "{\"data\":\"/x\",\"url\":\"%s\"}",
 		    urls[i]);
 		if (read_bytes(p, &c, text, strlen(text)) != ERR_INVALID)
@@ -535,7 +534,7 @@ another_encoding_is_refused_by_its_name(void **state)
 	struct conf *c;
 	size_t i;
 
-	for (i = 0; i < COUNT(cases); i++) {
+	for (i = 0; i < ARRAY_SIZE(cases); i++) {
 		assert_int_equal(
 		    read_bytes(p, &c, cases[i].bytes.p, cases[i].bytes.n),
 		    ERR_INVALID);

@@ -11,11 +11,10 @@
 
 #include <jansson.h>
 
+#include "lib/array_size.h"
 #include "lib/buf.h"
 #include "lib/json/json.h"
 #include "lib/json/string.h"
-
-#define COUNT(a) (sizeof(a) / sizeof((a)[0]))
 
 /* Bytes with their length, so that NUL can be among them. */
 #define BYTES(s)                   \
@@ -97,7 +96,7 @@ the_grammar_of_the_rfc_is_accepted(void **state)
 	size_t i;
 
 	(void)state;
-	for (i = 0; i < COUNT(texts); i++)
+	for (i = 0; i < ARRAY_SIZE(texts); i++)
 		if (!is_accepted(slice_str(texts[i])))
 			fail_msg("refused: %s", texts[i]);
 }
@@ -133,7 +132,7 @@ what_the_grammar_lacks_is_refused_at_its_byte(void **state)
 	size_t i;
 
 	(void)state;
-	for (i = 0; i < COUNT(cases); i++) {
+	for (i = 0; i < ARRAY_SIZE(cases); i++) {
 		assert_false(is_accepted(cases[i].text));
 		assert_false(json_parse(&v, cases[i].text, &fault));
 		if (fault.at != cases[i].at)
@@ -168,7 +167,7 @@ only_strict_utf8_is_accepted(void **state)
 	size_t i;
 
 	(void)state;
-	for (i = 0; i < COUNT(cases); i++) {
+	for (i = 0; i < ARRAY_SIZE(cases); i++) {
 		buf_reset(&b);
 		buf_printf(&b, "[\"%s\"]", cases[i].bytes);
 		if (is_accepted(buf_slice(&b)) != cases[i].valid ||
@@ -218,7 +217,7 @@ every_prefix_of_a_document_is_refused(void **state)
 	struct slice text;
 
 	(void)state;
-	for (i = 0; i < COUNT(seeds); i++) {
+	for (i = 0; i < ARRAY_SIZE(seeds); i++) {
 		text = parsed(seeds[i]).text;
 		for (n = 0; n < text.n; n++)
 			assert_false(is_accepted(slice(text.p, n)));
@@ -296,7 +295,7 @@ mutations_are_judged_as_jansson_judges_them(void **state)
 	(void)state;
 	for (i = 0; i < 60000; i++) {
 		buf_reset(&b);
-		buf_add_str(&b, seeds[i % COUNT(seeds)]);
+		buf_add_str(&b, seeds[i % ARRAY_SIZE(seeds)]);
 		mutate(&b, &random);
 		if (i % 2 == 0 && b.n > 0)
 			mutate(&b, &random);
@@ -327,7 +326,7 @@ a_value_comes_without_blanks_and_with_its_kind(void **state)
 	size_t i;
 
 	(void)state;
-	for (i = 0; i < COUNT(cases); i++) {
+	for (i = 0; i < ARRAY_SIZE(cases); i++) {
 		v = parsed(cases[i].text);
 		assert_int_equal(v.kind, cases[i].kind);
 		assert_slice(v.text, cases[i].value);
@@ -349,10 +348,10 @@ an_array_is_walked_in_order(void **state)
 	    &it, parsed("[ 1,\"],\\\\\" , [2,[3]],\n{\"a\":[]},null ]"));
 	assert_false(json_iter_member(&it, &name, &v));
 	while (json_iter_next(&it, &v)) {
-		assert_true(n < COUNT(expected));
+		assert_true(n < ARRAY_SIZE(expected));
 		assert_slice(v.text, expected[n++]);
 	}
-	assert_int_equal(n, COUNT(expected));
+	assert_int_equal(n, ARRAY_SIZE(expected));
 	assert_false(json_iter_next(&it, &v));
 }
 
@@ -387,7 +386,7 @@ nothing_is_in_a_scalar_or_an_empty_container(void **state)
 	size_t i;
 
 	(void)state;
-	for (i = 0; i < COUNT(texts); i++) {
+	for (i = 0; i < ARRAY_SIZE(texts); i++) {
 		json_iter_init(&it, parsed(texts[i]));
 		assert_false(json_iter_next(&it, &v));
 		assert_false(json_iter_member(&it, &name, &v));
@@ -466,7 +465,7 @@ walking_finds_the_values_that_jansson_finds(void **state)
 	size_t i;
 
 	(void)state;
-	for (i = 0; i < COUNT(seeds); i++) {
+	for (i = 0; i < ARRAY_SIZE(seeds); i++) {
 		tree = json_loads(seeds[i], JSON_DECODE_ANY, NULL);
 		assert_non_null(tree);
 		assert_same_tree(parsed(seeds[i]), tree);
@@ -499,7 +498,7 @@ quoting_escapes_what_clients_expect(void **state)
 	size_t i;
 
 	(void)state;
-	for (i = 0; i < COUNT(cases); i++) {
+	for (i = 0; i < ARRAY_SIZE(cases); i++) {
 		buf_reset(&b);
 		copy = exact_copy(cases[i].said);
 		json_quote(&b, copy);
@@ -555,7 +554,7 @@ indenting_prints_as_clients_expect(void **state)
 	size_t i;
 
 	(void)state;
-	for (i = 0; i < COUNT(cases); i++) {
+	for (i = 0; i < ARRAY_SIZE(cases); i++) {
 		buf_reset(&b);
 		json_indent(&b, slice_str(cases[i].text));
 		if (!slice_is(buf_slice(&b), cases[i].indented))
@@ -572,7 +571,7 @@ an_indented_text_says_the_same_and_stays_as_it_is(void **state)
 	size_t i;
 
 	(void)state;
-	for (i = 0; i < COUNT(seeds); i++) {
+	for (i = 0; i < ARRAY_SIZE(seeds); i++) {
 		buf_reset(&once);
 		buf_reset(&twice);
 		json_indent(&once, slice_str(seeds[i]));

@@ -7,10 +7,9 @@
 
 #include <cmocka.h>
 
+#include "lib/array_size.h"
 #include "lib/json/json.h"
 #include "lib/json/string.h"
-
-#define COUNT(a) (sizeof(a) / sizeof((a)[0]))
 
 /* Bytes with their length, so that NUL can be among them. */
 #define BYTES(s)                   \
@@ -42,7 +41,7 @@ a_string_is_unescaped_to_utf8(void **state)
 	size_t i;
 
 	(void)state;
-	for (i = 0; i < COUNT(cases); i++) {
+	for (i = 0; i < ARRAY_SIZE(cases); i++) {
 		buf_reset(&b);
 		assert_true(json_parse(&v, slice_str(cases[i].text), NULL));
 		json_unescape(&b, v.text);
@@ -68,7 +67,7 @@ a_name_is_known_in_any_case_and_through_escapes(void **state)
 	size_t i;
 
 	(void)state;
-	for (i = 0; i < COUNT(cases); i++)
+	for (i = 0; i < ARRAY_SIZE(cases); i++)
 		if (json_name_is(slice_str(cases[i].raw), "eventid") !=
 		    cases[i].is)
 			fail_msg("%s", cases[i].raw);
@@ -109,7 +108,7 @@ what_a_string_says_is_compared_in_place(void **state)
 	size_t i;
 
 	(void)state;
-	for (i = 0; i < COUNT(cases); i++) {
+	for (i = 0; i < ARRAY_SIZE(cases); i++) {
 		if (json_says(slice_str(cases[i].raw), cases[i].said) !=
 		    cases[i].is)
 			fail_msg("case %zu: %s", i, cases[i].raw);

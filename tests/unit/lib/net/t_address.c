@@ -8,9 +8,8 @@
 
 #include <cmocka.h>
 
+#include "lib/array_size.h"
 #include "lib/net/address.h"
-
-#define COUNT(a) (sizeof(a) / sizeof((a)[0]))
 
 static void
 addresses_of_both_kinds_are_read_and_printed(void **state)
@@ -29,7 +28,7 @@ addresses_of_both_kinds_are_read_and_printed(void **state)
 	size_t i;
 
 	(void)state;
-	for (i = 0; i < COUNT(cases); i++) {
+	for (i = 0; i < ARRAY_SIZE(cases); i++) {
 		assert_true(address_parse(&a, slice_str(cases[i].text)));
 		address_print(printed, &a);
 		assert_string_equal(printed, cases[i].printed);
@@ -47,7 +46,7 @@ what_is_no_address_is_refused(void **state)
 	size_t i;
 
 	(void)state;
-	for (i = 0; i < COUNT(cases); i++)
+	for (i = 0; i < ARRAY_SIZE(cases); i++)
 		assert_false(address_parse(&a, slice_str(cases[i])));
 	assert_false(address_parse(&a, slice("::1\0", 4)));
 }

@@ -8,10 +8,9 @@
 
 #include <cmocka.h>
 
+#include "lib/array_size.h"
 #include "lib/buf.h"
 #include "lib/regex/pattern.h"
-
-#define COUNT(a) (sizeof(a) / sizeof((a)[0]))
 
 #define LONGEST_NAME 1000
 
@@ -67,7 +66,7 @@ classes_are_read_as_dotnet_reads_them(void **state)
 	};
 
 	(void)state;
-	check(examples, COUNT(examples));
+	check(examples, ARRAY_SIZE(examples));
 }
 
 static void
@@ -86,7 +85,7 @@ unicode_has_dotnets_words_and_blocks(void **state)
 	};
 
 	(void)state;
-	check(examples, COUNT(examples));
+	check(examples, ARRAY_SIZE(examples));
 }
 
 static void
@@ -104,7 +103,7 @@ a_lookbehind_may_vary_in_length(void **state)
 	};
 
 	(void)state;
-	check(examples, COUNT(examples));
+	check(examples, ARRAY_SIZE(examples));
 }
 
 static void
@@ -128,7 +127,7 @@ options_comments_and_groups_keep_their_meaning(void **state)
 	};
 
 	(void)state;
-	check(examples, COUNT(examples));
+	check(examples, ARRAY_SIZE(examples));
 }
 
 static void
@@ -150,7 +149,7 @@ what_cannot_be_translated_is_refused_with_its_place(void **state)
 	size_t i;
 
 	(void)state;
-	for (i = 0; i < COUNT(refused); i++) {
+	for (i = 0; i < ARRAY_SIZE(refused); i++) {
 		assert_false(pattern_new(&p, slice_str(refused[i][0]), why));
 		if (strstr(why, refused[i][1]) == NULL)
 			fail_msg("%s: %s", refused[i][0], why);
@@ -168,7 +167,7 @@ the_syntax_of_pcre_is_taken_too(void **state)
 	};
 
 	(void)state;
-	check(examples, COUNT(examples));
+	check(examples, ARRAY_SIZE(examples));
 }
 
 static void
@@ -181,7 +180,7 @@ nesting_has_an_end(void **state)
 	size_t i;
 
 	(void)state;
-	for (i = 0; i < COUNT(openings); i++) {
+	for (i = 0; i < ARRAY_SIZE(openings); i++) {
 		for (buf_reset(&regex); regex.n < 5000;)
 			buf_add_str(&regex, openings[i]);
 		assert_false(pattern_new(&p, buf_slice(&regex), why));
@@ -204,7 +203,7 @@ hundreds_of_names_are_matched_with_the_longest_type(void **state)
 	(void)state;
 	while (type.n < LONGEST_NAME)
 		buf_add_str(&type, "Company.Billing.Events.Envelope[[");
-	for (form = 0; form < COUNT(forms); form++) {
+	for (form = 0; form < ARRAY_SIZE(forms); form++) {
 		buf_reset(&regex);
 		for (i = 0; i < 500; i++) {
 			buf_add_char(&regex, i == 0 ? '^' : '|');
@@ -233,7 +232,7 @@ a_match_that_gives_up_is_an_error(void **state)
 	(void)state;
 	memset(type, 'a', sizeof(type));
 	type[sizeof(type) - 1] = '!';
-	for (i = 0; i < COUNT(hostile); i++)
+	for (i = 0; i < ARRAY_SIZE(hostile); i++)
 		assert_int_equal(
 		    match(slice_str(hostile[i]), slice(type, sizeof(type))),
 		    ERR_TOO_COMPLEX);

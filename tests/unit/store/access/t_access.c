@@ -3,6 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "lib/array_size.h"
 #include "lib/clock.h"
 #include "lib/identity.h"
 #include "store/access/access.h"
@@ -113,7 +114,7 @@ each_right_is_decided_by_its_own_list(void **state)
 	struct question q;
 	size_t i;
 
-	for (i = 0; i < COUNT(cases); i++) {
+	for (i = 0; i < ARRAY_SIZE(cases); i++) {
 		q = (struct question){
 		    cases[i].stream, cases[i].acl, ACCESS_READ, ""};
 		assert_string_equal(answer(*state, &q), cases[i].read);
@@ -162,7 +163,7 @@ the_newest_settings_are_the_defaults(void **state)
 	};
 	size_t i;
 
-	for (i = 0; i < COUNT(cases); i++) {
+	for (i = 0; i < ARRAY_SIZE(cases); i++) {
 		set_defaults(*state, cases[i].document);
 		expect_reading(*state, "s", cases[i].user);
 		expect_reading(*state, "$s", cases[i].system);
@@ -210,7 +211,7 @@ a_category_is_closed_as_an_index_too(void **state)
 
 	set_defaults(*state, "{\"$categoryAcl\":{\"order\":{\"$r\":\"staff\"}},"
 			     "\"$systemStreamAcl\":{\"$r\":[]}}");
-	for (i = 0; i < COUNT(names); i++)
+	for (i = 0; i < ARRAY_SIZE(names); i++)
 		expect_reading(*state, names[i], "nnyyy");
 	expect_reading(*state, "$ce-orders", "yyyyy");
 	expect_reading(*state, "$et-order", "yyyyy");
@@ -241,7 +242,7 @@ no_default_opens_all_events_or_what_the_server_trusts(void **state)
 	    "\"$d\":\"$all\",\"$mr\":\"staff\",\"$mw\":\"staff\"}}");
 	expect_reading(*state, "$users", "nnyyy");
 	expect_reading(*state, "$projections-a-result", "nnyyy");
-	for (i = 0; i < COUNT(trusted); i++) {
+	for (i = 0; i < ARRAY_SIZE(trusted); i++) {
 		q = (struct question){trusted[i], "", ACCESS_READ, ""};
 		for (; q.right <= ACCESS_DELETE; q.right++)
 			assert_string_equal(answer(*state, &q), "nnnyy");
@@ -278,7 +279,7 @@ a_list_by_itself_opens_only_what_the_server_does_not_trust(void **state)
 	struct question q = {.acl = "{\"$r\":\"staff\"}"};
 	size_t i;
 
-	for (i = 0; i < COUNT(cases); i++) {
+	for (i = 0; i < ARRAY_SIZE(cases); i++) {
 		q.stream = cases[i].stream;
 		assert_int_equal(
 		    fixture_run(*state, TXN_READ, ask_list_alone, &q), ERR_OK);
@@ -320,7 +321,7 @@ what_a_store_holds_and_cannot_be_used_opens_nothing(void **state)
 	struct question q = {"s", "{\"$r\":\"ann\"}", ACCESS_READ, ""};
 	size_t i;
 
-	for (i = 0; i < COUNT(documents); i++) {
+	for (i = 0; i < ARRAY_SIZE(documents); i++) {
 		fixture_env_teardown(state);
 		fixture_env_setup(state);
 		set_defaults(*state, "{}");

@@ -4,6 +4,7 @@
 #include <string.h>
 
 #include "lib/alloc.h"
+#include "lib/array_size.h"
 #include "lib/identity.h"
 #include "store/accounts/account.h"
 #include "tests/unit/fixtures/store.h"
@@ -63,7 +64,7 @@ a_password_that_event_store_hashed_passes(void **state)
 	size_t i;
 
 	(void)state;
-	for (i = 0; i < COUNT(cases); i++) {
+	for (i = 0; i < ARRAY_SIZE(cases); i++) {
 		document = xasprintf("{\"loginName\":\"ann\",\"salt\":\"%s\","
 				     "\"hash\":\"%s\"}",
 		    cases[i].salt, cases[i].hash);
@@ -93,12 +94,12 @@ what_event_store_did_not_hash_lets_nobody_in(void **state)
 	size_t i;
 
 	(void)state;
-	for (i = 0; i < COUNT(cases); i++) {
+	for (i = 0; i < ARRAY_SIZE(cases); i++) {
 		document = xasprintf("{\"loginName\":\"ann\",%s}", cases[i]);
 		assert_int_equal(parse(&a, "ann", document), ERR_CORRUPT);
 		free(document);
 	}
-	for (i = 0; i < COUNT(hashes); i++) {
+	for (i = 0; i < ARRAY_SIZE(hashes); i++) {
 		fake.hash = slice_str(hashes[i]);
 		assert_false(
 		    account_has_password(&fake, slice_str("secret"), COST));
@@ -124,7 +125,7 @@ what_is_no_account_is_refused(void **state)
 	size_t i;
 
 	(void)state;
-	for (i = 0; i < COUNT(cases); i++)
+	for (i = 0; i < ARRAY_SIZE(cases); i++)
 		assert_int_equal(parse(&a, "ann", cases[i]), ERR_CORRUPT);
 	assert_null(a);
 }
@@ -208,7 +209,7 @@ a_hash_that_libcrypt_does_not_know_lets_nobody_in(void **state)
 	size_t i;
 
 	(void)state;
-	for (i = 0; i < COUNT(hashes); i++) {
+	for (i = 0; i < ARRAY_SIZE(hashes); i++) {
 		a.hash = slice_str(hashes[i]);
 		assert_false(account_has_password(&a, slice_str("x"), COST));
 		assert_false(account_has_password(&a, slice("", 0), COST));

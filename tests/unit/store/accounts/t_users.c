@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "lib/array_size.h"
 #include "store/accounts/account.h"
 #include "store/accounts/own_event.h"
 #include "store/accounts/users.h"
@@ -521,9 +522,9 @@ logins_within_the_limits(void **state)
 	size_t i;
 
 	(void)state;
-	for (i = 0; i < COUNT(good); i++)
+	for (i = 0; i < ARRAY_SIZE(good); i++)
 		assert_true(users_login_fits(slice_str(good[i]), why));
-	for (i = 0; i < COUNT(bad); i++)
+	for (i = 0; i < ARRAY_SIZE(bad); i++)
 		assert_false(users_login_fits(slice_str(bad[i]), why));
 	memset(long_login, 'a', sizeof(long_login));
 	assert_true(users_login_fits(slice(long_login, NAME_MAX_LOGIN), why));

@@ -15,6 +15,7 @@
 #include <unistd.h>
 
 #include "lib/alloc.h"
+#include "lib/array_size.h"
 #include "lib/clock.h"
 #include "lib/log.h"
 #include "store/bdb/env.h"
@@ -340,7 +341,7 @@ nobody_misses_an_event_while_others_are_removed(void **state)
 	    PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
 
 	fixture_make_dir(&home);
-	for (i = 0; i < COUNT(children); i++) {
+	for (i = 0; i < ARRAY_SIZE(children); i++) {
 		starts[i] = (struct worker_start){.home = &home,
 		    .index = i % WRITERS,
 		    .shared = shared,
@@ -356,9 +357,9 @@ nobody_misses_an_event_while_others_are_removed(void **state)
 					       .recover = true}),
 	    ERR_OK);
 	cut_streams(f);
-	for (i = 0; i < COUNT(children); i++)
+	for (i = 0; i < ARRAY_SIZE(children); i++)
 		child_say(&children[i], 's');
-	for (i = 0; i < COUNT(children); i++)
+	for (i = 0; i < ARRAY_SIZE(children); i++)
 		assert_int_equal(child_hear(&children[i]), 'r');
 	end = clock_mono_ms() +
 	      1000 * (seconds == NULL ? 2 : strtoll(seconds, NULL, 10));
@@ -367,7 +368,7 @@ nobody_misses_an_event_while_others_are_removed(void **state)
 		tidy_some(f, &t);
 		assert_int_equal(scavenge_run(f->env, &s), ERR_OK);
 		events += s.events;
-		for (i = 0; i < COUNT(children); i++)
+		for (i = 0; i < ARRAY_SIZE(children); i++)
 			assert_false(child_has_ended(&children[i]));
 		assert_int_equal(env_checkpoint(f->env, 32768), ERR_OK);
 	}
@@ -377,7 +378,7 @@ nobody_misses_an_event_while_others_are_removed(void **state)
 	assert_true(events >= 1600);
 	assert_int_equal(fixture_faults(f), 0);
 	atomic_store(&shared->stop, true);
-	for (i = 0; i < COUNT(children); i++)
+	for (i = 0; i < ARRAY_SIZE(children); i++)
 		assert_int_equal(child_end(&children[i]), 0);
 	assert_int_equal(env_checkpoint(f->env, 0), ERR_OK);
 	fixture_env_close(f);

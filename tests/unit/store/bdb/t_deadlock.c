@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "lib/array_size.h"
 #include "lib/identity.h"
 #include "store/bdb/env.h"
 #include "store/bdb/handles.h"
@@ -221,7 +222,7 @@ a_deadlock_in_any_call_of_a_write_is_made_good(void **state)
 {
 	size_t i;
 
-	for (i = 0; i < COUNT(operations); i++)
+	for (i = 0; i < ARRAY_SIZE(operations); i++)
 		deadlock_each_call(*state, &operations[i]);
 	assert_int_equal(fixture_faults(*state), 0);
 }
@@ -252,7 +253,7 @@ a_full_disk_in_any_call_of_a_write_leaves_nothing(void **state)
 {
 	size_t i;
 
-	for (i = 0; i < COUNT(operations); i++)
+	for (i = 0; i < ARRAY_SIZE(operations); i++)
 		fail_each_call(*state, &operations[i], ENOSPC, ERR_DISK_FULL);
 	assert_int_equal(fixture_faults(*state), 0);
 }
@@ -262,7 +263,7 @@ lack_of_memory_in_any_call_of_a_write_leaves_nothing(void **state)
 {
 	size_t i;
 
-	for (i = 0; i < COUNT(operations); i++)
+	for (i = 0; i < ARRAY_SIZE(operations); i++)
 		fail_each_call(*state, &operations[i], ENOMEM, ERR_NO_MEMORY);
 	assert_int_equal(fixture_faults(*state), 0);
 }
@@ -272,7 +273,7 @@ a_fault_in_the_file_in_any_call_of_a_write_leaves_nothing(void **state)
 {
 	size_t i;
 
-	for (i = 0; i < COUNT(operations); i++)
+	for (i = 0; i < ARRAY_SIZE(operations); i++)
 		fail_each_call(*state, &operations[i], EIO, ERR_IO);
 	assert_int_equal(fixture_faults(*state), 0);
 }
@@ -445,7 +446,7 @@ a_deadlock_in_any_call_of_a_read_is_made_good(void **state)
 	unsigned int nth;
 	size_t i;
 
-	for (i = 0; i < COUNT(reads); i++) {
+	for (i = 0; i < ARRAY_SIZE(reads); i++) {
 		for (nth = 1; read_with_fault(*state, &reads[i], nth, pg);
 		     nth++)
 			assert_true(nth < MOST_CALLS);
@@ -463,7 +464,7 @@ a_fault_in_any_call_of_a_read_is_returned(void **state)
 	size_t i;
 	enum err e;
 
-	for (i = 0; i < COUNT(reads); i++)
+	for (i = 0; i < ARRAY_SIZE(reads); i++)
 		for (nth = 1;; nth++) {
 			env_set_fault(f->env, nth, EIO);
 			e = txn_run_once(f->env, TXN_READ, reads[i].body, pg);

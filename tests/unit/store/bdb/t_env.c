@@ -5,6 +5,7 @@
 #include <stdlib.h>
 #include <unistd.h>
 
+#include "lib/array_size.h"
 #include "store/bdb/env.h"
 #include "store/bdb/env_log.h"
 #include "store/bdb/handles.h"
@@ -181,7 +182,7 @@ the_librarys_errors_become_ours(void **state)
 	size_t i;
 
 	(void)state;
-	for (i = 0; i < COUNT(cases); i++)
+	for (i = 0; i < ARRAY_SIZE(cases); i++)
 		assert_int_equal(env_err(cases[i].db_error), cases[i].e);
 }
 
@@ -209,7 +210,7 @@ as_much_room_is_asked_for_as_the_regions_take(void **state)
 	uint64_t taken;
 	size_t i, k;
 
-	for (i = 0; i < COUNT(caches); i++) {
+	for (i = 0; i < ARRAY_SIZE(caches); i++) {
 		struct env_options o = {
 		    .dir = f->dir, .cache_bytes = caches[i], .recover = true};
 

@@ -13,6 +13,7 @@
 
 #include <cmocka.h>
 
+#include "lib/array_size.h"
 #include "store/bdb/env.h"
 #include "store/bdb/env_io.h"
 #include "store/bdb/handles.h"
@@ -189,7 +190,7 @@ a_failed_commit_is_void(void **state)
 	struct late l = {.f = f};
 	size_t i;
 
-	for (i = 0; i < COUNT(errors); i++) {
+	for (i = 0; i < ARRAY_SIZE(errors); i++) {
 		l.error = errors[i];
 		assert_int_equal(
 		    fixture_run(f, TXN_WRITE, write_late, &l), ERR_RECOVERY);

@@ -14,6 +14,7 @@
 #include <cmocka.h>
 
 #include "lib/alloc.h"
+#include "lib/array_size.h"
 #include "store/bdb/regions.h"
 #include "tests/unit/fixtures/store.h"
 
@@ -77,7 +78,7 @@ regions_are_told_from_other_files(void **state)
 
 	(void)state;
 	assert_true(regions_names_one("/d/__db.001"));
-	for (i = 0; i < COUNT(others); i++)
+	for (i = 0; i < ARRAY_SIZE(others); i++)
 		assert_false(regions_names_one(others[i]));
 }
 

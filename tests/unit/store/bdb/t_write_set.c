@@ -5,6 +5,7 @@
 #include <stdlib.h>
 
 #include "lib/alloc.h"
+#include "lib/array_size.h"
 #include "store/bdb/tables/cluster.h"
 #include "store/bdb/tables/tbl.h"
 #include "store/bdb/write_set.h"
@@ -239,12 +240,12 @@ a_write_that_is_refused_or_in_doubt_leaves_no_row(void **state)
 	size_t i;
 
 	txn_replicate(f->env, propose, &c);
-	for (i = 0; i < COUNT(outcomes); i++) {
+	for (i = 0; i < ARRAY_SIZE(outcomes); i++) {
 		c.outcome = outcomes[i];
 		assert_int_equal(
 		    fixture_post(f, "s", EXPECT_ANY, "a").outcome, outcomes[i]);
 	}
-	assert_int_equal(c.asked, COUNT(outcomes));
+	assert_int_equal(c.asked, ARRAY_SIZE(outcomes));
 	assert_int_equal(fixture_run(f, TXN_READ, dump_rows, &rows), ERR_OK);
 	assert_int_equal(rows.n, 0);
 }

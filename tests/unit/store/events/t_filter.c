@@ -8,9 +8,8 @@
 
 #include <cmocka.h>
 
+#include "lib/array_size.h"
 #include "store/events/filter.h"
-
-#define COUNT(a) (sizeof(a) / sizeof((a)[0]))
 
 static bool
 takes(const char *list, const char *name)
@@ -64,7 +63,7 @@ a_list_has_no_empty_name_and_an_end(void **state)
 	size_t i;
 
 	(void)state;
-	for (i = 0; i < COUNT(wrong); i++)
+	for (i = 0; i < ARRAY_SIZE(wrong); i++)
 		assert_false(filter_list_set(&l, slice_str(wrong[i])));
 	memset(text, 'a', sizeof(text));
 	assert_true(filter_list_set(&l, slice(text, FILTER_MOST)));
@@ -96,7 +95,7 @@ a_time_may_lack_its_end(void **state)
 	size_t i;
 
 	(void)state;
-	for (i = 0; i < COUNT(cases); i++) {
+	for (i = 0; i < ARRAY_SIZE(cases); i++) {
 		assert_int_equal(
 		    filter_since_parse(&ticks, slice_str(cases[i].text)),
 		    cases[i].ticks >= 0);

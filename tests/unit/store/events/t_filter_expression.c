@@ -8,10 +8,9 @@
 
 #include <cmocka.h>
 
+#include "lib/array_size.h"
 #include "store/events/filter.h"
 #include "store/events/filter_expression.h"
-
-#define COUNT(a) (sizeof(a) / sizeof((a)[0]))
 
 static bool
 is_understood(const char *regex, struct filter *f, char why[PATTERN_WHY_SIZE])
@@ -105,7 +104,7 @@ others_are_matched_as_they_are(void **state)
 	size_t i;
 
 	(void)state;
-	for (i = 0; i < COUNT(cases); i++) {
+	for (i = 0; i < ARRAY_SIZE(cases); i++) {
 		assert_true(matches(cases[i].regex, cases[i].taken));
 		assert_false(matches(cases[i].regex, cases[i].left));
 	}
@@ -150,7 +149,7 @@ what_takes_too_long_is_an_error(void **state)
 	(void)state;
 	memset(name, 'a', sizeof(name));
 	name[sizeof(name) - 1] = '!';
-	for (i = 0; i < COUNT(patterns); i++)
+	for (i = 0; i < ARRAY_SIZE(patterns); i++)
 		assert_int_equal(match(patterns[i], slice(name, sizeof(name))),
 		    ERR_TOO_COMPLEX);
 }
@@ -171,7 +170,7 @@ what_is_not_understood_is_refused_with_a_reason(void **state)
 	size_t i;
 
 	(void)state;
-	for (i = 0; i < COUNT(cases); i++) {
+	for (i = 0; i < ARRAY_SIZE(cases); i++) {
 		assert_false(is_understood(cases[i].regex, &f, why));
 		if (strstr(why, cases[i].why) == NULL)
 			fail_msg("%s: %s", cases[i].regex, why);
@@ -272,7 +271,7 @@ every_expression_sees_system_streams(void **state)
 	size_t i;
 
 	(void)state;
-	for (i = 0; i < COUNT(cases); i++) {
+	for (i = 0; i < ARRAY_SIZE(cases); i++) {
 		assert_true(is_understood(cases[i], &f, why));
 		assert_true(f.with_system);
 		filter_fini(&f);

@@ -8,9 +8,8 @@
 
 #include <cmocka.h>
 
+#include "lib/array_size.h"
 #include "store/events/name.h"
-
-#define COUNT(a) (sizeof(a) / sizeof((a)[0]))
 
 #define LENGTH  "A stream name must be 1 to 1000 bytes long."
 #define CONTROL "A stream name must not contain control characters."
@@ -25,7 +24,7 @@ names_of_all_kinds_are_taken(void **state)
 	size_t i;
 
 	(void)state;
-	for (i = 0; i < COUNT(names); i++)
+	for (i = 0; i < ARRAY_SIZE(names); i++)
 		assert_true(name_check(slice_str(names[i]), &why));
 }
 
@@ -51,7 +50,7 @@ names_that_cannot_be_are_refused_with_a_reason(void **state)
 	size_t i;
 
 	(void)state;
-	for (i = 0; i < COUNT(cases); i++) {
+	for (i = 0; i < ARRAY_SIZE(cases); i++) {
 		assert_false(name_check(cases[i].name, &why));
 		assert_string_equal(why, cases[i].why);
 	}

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "lib/alloc.h"
+#include "lib/array_size.h"
 #include "lib/buf.h"
 #include "lib/clock.h"
 #include "lib/identity.h"
@@ -512,7 +513,7 @@ only_what_one_may_read_is_answered_for(void **state)
 	    .stream = slice_str("$ce-o"),
 	    .who = ann,
 	    .ids = ids,
-	    .nids = COUNT(ids)};
+	    .nids = ARRAY_SIZE(ids)};
 
 	post(f, "o-1", "a");
 	post(f, "o-2", "b");
@@ -645,9 +646,9 @@ a_group_on_several_lines_is_put_together(void **state)
 	size_t i;
 
 	post(f, "s", "abc");
-	for (i = 0; i < COUNT(lines); i++)
+	for (i = 0; i < ARRAY_SIZE(lines); i++)
 		assert_int_equal(moving_add_line(&group, slice_str(lines[i])),
-		    i + 1 == COUNT(lines));
+		    i + 1 == ARRAY_SIZE(lines));
 	assert_int_equal(fixture_run(f, TXN_WRITE, restore, &group), ERR_OK);
 	assert_string_equal(take(f, 9), "bc");
 	buf_reset(&group);

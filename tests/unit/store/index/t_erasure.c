@@ -11,6 +11,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "lib/array_size.h"
 #include "lib/buf.h"
 #include "lib/identity.h"
 #include "store/bdb/env_tables.h"
@@ -292,7 +293,7 @@ a_retired_index_goes_on_with_its_numbers(void **state)
 	char text[16];
 	size_t i;
 
-	for (i = 0; i < COUNT(counts); i++) {
+	for (i = 0; i < ARRAY_SIZE(counts); i++) {
 		snprintf(text, sizeof(text), "s%zu", i);
 		for (n = 0; n < counts[i]; n++, next++)
 			put_event(f, text, "{}", TAGS("MARK"));

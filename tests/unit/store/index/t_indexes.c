@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "lib/alloc.h"
+#include "lib/array_size.h"
 #include "lib/identity.h"
 #include "lib/log.h"
 #include "store/bdb/env.h"
@@ -129,7 +130,7 @@ correlation_is_what_the_metadata_says(void **state)
 	    "{\"$correlationId\":\"c1\"}"};
 	size_t i;
 
-	for (i = 0; i < COUNT(metadata); i++)
+	for (i = 0; i < ARRAY_SIZE(metadata); i++)
 		put(f, "s", (struct event){.metadata = slice_str(metadata[i])});
 	expect(f, "$bc-c1", "0:0@s 1:4@s");
 	assert_int_equal(fixture_faults(f), 0);

@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "lib/array_size.h"
 #include "lib/buf.h"
 #include "store/bdb/tables/indexes.h"
 #include "store/index/settings.h"
@@ -83,7 +84,7 @@ a_query_says_where_a_category_ends(void **state)
 	size_t i;
 
 	(void)state;
-	for (i = 0; i < COUNT(cases); i++) {
+	for (i = 0; i < ARRAY_SIZE(cases); i++) {
 		assert_true(
 		    index_rule_parse(&rule, slice_str(cases[i].query), &why));
 		assert_int_equal(rule.id == 0, i == 0);
@@ -116,7 +117,7 @@ other_queries_are_refused(void **state)
 	size_t i;
 
 	(void)state;
-	for (i = 0; i < COUNT(cases); i++) {
+	for (i = 0; i < ARRAY_SIZE(cases); i++) {
 		rule.kind = cases[i].kind;
 		assert_false(
 		    index_rule_parse(&rule, slice_str(cases[i].query), &why));

@@ -6,6 +6,7 @@
 
 #include <semaphore.h>
 
+#include "lib/array_size.h"
 #include "lib/buf.h"
 #include "lib/identity.h"
 #include "store/bdb/tables/indexes.h"
@@ -288,8 +289,8 @@ a_short_condition_overtakes_long_ones(void **state)
 {
 	struct node *n = *state;
 	struct guarded holder, g[12];
-	enum err results[COUNT(g)];
-	const size_t last = COUNT(g) - 1;
+	enum err results[ARRAY_SIZE(g)];
+	const size_t last = ARRAY_SIZE(g) - 1;
 	sem_t go_on;
 	size_t i;
 

@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "lib/array_size.h"
 #include "lib/clock.h"
 #include "lib/log.h"
 #include "store/bdb/env.h"
@@ -88,7 +89,7 @@ read_raw(struct txn *tx, void *arg)
 	struct stream_record r;
 	struct events_range range;
 	struct id_row last = {0}, rows[1000];
-	size_t i, n = COUNT(rows);
+	size_t i, n = ARRAY_SIZE(rows);
 	enum err e;
 
 	page_reset(raw->page);
@@ -384,7 +385,7 @@ ids_of_removed_events_are_known(void **state)
 	fixture_describe(f, "s", "{\"$maxCount\":2}");
 	end = fixture_end(f);
 	assert_int_equal(removed(f), 4);
-	for (i = 0; i < COUNT(repeats); i++) {
+	for (i = 0; i < ARRAY_SIZE(repeats); i++) {
 		struct append a =
 		    fixture_post(f, "s", repeats[i].expected, repeats[i].ids);
 

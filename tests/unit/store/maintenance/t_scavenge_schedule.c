@@ -2,6 +2,7 @@
 
 #include <stdlib.h>
 
+#include "lib/array_size.h"
 #include "lib/buf.h"
 #include "lib/clock.h"
 #include "store/maintenance/scavenge_schedule.h"
@@ -45,7 +46,7 @@ the_next_match_is_in_local_time(void **state)
 	size_t i;
 
 	(void)state;
-	for (i = 0; i < sizeof(rows) / sizeof(rows[0]); i++) {
+	for (i = 0; i < ARRAY_SIZE(rows); i++) {
 		c = parsed(rows[i][0]);
 		assert_int_equal(
 		    cron_next(&c, ticks_of(rows[i][1]) / CLOCK_TICKS_PER_S),
@@ -66,7 +67,7 @@ malformed_schedules_are_refused(void **state)
 	size_t i;
 
 	(void)state;
-	for (i = 0; i < sizeof(texts) / sizeof(texts[0]); i++)
+	for (i = 0; i < ARRAY_SIZE(texts); i++)
 		assert_false(cron_parse(&c, slice_str(texts[i]), &why));
 }
 

@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include "cluster-agent/jobs/scavenger.h"
+#include "lib/array_size.h"
 #include "lib/clock.h"
 #include "lib/log.h"
 #include "store/bdb/env.h"
@@ -241,7 +242,7 @@ killed_at_any_moment_it_goes_on(void **state)
 	struct child c;
 	size_t i;
 
-	for (i = 0; i < COUNT(all); i++) {
+	for (i = 0; i < ARRAY_SIZE(all); i++) {
 		env_close(&f->env);
 		d = all[i];
 		c = child_start(upgrade_and_die, &d);
@@ -267,7 +268,7 @@ a_call_that_fails_costs_nothing(void **state)
 	size_t i;
 
 	log_init("test", LOG_LEVEL_ERROR + 1);
-	for (i = 0; i < COUNT(faults); i++)
+	for (i = 0; i < ARRAY_SIZE(faults); i++)
 		for (nth = 1; nth < 20; nth++) {
 			fill(f, 5);
 			env_set_fault(f->env, nth, faults[i].db_error);

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "lib/array_size.h"
 #include "store/bdb/env.h"
 #include "store/bdb/tables/all.h"
 #include "store/bdb/tables/counters.h"
@@ -577,9 +578,9 @@ each_damage_is_found(void **state)
 	size_t i;
 
 	(void)state;
-	for (i = 0; i < COUNT(damages); i++)
+	for (i = 0; i < ARRAY_SIZE(damages); i++)
 		check_damage(&damages[i], NULL);
-	for (i = 0; i < COUNT(surplus); i++)
+	for (i = 0; i < ARRAY_SIZE(surplus); i++)
 		check_damage(&surplus[i].damage, &surplus[i].at);
 }
 

@@ -1,10 +1,9 @@
 #include "config.h"
 
+#include "lib/array_size.h"
 #include "store/bdb/tables/tbl.h"
 #include "store/maintenance/verify.h"
 #include "tests/unit/fixtures/store.h"
-
-#define COUNT(a) (sizeof(a) / sizeof((a)[0]))
 
 struct wrong_key {
 	enum table table;
@@ -45,7 +44,7 @@ a_key_that_nobody_writes_is_damage(void **state)
 	struct fixture *f;
 	size_t i;
 
-	for (i = 0; i < COUNT(wrong); i++) {
+	for (i = 0; i < ARRAY_SIZE(wrong); i++) {
 		assert_int_equal(fixture_env_setup(state), 0);
 		f = *state;
 		fixture_post(f, "one", EXPECT_ANY, "abc");

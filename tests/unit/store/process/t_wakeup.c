@@ -6,6 +6,7 @@
 #include <unistd.h>
 
 #include "lib/alloc.h"
+#include "lib/array_size.h"
 #include "store/process/wakeup.h"
 #include "tests/unit/fixtures/child.h"
 #include "tests/unit/fixtures/store.h"
@@ -87,15 +88,15 @@ assert_moves(struct fixture *f, const char *bumped, const char *expected)
 {
 	static const char *const names[] = {
 	    "s", "$$s", "t", "$$t", "", "$all", "$$$all"};
-	struct wakeup_mark marks[COUNT(names)];
-	char moved[COUNT(names) + 1] = "";
+	struct wakeup_mark marks[ARRAY_SIZE(names)];
+	char moved[ARRAY_SIZE(names) + 1] = "";
 	struct wakeup *w = open_in(f);
 	size_t i;
 
-	for (i = 0; i < COUNT(names); i++)
+	for (i = 0; i < ARRAY_SIZE(names); i++)
 		marks[i] = wakeup_mark(w, slice_str(names[i]));
 	bump(w, bumped);
-	for (i = 0; i < COUNT(names); i++)
+	for (i = 0; i < ARRAY_SIZE(names); i++)
 		moved[i] = wakeup_has_moved(w, &marks[i]) ? '1' : '0';
 	assert_string_equal(moved, expected);
 	wakeup_close(&w);
@@ -119,7 +120,7 @@ several_streams_move_at_once(void **state)
 	struct wakeup_mark a = wakeup_mark(w, both[0]);
 	struct wakeup_mark b = wakeup_mark(w, both[1]);
 
-	wakeup_bump(w, both, COUNT(both));
+	wakeup_bump(w, both, ARRAY_SIZE(both));
 	assert_true(wakeup_has_moved(w, &a));
 	assert_true(wakeup_has_moved(w, &b));
 	wakeup_close(&w);

@@ -2,6 +2,7 @@
 
 #include <stdio.h>
 
+#include "lib/array_size.h"
 #include "lib/clock.h"
 #include "lib/identity.h"
 #include "store/events/page.h"
@@ -41,11 +42,11 @@ numbers_hide_what_is_before(void **state)
 	size_t i;
 
 	fixture_post(f, "numbers", EXPECT_ANY, "abcdefg");
-	for (i = 0; i < COUNT(cases); i++) {
+	for (i = 0; i < ARRAY_SIZE(cases); i++) {
 		fixture_describe(f, "numbers", cases[i].document);
 		expect_beginning(f, "numbers", cases[i].first);
 	}
-	expect_beginning(f, "$$numbers", COUNT(cases) - 1);
+	expect_beginning(f, "$$numbers", ARRAY_SIZE(cases) - 1);
 }
 
 /* Of ten events, the first ones old, for each number of those. */

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "lib/alloc.h"
+#include "lib/array_size.h"
 #include "tests/unit/fixtures/store.h"
 
 /*
@@ -71,12 +72,12 @@ events_of_all_sizes_come_back_whole(void **state)
 	struct page *pg = page_new();
 	size_t i;
 
-	for (i = 0; i < COUNT(sizes); i++)
+	for (i = 0; i < ARRAY_SIZE(sizes); i++)
 		put_sized(*state, "sized", i);
-	expect_sized_range(*state, 0, COUNT(sizes) - 1, pg);
-	for (i = 0; i < COUNT(sizes); i++)
+	expect_sized_range(*state, 0, ARRAY_SIZE(sizes) - 1, pg);
+	for (i = 0; i < ARRAY_SIZE(sizes); i++)
 		expect_sized_range(*state, i, i, pg);
-	for (i = 0; i + 3 < COUNT(sizes); i++)
+	for (i = 0; i + 3 < ARRAY_SIZE(sizes); i++)
 		expect_sized_range(*state, i, i + 3, pg);
 	page_free(&pg);
 }

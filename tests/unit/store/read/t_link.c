@@ -8,10 +8,9 @@
 
 #include <cmocka.h>
 
+#include "lib/array_size.h"
 #include "store/events/name.h"
 #include "store/read/link.h"
-
-#define COUNT(a) (sizeof(a) / sizeof((a)[0]))
 
 static bool
 parse(const char *data, int64_t *number, struct slice *stream)
@@ -43,7 +42,7 @@ number_and_stream_are_read(void **state)
 	size_t i;
 
 	(void)state;
-	for (i = 0; i < COUNT(cases); i++) {
+	for (i = 0; i < ARRAY_SIZE(cases); i++) {
 		assert_true(parse(cases[i].data, &number, &stream));
 		assert_int_equal(number, cases[i].number);
 		assert_true(slice_is(stream, cases[i].stream));
@@ -62,7 +61,7 @@ data_that_names_nothing_is_no_link(void **state)
 	size_t i;
 
 	(void)state;
-	for (i = 0; i < COUNT(wrong); i++)
+	for (i = 0; i < ARRAY_SIZE(wrong); i++)
 		assert_false(parse(wrong[i], &number, &stream));
 }
 

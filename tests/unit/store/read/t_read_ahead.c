@@ -6,6 +6,7 @@
 
 #include <stdio.h>
 
+#include "lib/array_size.h"
 #include "lib/identity.h"
 #include "store/bdb/env.h"
 #include "store/bdb/tables/events.h"
@@ -45,7 +46,7 @@ mixed(size_t position)
 {
 	static const size_t sizes[] = {1, 300, 300, 900, 20, 2000, 9000};
 
-	return sizes[position / 5 % COUNT(sizes)];
+	return sizes[position / 5 % ARRAY_SIZE(sizes)];
 }
 
 static int

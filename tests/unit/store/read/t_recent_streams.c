@@ -2,6 +2,7 @@
 
 #include <stdio.h>
 
+#include "lib/array_size.h"
 #include "store/read/recent_streams.h"
 #include "tests/unit/fixtures/store.h"
 
@@ -48,7 +49,7 @@ each_stream_comes_once_by_its_newest_event(void **state)
 	    {"a", "1"}, {"b", "2"}, {"c", "3"}, {"b", "4"}, {"a", "5"}};
 	size_t i;
 
-	for (i = 0; i < COUNT(posts); i++)
+	for (i = 0; i < ARRAY_SIZE(posts); i++)
 		fixture_post(f, posts[i][0], EXPECT_ANY, posts[i][1]);
 	look_at(f, &l, " a b");
 	l.recent.before = l.recent.next;

@@ -3,6 +3,7 @@
 
 #include <string.h>
 
+#include "lib/array_size.h"
 #include "lib/identity.h"
 #include "store/events/filter.h"
 #include "store/events/filter_expression.h"
@@ -31,7 +32,7 @@ a_walk_down_has_the_same_events(void **state)
 	size_t i;
 
 	fill(f);
-	for (i = 0; i < COUNT(names); i++) {
+	for (i = 0; i < ARRAY_SIZE(names); i++) {
 		struct source s = {
 		    .name = slice_str(names[i]), .who = identity_server()};
 		struct source_walk w = {.from = -1, .n = 2, .is_back = true};
@@ -153,7 +154,7 @@ a_pattern_that_takes_too_long_is_an_error(void **state)
 	size_t i;
 
 	fixture_put_type(f, "order-1", TOO_LONG);
-	for (i = 0; i < COUNT(names); i++) {
+	for (i = 0; i < ARRAY_SIZE(names); i++) {
 		w = (struct source_walk){.n = 1, .most_hidden = 100};
 		assert_int_equal(
 		    walk_by_pattern(f, names[i], &w), ERR_TOO_COMPLEX);
@@ -169,7 +170,7 @@ a_pattern_that_takes_long_ends_a_walk_early(void **state)
 
 	for (i = 0; i < 200; i++)
 		fixture_put_type(f, "order-1", LONG);
-	for (i = 0; i < COUNT(names); i++) {
+	for (i = 0; i < ARRAY_SIZE(names); i++) {
 		w = (struct source_walk){
 		    .n = 1, .most_hidden = SOURCE_MOST_HIDDEN};
 		assert_int_equal(walk_by_pattern(f, names[i], &w), ERR_OK);

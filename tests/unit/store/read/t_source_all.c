@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "lib/array_size.h"
 #include "lib/identity.h"
 #include "store/events/filter.h"
 #include "store/events/filter_expression.h"
@@ -105,7 +106,7 @@ an_index_tells_the_same_as_a_look_at_all(void **state)
 
 	fill(f);
 	for (round = 0; round < 2; round++) {
-		for (i = 0; i < 2 * COUNT(pairs); i++) {
+		for (i = 0; i < 2 * ARRAY_SIZE(pairs); i++) {
 			const char *const *p = pairs[i / 2];
 
 			want(&by_index, p[0], p[1]);
@@ -148,7 +149,7 @@ an_expression_leaves_out_what_it_says(void **state)
 	fixture_describe(f, "x-1", "{}");
 	fixture_put_type(f, "none", "a");
 	fixture_put_type(f, "$own-1", "a");
-	for (i = 0; i < COUNT(cases); i++) {
+	for (i = 0; i < ARRAY_SIZE(cases); i++) {
 		l = (struct look){.who = identity_server(),
 		    .walk = {.n = 7, .most_hidden = 10}};
 		assert_true(expression_to_filter(&cases[i].x, &l.filter, why));

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "lib/alloc.h"
+#include "lib/array_size.h"
 #include "lib/clock.h"
 #include "tests/unit/fixtures/store.h"
 
@@ -94,7 +95,7 @@ a_range_gives_what_there_is_of_it(void **state)
 	size_t i;
 
 	post(*state, "ra", "abcdefg");
-	for (i = 0; i < COUNT(cases); i++)
+	for (i = 0; i < ARRAY_SIZE(cases); i++)
 		expect_range(*state, "ra", cases[i].range, cases[i].ids);
 }
 

@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "lib/array_size.h"
 #include "store/read/page_token.h"
 #include "store/read/stream_list.h"
 #include "tests/unit/fixtures/store.h"
@@ -66,7 +67,7 @@ it_begins_and_ends_where_it_is_told_to(void **state)
 	struct fixture *f = *state;
 	size_t i;
 
-	for (i = 0; i < COUNT(names); i++) {
+	for (i = 0; i < ARRAY_SIZE(names); i++) {
 		fixture_post(f, names[i], EXPECT_ANY, "a");
 		fixture_describe(f, names[i], "{}");
 	}
@@ -121,7 +122,7 @@ a_place_is_one_that_was_told(void **state)
 	    "x", "00", "0123456789abcdef0123456789abcdef0123"};
 	size_t i;
 
-	for (i = 0; i < COUNT(places); i++) {
+	for (i = 0; i < ARRAY_SIZE(places); i++) {
 		l.listing.place = slice_str(places[i]);
 		assert_int_equal(
 		    fixture_run(f, TXN_READ, read_listing, &l), ERR_INVALID);

@@ -3,6 +3,7 @@
 
 #include <stdlib.h>
 
+#include "lib/array_size.h"
 #include "lib/identity.h"
 #include "store/events/filter.h"
 #include "store/read/request.h"
@@ -98,7 +99,7 @@ check_feeds(struct fixture *f)
 {
 	size_t i;
 
-	for (i = 0; i < COUNT(feeds); i++)
+	for (i = 0; i < ARRAY_SIZE(feeds); i++)
 		check_feed(f, feeds[i]);
 }
 

@@ -2,6 +2,7 @@
 
 #include <string.h>
 
+#include "lib/array_size.h"
 #include "lib/varint.h"
 #include "store/settings/group.h"
 #include "tests/unit/fixtures/store.h"
@@ -19,7 +20,7 @@ settings_that_cannot_be_are_refused(void **state)
 	size_t i;
 
 	(void)state;
-	for (i = 0; i < COUNT(wrong); i++) {
+	for (i = 0; i < ARRAY_SIZE(wrong); i++) {
 		struct subscription_text t = {.json = slice_str(wrong[i])};
 
 		assert_int_equal(

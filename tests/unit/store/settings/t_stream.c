@@ -9,10 +9,9 @@
 
 #include <cmocka.h>
 
+#include "lib/array_size.h"
 #include "lib/json/json.h"
 #include "store/settings/stream.h"
-
-#define COUNT(a) (sizeof(a) / sizeof((a)[0]))
 
 static struct json_fault fault;
 
@@ -134,7 +133,7 @@ a_member_with_a_value_that_it_cannot_have_is_a_fault(void **state)
 	size_t i;
 
 	(void)state;
-	for (i = 0; i < COUNT(cases); i++)
+	for (i = 0; i < ARRAY_SIZE(cases); i++)
 		expect_fault(cases[i].document, cases[i].here, cases[i].why);
 }
 
@@ -145,7 +144,7 @@ what_is_no_object_is_a_fault(void **state)
 	size_t i;
 
 	(void)state;
-	for (i = 0; i < COUNT(documents); i++)
+	for (i = 0; i < ARRAY_SIZE(documents); i++)
 		expect_fault(
 		    documents[i], documents[i], "must be a JSON object");
 }
@@ -237,7 +236,7 @@ truncating_keeps_the_rest_byte_for_byte(void **state)
 	size_t i;
 
 	(void)state;
-	for (i = 0; i < COUNT(cases); i++) {
+	for (i = 0; i < ARRAY_SIZE(cases); i++) {
 		buf_reset(&out);
 		settings_print_truncated(&out, slice_str(cases[i].before), 5);
 		buf_add_char(&out, '\0');

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "lib/alloc.h"
+#include "lib/array_size.h"
 #include "store/settings/stream.h"
 #include "tests/unit/fixtures/store.h"
 
@@ -93,8 +94,8 @@ struct state {
 	void (*make)(struct fixture *, const char *stream);
 	int64_t last;
 	bool is_soft_deleted;
-	const char *posts[COUNT(versions)]; /* one letter per batch */
-	const char *deletions;              /* one letter per version */
+	const char *posts[ARRAY_SIZE(versions)]; /* one letter per batch */
+	const char *deletions;                   /* one letter per version */
 };
 
 #define ALL_WRITTEN "WWWWWWWWWW"
@@ -319,8 +320,8 @@ check_posts(struct fixture *f, const struct state *s, const char *prefix)
 {
 	size_t v, b, n = 0;
 
-	for (v = 0; v < COUNT(versions); v++)
-		for (b = 0; b < COUNT(batches); b++) {
+	for (v = 0; v < ARRAY_SIZE(versions); v++)
+		for (b = 0; b < ARRAY_SIZE(batches); b++) {
 			struct cell c = {.state = s,
 			    .expected = versions[v],
 			    .ids = batches[b],
@@ -406,8 +407,8 @@ check_deletions(struct fixture *f, enum append_kind kind)
 	    &hard_deleted};
 	size_t s, v;
 
-	for (s = 0; s < COUNT(states); s++)
-		for (v = 0; v < COUNT(versions); v++)
+	for (s = 0; s < ARRAY_SIZE(states); s++)
+		for (v = 0; v < ARRAY_SIZE(versions); v++)
 			check_deletion(f, states[s], v, kind);
 	assert_int_equal(fixture_faults(f), 0);
 }

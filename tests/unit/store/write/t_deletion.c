@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "lib/alloc.h"
+#include "lib/array_size.h"
 #include "lib/identity.h"
 #include "store/settings/stream.h"
 #include "tests/unit/fixtures/store.h"
@@ -535,7 +536,7 @@ documents_that_cannot_be_used_are_refused_and_write_nothing(void **state)
 	uint64_t end;
 	size_t i;
 
-	for (i = 0; i < COUNT(cases); i++) {
+	for (i = 0; i < ARRAY_SIZE(cases); i++) {
 		end = fixture_end(f);
 		a = put_two(f, cases[i].stream, cases[i].document);
 		assert_int_equal(a.outcome, cases[i].outcome);

@@ -5,6 +5,7 @@
 
 #include <string.h>
 
+#include "lib/array_size.h"
 #include "lib/clock.h"
 #include "lib/identity.h"
 #include "store/groups/task.h"
@@ -205,7 +206,7 @@ the_back_off_doubles_up_to_its_limit_and_keeps_the_order(void **state)
 	size_t i;
 
 	assert_string_equal(take(f, &c), "a");
-	for (i = 0; i < COUNT(due); i++) {
+	for (i = 0; i < ARRAY_SIZE(due); i++) {
 		assert_string_equal(answer(f, &c, TASK_RETRY, 'a'), "");
 		at(f, due[i] - 1);
 		assert_string_equal(take(f, &c), "");

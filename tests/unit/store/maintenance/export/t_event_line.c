@@ -8,10 +8,9 @@
 
 #include <cmocka.h>
 
+#include "lib/array_size.h"
 #include "lib/json/json.h"
 #include "store/maintenance/export/event_line.h"
-
-#define COUNT(a) (sizeof(a) / sizeof((a)[0]))
 
 #define NEEDED                                   \
 	"{\"stream\":\"s\",\"number\":7,\"id\":" \
@@ -241,7 +240,7 @@ what_is_no_line_is_refused_with_a_reason(void **state)
 	size_t i;
 
 	(void)state;
-	for (i = 0; i < COUNT(cases); i++) {
+	for (i = 0; i < ARRAY_SIZE(cases); i++) {
 		assert_false(event_line_parse(
 		    &l, slice_str(cases[i].line), &memory, &fault));
 		if (fault.at != cases[i].at ||

@@ -7,6 +7,7 @@
 #include <unistd.h>
 
 #include "lib/alloc.h"
+#include "lib/array_size.h"
 #include "store/process/ipc/agent_link.h"
 #include "store/process/ipc/channel.h"
 #include "store/process/ipc/control.h"
@@ -138,7 +139,7 @@ a_proposals_errors_arrive_and_any_other_is_doubt(void **state)
 	struct agent *a = *state;
 	size_t i;
 
-	for (i = 0; i < COUNT(known); i++) {
+	for (i = 0; i < ARRAY_SIZE(known); i++) {
 		a->outcome = known[i];
 		assert_int_equal(propose(a, NULL), known[i]);
 	}

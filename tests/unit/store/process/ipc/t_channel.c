@@ -6,6 +6,7 @@
 #include <sys/socket.h>
 
 #include "lib/alloc.h"
+#include "lib/array_size.h"
 #include "lib/clock.h"
 #include "store/process/ipc/channel.h"
 #include "tests/unit/fixtures/store.h"
@@ -85,11 +86,11 @@ frames_arrive_one_by_one(void **state)
 	struct pair *p = *state;
 	size_t i;
 
-	for (i = 0; i < COUNT(frames); i++)
+	for (i = 0; i < ARRAY_SIZE(frames); i++)
 		assert_int_equal(
 		    channel_send(&p->far, frames[i], in_ms(PATIENCE_MS)),
 		    ERR_OK);
-	for (i = 0; i < COUNT(frames); i++)
+	for (i = 0; i < ARRAY_SIZE(frames); i++)
 		expect_frame(p, frames[i].kind, frames[i].bytes);
 }
 

@@ -4,6 +4,7 @@
 #include <stdlib.h>
 
 #include "lib/alloc.h"
+#include "lib/array_size.h"
 #include "lib/identity.h"
 #include "store/process/ipc/forward_msg.h"
 #include "store/process/ipc/msg.h"
@@ -195,7 +196,7 @@ expect_outcomes(struct fixture *f, const struct sample *s)
 	    ERR_OK, ERR_WRONG_VERSION, ERR_INVALID, ERR_DENIED, ERR_OK, ERR_OK};
 	size_t i;
 
-	for (i = 0; i < COUNT(outcomes); i++)
+	for (i = 0; i < ARRAY_SIZE(outcomes); i++)
 		assert_int_equal(s->appends[i].outcome, outcomes[i]);
 	assert_int_equal(s->appends[5].first, 2);
 	assert_int_equal(s->appends[5].position, 2);

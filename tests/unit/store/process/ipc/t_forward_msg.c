@@ -10,12 +10,11 @@
 
 #include <cmocka.h>
 
+#include "lib/array_size.h"
 #include "lib/identity.h"
 #include "store/process/ipc/forward_msg.h"
 #include "store/process/ipc/msg.h"
 #include "store/write/erasure.h"
-
-#define COUNT(a) (sizeof(a) / sizeof((a)[0]))
 
 static struct new_event
 make_event(const char *type, const char *data)
@@ -199,7 +198,7 @@ what_breaks_a_rule_is_refused(void **state)
 	size_t i;
 	char was;
 
-	for (i = 0; i < COUNT(wrong); i++) {
+	for (i = 0; i < ARRAY_SIZE(wrong); i++) {
 		was = s->message.p[wrong[i].at];
 		s->message.p[wrong[i].at] = wrong[i].byte;
 		expect_corrupt(buf_slice(&s->message));
@@ -234,7 +233,7 @@ an_answer_arrives_as_it_was_sent(void **state)
 	size_t i;
 
 	(void)state;
-	for (i = 0; i < COUNT(outcomes); i++) {
+	for (i = 0; i < ARRAY_SIZE(outcomes); i++) {
 		struct append got = {0};
 		const struct change asked = {.appends = &got};
 		struct buf b = {0};
@@ -295,8 +294,8 @@ only_known_outcomes_are_read(void **state)
 		b.p[2] = (char)n; /* after the version and the kind */
 		assert_int_equal(
 		    forward_msg_decode_answer(buf_slice(&b), &c, &e),
-		    n < COUNT(by_number) ? ERR_OK : ERR_CORRUPT);
-		if (n < COUNT(by_number))
+		    n < ARRAY_SIZE(by_number) ? ERR_OK : ERR_CORRUPT);
+		if (n < ARRAY_SIZE(by_number))
 			assert_int_equal(e, by_number[n]);
 	}
 	buf_fini(&b);
@@ -396,7 +395,7 @@ a_master_that_does_not_understand_is_not_available(void **state)
 
 	(void)state;
 	forward_msg_encode_answer(&b, &none, ERR_CORRUPT);
-	for (i = 0; i < COUNT(changes); i++)
+	for (i = 0; i < ARRAY_SIZE(changes); i++)
 		assert_int_equal(
 		    forward_msg_decode_answer(buf_slice(&b), &changes[i], &e),
 		    ERR_UNAVAILABLE);
@@ -439,7 +438,7 @@ an_erasure_arrives_only_whole_and_of_ordinary_events(void **state)
 	(void)state;
 	assert_int_equal(send_erasure(good, 0), ERR_OK);
 	assert_int_equal(send_erasure(good, 1), ERR_CORRUPT);
-	for (i = 0; i < COUNT(bad); i++)
+	for (i = 0; i < ARRAY_SIZE(bad); i++)
 		assert_int_equal(send_erasure(bad[i], 0), ERR_CORRUPT);
 }
 

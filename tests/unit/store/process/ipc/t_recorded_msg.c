@@ -7,6 +7,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "lib/array_size.h"
 #include "lib/identity.h"
 #include "store/process/ipc/forward_msg.h"
 #include "store/process/ipc/status_msg.h"
@@ -202,7 +203,7 @@ tasks_are_sent_as_ever(void **state)
 
 	(void)state;
 	assert_int_equal(subscription_settings_read(&settings, &text), ERR_OK);
-	for (i = 0; i < COUNT(cases); i++) {
+	for (i = 0; i < ARRAY_SIZE(cases); i++) {
 		cases[i].task.settings = settings;
 		cases[i].task.stream = slice_str("order-42");
 		cases[i].task.name = slice_str("billing");

@@ -1,6 +1,7 @@
 /* What is asked of consumer groups, in messages between nodes. */
 #include "config.h"
 
+#include "lib/array_size.h"
 #include "lib/identity.h"
 #include "store/events/page.h"
 #include "store/process/ipc/forward_msg.h"
@@ -70,7 +71,7 @@ answers_and_replays_arrive_as_they_were_sent(void **state)
 	size_t i;
 
 	(void)state;
-	for (i = 0; i < COUNT(sent); i++) {
+	for (i = 0; i < ARRAY_SIZE(sent); i++) {
 		struct buf b = {0};
 
 		sent[i].who = identity_server();

@@ -3,6 +3,7 @@
 #include <semaphore.h>
 #include <string.h>
 
+#include "lib/array_size.h"
 #include "lib/identity.h"
 #include "store/bdb/tables/streams.h"
 #include "store/process/store.h"
@@ -81,7 +82,7 @@ who_fails_a_batch_fails_alone(void **state)
 	leave(n, &lefts[4], "after");
 	sem_post(&all_are_left);
 	store_close(&n->f.store); /* which tells all */
-	for (i = 0; i < COUNT(lefts); i++) {
+	for (i = 0; i < ARRAY_SIZE(lefts); i++) {
 		assert_int_equal(lefts[i].result == ERR_OK, i != 2);
 		new_event_fini(&lefts[i].event);
 	}

@@ -9,6 +9,7 @@
 #include <time.h>
 
 #include "lib/alloc.h"
+#include "lib/array_size.h"
 #include "lib/clock.h"
 #include "store/bdb/tables/counters.h"
 #include "store/process/stats/tally.h"
@@ -218,7 +219,7 @@ large_appends_wait_their_turn(void **state)
 
 	fixture_post(f, "kept", EXPECT_ANY, "ab");
 	begin_to_hold(&holder);
-	for (i = 0; i < COUNT(larges); i++) {
+	for (i = 0; i < ARRAY_SIZE(larges); i++) {
 		larges[i].holder = &holder;
 		assert_int_equal(pthread_create(&larges[i].thread, NULL,
 				     append_large, &larges[i]),
@@ -229,7 +230,7 @@ large_appends_wait_their_turn(void **state)
 		clock_sleep_ms(1);
 	assert_string_equal(fixture_ids(f, "kept"), "ab");
 	let_go(&holder);
-	for (i = 0; i < COUNT(larges); i++) {
+	for (i = 0; i < ARRAY_SIZE(larges); i++) {
 		assert_int_equal(pthread_join(larges[i].thread, NULL), 0);
 		assert_int_equal(larges[i].result, ERR_WRONG_VERSION);
 	}
@@ -258,10 +259,10 @@ many_threads_write_each_position_once(void **state)
 	for (i = 0; i < THREADS; i++)
 		memcpy(all + i * APPENDS, hands[i].positions,
 		    sizeof(hands[i].positions));
-	qsort(all, COUNT(all), sizeof(all[0]), compare_positions);
-	for (i = 0; i < COUNT(all); i++)
+	qsort(all, ARRAY_SIZE(all), sizeof(all[0]), compare_positions);
+	for (i = 0; i < ARRAY_SIZE(all); i++)
 		assert_int_equal(all[i], i);
-	assert_int_equal(fixture_end(&n->f), COUNT(all));
+	assert_int_equal(fixture_end(&n->f), ARRAY_SIZE(all));
 	assert_int_equal(fixture_faults(&n->f), 0);
 }
 
@@ -478,7 +479,7 @@ assert_all_moved(struct wakeup *w, struct three *t)
 {
 	size_t i;
 
-	for (i = 0; i < COUNT(t->marks); i++)
+	for (i = 0; i < ARRAY_SIZE(t->marks); i++)
 		assert_true(wakeup_has_moved(w, &t->marks[i]));
 	*t = look(w);
 }
@@ -519,7 +520,7 @@ what_is_refused_wakes_nobody(void **state)
 	t = look(w);
 	assert_int_equal(
 	    fixture_post(f, "s", 7, "b").outcome, ERR_WRONG_VERSION);
-	for (i = 0; i < COUNT(t.marks); i++)
+	for (i = 0; i < ARRAY_SIZE(t.marks); i++)
 		assert_false(wakeup_has_moved(w, &t.marks[i]));
 }
 
