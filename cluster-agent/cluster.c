@@ -22,9 +22,9 @@
 #include "lib/config/conf.h"
 #include "lib/files/files.h"
 #include "lib/log.h"
-#include "store/process/heartbeat.h"
 #include "store/process/ipc/agent_link.h"
 #include "store/process/store.h"
+#include "store/process/watchdog.h"
 
 #define PATIENCE_MS  2000 /* of what other nodes forward */
 #define HAND_OVER_MS 300

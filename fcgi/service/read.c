@@ -11,7 +11,7 @@
 #include "store/process/role.h"
 #include "store/process/store.h"
 #include "store/process/writer/submit.h"
-#include "store/read/request.h"
+#include "store/read/feed_read.h"
 
 /*
  * How long a read waits for its minimum position, unless it polls for longer.

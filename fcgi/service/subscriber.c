@@ -7,7 +7,7 @@
 #include "lib/identity.h"
 #include "store/process/role.h"
 #include "store/process/store.h"
-#include "store/read/request.h"
+#include "store/read/feed_read.h"
 
 /*
  * How long a node may lag behind a place that another node has shown; many

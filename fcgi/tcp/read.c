@@ -19,7 +19,7 @@
 #include "store/process/role.h"
 #include "store/process/store.h"
 #include "store/process/writer/submit.h"
-#include "store/read/request.h"
+#include "store/read/feed_read.h"
 
 #define NEWEST (-1) /* as a number, and as a position */
 

@@ -17,7 +17,7 @@
 #include "protocol/relay.h"
 #include "protocol/tcp.pb-c.h"
 #include "store/events/filter.h"
-#include "store/read/request.h"
+#include "store/read/feed_read.h"
 
 struct request;
 

@@ -15,7 +15,7 @@
 #include "lib/files/files.h"
 #include "lib/log.h"
 #include "store/process/custody.h"
-#include "store/process/heartbeat.h"
+#include "store/process/watchdog.h"
 
 /* Bytes of agent.lock. */
 #define BYTE_ALIVE            0
@@ -38,7 +38,7 @@
 #define BROKEN     1 /* all that older versions report */
 #define TO_BE_ANEW 2 /* others can go on */
 
-/* Behind these bytes and slots, in agent.lock and workers: see heartbeat.h. */
+/* Behind these bytes and slots, in agent.lock and workers: see watchdog.h. */
 #define BEATS_AT 65536
 
 #define SEIZE_STEP_MS 5

@@ -17,7 +17,7 @@
  *                        and marked while it is inside
  *
  * The agent and whoever is inside show that they make progress, by locks as
- * well (see heartbeat.h); who stands still is ended, for it may hold what
+ * well (see watchdog.h); who stands still is ended, for it may hold what
  * others wait for.
  *
  * A marked slot that nobody locks is a process that died inside.  Since the

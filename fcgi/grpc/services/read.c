@@ -16,7 +16,7 @@
 #include "fcgi/server/server.h"
 #include "fcgi/service/export.h"
 #include "lib/config/conf.h"
-#include "store/read/request.h"
+#include "store/read/feed_read.h"
 
 /* Of a page: a client that does not read holds it in the worker's memory. */
 #define PAGE_BYTES ((size_t)64 << 10)

@@ -13,7 +13,7 @@
 #include "fcgi/http/options.h"
 #include "lib/slice.h"
 #include "store/events/filter.h"
-#include "store/read/request.h"
+#include "store/read/feed_read.h"
 
 #define FEED_DEFAULT_COUNT 20
 

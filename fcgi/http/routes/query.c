@@ -21,7 +21,7 @@
 #include "lib/json/syntax_error.h"
 #include "store/events/filter.h"
 #include "store/events/query.h"
-#include "store/read/request.h"
+#include "store/read/feed_read.h"
 
 #define DEFAULT_LIMIT 1000
 #define PAGE_BYTES    ((size_t)4 << 20)

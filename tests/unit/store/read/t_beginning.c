@@ -6,7 +6,7 @@
 #include "lib/clock.h"
 #include "lib/identity.h"
 #include "store/events/page.h"
-#include "store/read/request.h"
+#include "store/read/feed_read.h"
 #include "tests/unit/fixtures/store.h"
 
 #define HOUR (INT64_C(3600) * CLOCK_TICKS_PER_S)

@@ -8,7 +8,7 @@
 #include "store/events/filter.h"
 #include "store/events/filter_expression.h"
 #include "store/events/page.h"
-#include "store/read/request.h"
+#include "store/read/feed_read.h"
 #include "tests/unit/fixtures/store.h"
 
 #define SECOND INT64_C(10000000) /* ticks */

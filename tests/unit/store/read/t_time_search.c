@@ -6,7 +6,7 @@
 #include "lib/array_size.h"
 #include "lib/identity.h"
 #include "store/events/filter.h"
-#include "store/read/request.h"
+#include "store/read/feed_read.h"
 #include "tests/unit/fixtures/store.h"
 
 #define EVENTS  300

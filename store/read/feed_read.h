@@ -1,11 +1,11 @@
 /*
- * request - events that somebody asks for, of a feed of any kind.
+ * feed_read - events that somebody asks for, of a feed of any kind.
  *
  * Whoever speaks to clients fills it in, has it carried out in a transaction,
  * and prints what came.
  */
-#ifndef STORE_READ_REQUEST_H
-#define STORE_READ_REQUEST_H
+#ifndef STORE_READ_FEED_READ_H
+#define STORE_READ_FEED_READ_H
 
 #include <stdbool.h>
 #include <stddef.h>

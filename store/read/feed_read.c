@@ -1,7 +1,7 @@
 #include "config.h"
 
 #include "store/events/page.h"
-#include "store/read/request.h"
+#include "store/read/feed_read.h"
 
 /* Past places that are hidden or empty, to the first that shows an event. */
 static enum err

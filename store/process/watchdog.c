@@ -12,7 +12,7 @@
 #include "lib/files/files.h"
 #include "lib/log.h"
 #include "lib/loop.h"
-#include "store/process/heartbeat.h"
+#include "store/process/watchdog.h"
 
 /*
  * At most so much of the time between two looks of a watcher counts, however

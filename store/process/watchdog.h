@@ -1,5 +1,5 @@
 /*
- * heartbeat - a process shows that it runs, and others see when it stands
+ * watchdog - a process shows that it runs, and others see when it stands
  * still.
  *
  * Knows locks, nothing of who beats.
@@ -9,8 +9,8 @@
  * stopped, by a signal or a debugger, or waits for memory that was swapped out,
  * but not for a long request, nor for a slow disk: locks are not written.
  */
-#ifndef STORE_PROCESS_HEARTBEAT_H
-#define STORE_PROCESS_HEARTBEAT_H
+#ifndef STORE_PROCESS_WATCHDOG_H
+#define STORE_PROCESS_WATCHDOG_H
 
 #include <stdint.h>
 #include <sys/types.h>

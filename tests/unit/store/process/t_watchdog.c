@@ -15,7 +15,7 @@
 #include <cmocka.h>
 
 #include "lib/clock.h"
-#include "store/process/heartbeat.h"
+#include "store/process/watchdog.h"
 #include "tests/unit/fixtures/child.h"
 
 #define FROM       4096
