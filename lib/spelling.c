@@ -1,63 +1,133 @@
 #include "config.h"
 
+#include <assert.h>
 #include <ctype.h>
+#include <stdint.h>
 #include <string.h>
+#include <sys/param.h>
 
 #include "lib/buf.h"
 #include "lib/json/string.h"
 #include "lib/spelling.h"
 
-#define MOST_LETTERS 40 /* of a name that may resemble one */
+#define MIN_RUN 4 /* letters that a name must share with one that it suggests \
+		   */
 
-/* A name's letters and digits, in lower case.  False: there are too many. */
-static bool
-fold(char out[MOST_LETTERS + 1], struct slice name)
+/* The characters that count, in lower case, as many as fit. */
+static void
+fold(char out[SPELLING_SIZE], struct slice name, int (*counts)(int))
 {
 	size_t i, n = 0;
 
-	for (i = 0; i < name.n; i++) {
-		if (strchr("$-_. ", name.p[i]) != NULL && name.p[i] != '\0')
-			continue;
-		if (n == MOST_LETTERS)
-			return false;
-		out[n++] = (char)tolower((unsigned char)name.p[i]);
-	}
+	for (i = 0; i < name.n && n < SPELLING_SIZE - 1; i++)
+		if (counts((unsigned char)name.p[i]))
+			out[n++] = (char)tolower((unsigned char)name.p[i]);
 	out[n] = '\0';
-	return true;
+}
+
+void
+spelling_fold(char out[SPELLING_SIZE], struct slice name)
+{
+	fold(out, name, isalnum);
 }
 
 /*
- * Whether they differ in one letter, which is missing or another, or in the
- * order of two neighbours.
+ * The edit distance.  Adding or removing a letter counts 1; replacing one, or
+ * swapping two neighbours, counts cost.
  */
-static bool
-differ_in_one(const char *a, const char *b)
+static size_t
+distance(const char *a, const char *b, size_t cost)
 {
-	while (*a != '\0' && *a == *b) {
-		a++;
-		b++;
+	const size_t na = strlen(a), nb = strlen(b);
+	uint8_t d[SPELLING_SIZE][SPELLING_SIZE];
+	size_t i, j, n;
+
+	assert(na < SPELLING_SIZE && nb < SPELLING_SIZE);
+	for (i = 0; i < SPELLING_SIZE; i++)
+		d[i][0] = d[0][i] = (uint8_t)i;
+	for (i = 1; i <= na; i++)
+		for (j = 1; j <= nb; j++) {
+			n = d[i - 1][j - 1] + (a[i - 1] != b[j - 1] ? cost : 0);
+			n = MIN(n, (size_t)MIN(d[i - 1][j], d[i][j - 1]) + 1);
+			if (i > 1 && j > 1 && a[i - 1] == b[j - 2] &&
+			    a[i - 2] == b[j - 1])
+				n = MIN(n, d[i - 2][j - 2] + cost);
+			d[i][j] = (uint8_t)n;
+		}
+	return d[na][nb];
+}
+
+bool
+spelling_is_typo(const char *a, const char *b)
+{
+	const size_t na = strlen(a), nb = strlen(b);
+
+	return MAX(na, nb) < SPELLING_SIZE && MAX(na, nb) - MIN(na, nb) <= 1 &&
+	       distance(a, b, 1) == 1;
+}
+
+size_t
+spelling_similarity(const char *folded, const char *known)
+{
+	char other[SPELLING_SIZE];
+	size_t n;
+
+	spelling_fold(other, slice_str(known));
+	n = strlen(folded) + strlen(other);
+	return 100 * (n - distance(folded, other, 2)) / n;
+}
+
+/* The longest run of letters that both contain. */
+static size_t
+longest_run(const char *a, const char *b)
+{
+	size_t n = 0;
+
+	for (; *a != '\0'; a++)
+		while (a[n] != '\0' && memmem(b, strlen(b), a, n + 1) != NULL)
+			n++;
+	return n;
+}
+
+void
+spelling_consider(struct spelling *s, const char *known)
+{
+	char a[SPELLING_SIZE], b[SPELLING_SIZE];
+	size_t score = 0, n, edits, run;
+
+	spelling_fold(a, slice_str(s->typed));
+	spelling_fold(b, slice_str(known));
+	n = strlen(a);
+	edits = distance(a, b, 1);
+	run = longest_run(a, b);
+	if (edits <= 1 + n / 6 && edits < n)
+		score = 2 * SPELLING_SIZE - edits; /* more than any run */
+	else if (run >= MIN_RUN && 2 * run >= n)
+		score = run;
+	if (score > s->score) {
+		s->score = score;
+		s->meant = known;
 	}
-	if (*a == '\0' || *b == '\0')
-		return strlen(a) + strlen(b) <= 1;
-	return strcmp(a + 1, b + 1) == 0 || strcmp(a + 1, b) == 0 ||
-	       strcmp(a, b + 1) == 0 ||
-	       (a[0] == b[1] && a[1] == b[0] && strcmp(a + 2, b + 2) == 0);
+}
+
+static int
+is_no_separator(int c)
+{
+	return c == '\0' || strchr("$-_. ", c) == NULL;
 }
 
 static bool
 resembles(struct slice name, const char *known)
 {
-	char a[MOST_LETTERS + 1], b[MOST_LETTERS + 1];
+	char a[SPELLING_SIZE], b[SPELLING_SIZE];
 
-	if (!fold(a, name) || !fold(b, slice_str(known)))
-		return false;
-	if (strcmp(a, b) == 0)
-		return true;
-	return strlen(b) > 2 && differ_in_one(a, b);
+	fold(a, name, is_no_separator);
+	fold(b, slice_str(known), is_no_separator);
+	return strcmp(a, b) == 0 || (strlen(b) > 2 && spelling_is_typo(a, b));
 }
 
 const char *
-misspelt_find(struct slice raw, const struct misspelt_name *names, size_t n)
+spelling_find(struct slice raw, const struct spelling_name *names, size_t n)
 {
 	struct buf name = {0};
 	const char *why = NULL;
@@ -75,7 +145,7 @@ misspelt_find(struct slice raw, const struct misspelt_name *names, size_t n)
 }
 
 bool
-misspelt_is_none_of(struct json_value object, const struct misspelt_name *names,
+spelling_check(struct json_value object, const struct spelling_name *names,
     size_t n, struct json_fault *fault)
 {
 	struct json_value v;
@@ -84,7 +154,7 @@ misspelt_is_none_of(struct json_value object, const struct misspelt_name *names,
 	const char *why;
 
 	for (json_iter_init(&it, object); json_iter_member(&it, &name, &v);)
-		if ((why = misspelt_find(name, names, n)) != NULL) {
+		if ((why = spelling_find(name, names, n)) != NULL) {
 			*fault = (struct json_fault){
 			    .at = (size_t)(name.p - object.text.p) - 1,
 			    .why = why};

@@ -7,6 +7,7 @@
 #include "launcher/arena.h"
 #include "launcher/settings/table.h"
 #include "lib/array_size.h"
+#include "lib/spelling.h"
 
 #define KEY_SIZE        128
 #define MAX_ITEM_DIGITS 6
@@ -221,19 +222,6 @@ normalize(char key[KEY_SIZE], struct slice name)
 	return strncmp(key, "plugins:", 8) == 0 ? key + 8 : key;
 }
 
-/* Whether a letter is missing, extra or wrong, or two are swapped. */
-static bool
-differs_by_typo(const char *a, const char *b)
-{
-	for (; *a != '\0' && *a == *b; a++)
-		b++;
-	if (*a == '\0' || *b == '\0')
-		return strlen(a) + strlen(b) == 1;
-	return strcmp(a + 1, b) == 0 || strcmp(a, b + 1) == 0 ||
-	       strcmp(a + 1, b + 1) == 0 ||
-	       (a[0] == b[1] && a[1] == b[0] && strcmp(a + 2, b + 2) == 0);
-}
-
 /* The index of the matching name, which *found gets; -1: none. */
 static int
 search_row(const struct setting *row, const char *key, bool by_typo,
@@ -246,7 +234,7 @@ search_row(const struct setting *row, const char *key, bool by_typo,
 	for (i = 0; rest.n > 0; i++) {
 		*found = slice_take(&rest, ' ');
 		normalize(known, *found);
-		if (by_typo ? differs_by_typo(key, known)
+		if (by_typo ? spelling_is_typo(key, known)
 			    : strcmp(key, known) == 0)
 			return i;
 	}

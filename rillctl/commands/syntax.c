@@ -4,10 +4,10 @@
 
 #include "lib/alloc.h"
 #include "lib/array_size.h"
+#include "lib/spelling.h"
 #include "rillctl/commands/commands.h"
 #include "rillctl/commands/syntax.h"
 #include "rillctl/options/args.h"
-#include "rillctl/options/spelling.h"
 #include "rillctl/terminal/text.h"
 
 #define REMOTE (TAKES_URL | TAKES_JSON)
@@ -172,21 +172,21 @@ static const char *const synonyms[][2] = {{"ls", "list"}, {"get", "show"},
     {"rewind", "seek"}, {"skip", "seek"}, {"search", "find"}, {"grep", "find"}};
 
 static void
-consider_command(struct ctl_spelling *s, const char *known)
+consider_command(struct spelling *s, const char *known)
 {
 	size_t i;
 
-	ctl_spelling_consider(s, known);
+	spelling_consider(s, known);
 	for (i = 0; i < ARRAY_SIZE(synonyms); i++)
 		if (strcmp(synonyms[i][0], s->typed) == 0 &&
 		    strcmp(synonyms[i][1], known) == 0)
-			*s = (struct ctl_spelling){s->typed, known, SIZE_MAX};
+			*s = (struct spelling){s->typed, known, SIZE_MAX};
 }
 
 static const struct ctl_command *
 find_action(const struct ctl_command *first, const char *action)
 {
-	struct ctl_spelling spelling = {.typed = action};
+	struct spelling spelling = {.typed = action};
 	const struct ctl_command *c = first;
 	char prefix[20];
 
@@ -197,14 +197,14 @@ find_action(const struct ctl_command *first, const char *action)
 			consider_command(&spelling, c->action);
 	}
 	snprintf(prefix, sizeof(prefix), "%s ", first->name);
-	ctl_spelling_refuse(&spelling, "command", prefix);
+	ctl_text_unknown(&spelling, "command", prefix);
 	return NULL;
 }
 
 const struct ctl_command *
 ctl_syntax_find(const char *name, const char *action)
 {
-	struct ctl_spelling spelling = {.typed = name};
+	struct spelling spelling = {.typed = name};
 	const struct ctl_command *c;
 
 	for (c = ctl_syntax_commands; c->name != NULL; c++) {
@@ -215,7 +215,7 @@ ctl_syntax_find(const char *name, const char *action)
 		if (c->about != NULL)
 			consider_command(&spelling, c->name);
 	}
-	ctl_spelling_refuse(&spelling, "command", "");
+	ctl_text_unknown(&spelling, "command", "");
 	return NULL;
 }
 

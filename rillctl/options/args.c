@@ -9,8 +9,8 @@
 
 #include "lib/alloc.h"
 #include "lib/array_size.h"
+#include "lib/spelling.h"
 #include "rillctl/options/args.h"
-#include "rillctl/options/spelling.h"
 #include "rillctl/terminal/text.h"
 
 #define FLAG(member)   CTL_FLAG, offsetof(struct ctl_args, member)
@@ -227,7 +227,7 @@ row_of(int found)
 static bool
 refuse_option(int found, const char *word)
 {
-	struct ctl_spelling spelling = {0};
+	struct spelling spelling = {0};
 	char *name;
 	size_t i;
 
@@ -242,8 +242,8 @@ refuse_option(int found, const char *word)
 		    optopt);
 	spelling.typed = name = xstrndup(word + 2, strcspn(word + 2, "="));
 	for (i = 0; i < ROWS; i++)
-		ctl_spelling_consider(&spelling, ctl_args_options[i].name);
-	ctl_spelling_refuse(&spelling, "option", "--");
+		spelling_consider(&spelling, ctl_args_options[i].name);
+	ctl_text_unknown(&spelling, "option", "--");
 	free(name);
 	return false;
 }

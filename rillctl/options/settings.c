@@ -7,8 +7,8 @@
 #include <strings.h>
 
 #include "lib/alloc.h"
+#include "lib/spelling.h"
 #include "rillctl/options/settings.h"
-#include "rillctl/options/spelling.h"
 #include "rillctl/terminal/text.h"
 #include "store/settings/group.h"
 
@@ -47,12 +47,12 @@ ctl_settings_of_stream(size_t i)
 void
 ctl_settings_refuse(const char *name, ctl_settings_name_f *known)
 {
-	struct ctl_spelling spelling = {.typed = name};
+	struct spelling spelling = {.typed = name};
 	size_t i;
 
 	for (i = 0; known(i) != NULL; i++)
-		ctl_spelling_consider(&spelling, known(i));
-	ctl_spelling_refuse(&spelling, "setting", "");
+		spelling_consider(&spelling, known(i));
+	ctl_text_unknown(&spelling, "setting", "");
 	if (spelling.meant != NULL)
 		return;
 	fputs("The settings are", stderr);

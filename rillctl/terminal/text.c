@@ -7,6 +7,7 @@
 #include <unistd.h>
 
 #include "rillctl/terminal/text.h"
+#include "lib/spelling.h"
 
 int
 ctl_text_fail(int result, const char *fmt, ...)
@@ -115,4 +116,16 @@ long long
 ctl_text_number(const json_t *object, const char *name)
 {
 	return json_integer_value(json_object_get(object, name));
+}
+
+void
+ctl_text_unknown(
+    const struct spelling *s, const char *thing, const char *prefix)
+{
+	if (s->meant == NULL)
+		ctl_text_fail(
+		    0, "unknown %s \"%s%s\"", thing, prefix, s->typed);
+	else
+		ctl_text_fail(0, "unknown %s \"%s%s\"; did you mean \"%s%s\"?",
+		    thing, prefix, s->typed, prefix, s->meant);
 }

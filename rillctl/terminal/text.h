@@ -11,6 +11,7 @@
 #include "lib/slice.h"
 
 struct json_t; /* of jansson */
+struct spelling;
 
 /*
  * Tell the user what went wrong, on standard error behind the program's name.
@@ -22,6 +23,13 @@ int ctl_text_fail(int result, const char *fmt, ...)
 
 /* The same in words of others, printed as below. */
 void ctl_text_complain(const char *why);
+
+/*
+ * Report that there is no such thing (a noun, such as "option"), and what was
+ * meant.  prefix goes before both names.
+ */
+void ctl_text_unknown(
+    const struct spelling *, const char *thing, const char *prefix);
 
 /* Print it with a question mark for each byte of a control character. */
 void ctl_text_print(FILE *, struct slice text);

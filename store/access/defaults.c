@@ -305,20 +305,20 @@ bool
 defaults_have_effect(
     const struct json_value *document, struct json_fault *fault)
 {
-	static const struct misspelt_name names[] = {
-	    MISSPELT_NAME("$userStreamAcl"),
-	    MISSPELT_NAME("$systemStreamAcl"),
-	    MISSPELT_NAME("$categoryAcl"),
-	    MISSPELT_NAME("$tagAcl"),
-	    MISSPELT_NAME(RETENTION_MEMBER),
-	    MISSPELT_NAME(TAG_RULES_MEMBER),
+	static const struct spelling_name names[] = {
+	    SPELLING_NAME("$userStreamAcl"),
+	    SPELLING_NAME("$systemStreamAcl"),
+	    SPELLING_NAME("$categoryAcl"),
+	    SPELLING_NAME("$tagAcl"),
+	    SPELLING_NAME(RETENTION_MEMBER),
+	    SPELLING_NAME(TAG_RULES_MEMBER),
 	};
 	struct tag_rules rules;
 	struct slice name;
 	struct json_value v;
 	struct json_iter it;
 
-	if (!misspelt_is_none_of(*document, names, ARRAY_SIZE(names), fault))
+	if (!spelling_check(*document, names, ARRAY_SIZE(names), fault))
 		return false;
 	json_iter_init(&it, *document);
 	while (json_iter_member(&it, &name, &v))

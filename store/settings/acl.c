@@ -10,7 +10,7 @@
 #define NO_LIST(right) "\"" right "\"" LIST
 #define EACH(f)        f("$r"), f("$w"), f("$d"), f("$mr"), f("$mw")
 
-static const struct misspelt_name rights[] = {EACH(MISSPELT_NAME)};
+static const struct spelling_name rights[] = {EACH(SPELLING_NAME)};
 static const char *const no_lists[] = {EACH(NO_LIST)};
 #define RIGHTS ARRAY_SIZE(rights)
 
@@ -42,7 +42,7 @@ find_flaw(struct slice name, struct json_value list)
 			return list.kind == JSON_KIND_NULL || is_role_list(list)
 				   ? NULL
 				   : no_lists[i];
-	if ((why = misspelt_find(name, rights, RIGHTS)) != NULL)
+	if ((why = spelling_find(name, rights, RIGHTS)) != NULL)
 		return why;
 	return "an access list can only have the members \"$r\", \"$w\", "
 	       "\"$d\", \"$mr\" and \"$mw\"";
@@ -80,7 +80,7 @@ acl_is_meant(struct json_value v)
 	for (json_iter_init(&it, v); json_iter_member(&it, &name, &list);) {
 		is = is_role_list(list) &&
 		     (find_flaw(name, list) == NULL ||
-			 misspelt_find(name, rights, RIGHTS) != NULL);
+			 spelling_find(name, rights, RIGHTS) != NULL);
 		if (!is)
 			return false;
 	}

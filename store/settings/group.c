@@ -1,6 +1,5 @@
 #include "config.h"
 
-#include <ctype.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
@@ -12,6 +11,7 @@
 #include "lib/json/line_column.h"
 #include "lib/json/string.h"
 #include "lib/json/syntax_error.h"
+#include "lib/spelling.h"
 #include "lib/varint.h"
 #include "store/events/filter.h"
 #include "store/events/filter_json.h"
@@ -226,8 +226,6 @@ read_filter(struct subscription_settings *s, struct subscription_text *t,
 	return e;
 }
 
-#define LETTERS 64 /* of a name that count */
-
 /* Of 100 letters, so many are the same, in names that are alike. */
 #define ALIKE 80
 
@@ -257,49 +255,6 @@ static const struct {
     {"strategy", STRATEGY},
 };
 
-/* Its letters and digits, in small letters. */
-static void
-fold_name(char out[LETTERS + 1], struct slice name)
-{
-	size_t i, n = 0;
-
-	for (i = 0; i < name.n && n < LETTERS; i++)
-		if (isalnum((unsigned char)name.p[i]))
-			out[n++] = (char)tolower((unsigned char)name.p[i]);
-	out[n] = '\0';
-}
-
-/* How many letters both have, in the same order. */
-static size_t
-count_common(const char *a, const char *b)
-{
-	size_t row[LETTERS + 1] = {0}, before, above, j;
-
-	for (; *a != '\0'; a++) {
-		before = 0;
-		for (j = 1; b[j - 1] != '\0'; j++) {
-			above = row[j];
-			if (*a == b[j - 1])
-				row[j] = before + 1;
-			else if (row[j - 1] > above)
-				row[j] = row[j - 1];
-			before = above;
-		}
-	}
-	return row[strlen(b)];
-}
-
-/* How many letters of 100 are the same. */
-static size_t
-likeness(const char *letters, const char *setting)
-{
-	char other[LETTERS + 1];
-
-	fold_name(other, slice_str(setting));
-	return 200 * count_common(letters, other) /
-	       (strlen(letters) + strlen(other));
-}
-
 /* NULL: no setting's name is alike. */
 static const char *
 find_most_alike(const char *letters)
@@ -313,7 +268,7 @@ find_most_alike(const char *letters)
 		name = i < SUBSCRIPTION_SETTINGS
 			   ? members[i].name
 			   : others[i - SUBSCRIPTION_SETTINGS];
-		if ((n = likeness(letters, name)) > most) {
+		if ((n = spelling_similarity(letters, name)) > most) {
 			most = n;
 			found = name;
 		}
@@ -328,11 +283,11 @@ find_most_alike(const char *letters)
 static const char *
 find_meant(struct slice name)
 {
-	char letters[LETTERS + 1];
+	char letters[SPELLING_SIZE];
 	const char *meant;
 	unsigned int i;
 
-	fold_name(letters, name);
+	spelling_fold(letters, name);
 	if ((meant = find_most_alike(letters)) != NULL)
 		return meant;
 	for (i = 0; i < ARRAY_SIZE(signs); i++)

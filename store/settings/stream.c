@@ -165,13 +165,13 @@ settings_read_leniently(
 	return settings_read(s, e, fault) || !may_restrict(e->data);
 }
 
-static const struct misspelt_name member_names[] = {
-    MISSPELT_NAME("$acl"), /* first: see settings_acl_is_spelt() */
-    MISSPELT_NAME("$maxCount"),
-    MISSPELT_NAME("$maxAge"),
-    MISSPELT_NAME("$cacheControl"),
-    MISSPELT_NAME(TRUNCATE_MEMBER),
-    MISSPELT_NAME("$tmp"),
+static const struct spelling_name member_names[] = {
+    SPELLING_NAME("$acl"), /* first: see settings_acl_is_spelt() */
+    SPELLING_NAME("$maxCount"),
+    SPELLING_NAME("$maxAge"),
+    SPELLING_NAME("$cacheControl"),
+    SPELLING_NAME(TRUNCATE_MEMBER),
+    SPELLING_NAME("$tmp"),
 };
 
 /*
@@ -186,7 +186,7 @@ find_meant(struct slice name, struct json_value v, size_t n)
 	if (json_name_is(trimmed, "acl") && acl_is_meant(v))
 		return member_names[0].why;
 	return slice_starts(trimmed, "$") || slice_starts(trimmed, "\\u0024")
-		   ? misspelt_find(name, member_names, n)
+		   ? spelling_find(name, member_names, n)
 		   : NULL;
 }
 

@@ -8,15 +8,15 @@
 bool
 projection_doc_has_misspelt(struct slice settings, struct buf *why)
 {
-	static const struct misspelt_name names[] = {
-	    MISSPELT_NAME("emitEnabled"),
-	    MISSPELT_NAME("trackEmittedStreams"),
-	    MISSPELT_NAME("checkpointAfterMs"),
-	    MISSPELT_NAME("checkpointHandledThreshold"),
-	    MISSPELT_NAME("checkpointUnhandledBytesThreshold"),
-	    MISSPELT_NAME("pendingEventsThreshold"),
-	    MISSPELT_NAME("maxWriteBatchLength"),
-	    MISSPELT_NAME("maxAllowedWritesInFlight"),
+	static const struct spelling_name names[] = {
+	    SPELLING_NAME("emitEnabled"),
+	    SPELLING_NAME("trackEmittedStreams"),
+	    SPELLING_NAME("checkpointAfterMs"),
+	    SPELLING_NAME("checkpointHandledThreshold"),
+	    SPELLING_NAME("checkpointUnhandledBytesThreshold"),
+	    SPELLING_NAME("pendingEventsThreshold"),
+	    SPELLING_NAME("maxWriteBatchLength"),
+	    SPELLING_NAME("maxAllowedWritesInFlight"),
 	};
 	struct json_value document, v;
 	struct json_iter it;
@@ -27,7 +27,7 @@ projection_doc_has_misspelt(struct slice settings, struct buf *why)
 		return false;
 	json_iter_init(&it, document);
 	while (meant == NULL && json_iter_member(&it, &name, &v))
-		meant = misspelt_find(name, names, ARRAY_SIZE(names));
+		meant = spelling_find(name, names, ARRAY_SIZE(names));
 	if (meant == NULL)
 		return false;
 	buf_add_char(why, '"');

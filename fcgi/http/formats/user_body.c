@@ -173,18 +173,18 @@ read_full_name(struct user_body *b, struct json_value v)
 static enum err
 check_other(struct user_body *b, struct slice name)
 {
-	static const struct misspelt_name names[] = {
-	    MISSPELT_NAME("loginName"),
-	    MISSPELT_NAME("fullName"),
-	    MISSPELT_NAME("password"),
-	    MISSPELT_NAME("currentPassword"),
-	    MISSPELT_NAME("newPassword"),
-	    MISSPELT_NAME("groups"),
+	static const struct spelling_name names[] = {
+	    SPELLING_NAME("loginName"),
+	    SPELLING_NAME("fullName"),
+	    SPELLING_NAME("password"),
+	    SPELLING_NAME("currentPassword"),
+	    SPELLING_NAME("newPassword"),
+	    SPELLING_NAME("groups"),
 	};
 	const char *why = NULL;
 
 	if (!slice_starts(name, "@")) /* an attribute of XML */
-		why = misspelt_find(name, names, ARRAY_SIZE(names));
+		why = spelling_find(name, names, ARRAY_SIZE(names));
 	return why == NULL
 		   ? ERR_OK
 		   : refuse_body(b, "\"%.*s\": %s.", (int)name.n, name.p, why);

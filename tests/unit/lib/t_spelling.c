@@ -13,7 +13,7 @@
 #include "lib/array_size.h"
 #include "lib/spelling.h"
 
-static const struct misspelt_name known[] = {
+static const struct spelling_name known[] = {
     {"$acl", "acl"},
     {"$maxAge", "age"},
     {"$tb", "tb"},
@@ -28,7 +28,7 @@ meant(const char *name)
 	const char *why;
 
 	snprintf(json, sizeof(json), "\"%s\"", name);
-	why = misspelt_find(
+	why = spelling_find(
 	    slice(json + 1, strlen(name)), known, ARRAY_SIZE(known));
 	return why == NULL ? "" : why;
 }
