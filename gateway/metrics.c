@@ -1,24 +1,26 @@
 #include "config.h"
 
-#include <inttypes.h>
+#include <stdio.h>
 
 #include "gateway/metrics.h"
+#include "lib/prometheus.h"
 
 static void
-print_gauge(struct buf *b, const char *name, const char *help, uint64_t value)
+print_gauge(
+    struct prometheus *p, const char *name, const char *help, uint64_t value)
 {
-	buf_printf(b,
-	    "# HELP rill_gateway_%s %s\n# TYPE rill_gateway_%s gauge\n"
-	    "rill_gateway_%s %" PRIu64 "\n",
-	    name, help, name, name, value);
+	prometheus_gauge(p, name, help);
+	prometheus_int(p, "", value);
 }
 
 static void
-print_total(struct buf *b, const char *name, const char *help)
+print_count(
+    struct prometheus *p, const char *label, const char *value, uint64_t n)
 {
-	buf_printf(b,
-	    "# HELP rill_gateway_%s %s\n# TYPE rill_gateway_%s counter\n", name,
-	    help, name);
+	char labels[64];
+
+	snprintf(labels, sizeof(labels), "%s=\"%s\"", label, value);
+	prometheus_int(p, labels, n);
 }
 
 const char *
@@ -32,28 +34,20 @@ metrics_limit_name(enum limit limit)
 }
 
 static void
-print_outcomes(struct buf *b, const char *name, uint64_t good, uint64_t bad)
+print_tls(struct prometheus *p, const struct tls_metrics *m)
 {
-	buf_printf(b,
-	    "rill_gateway_%s{outcome=\"completed\"} %" PRIu64 "\n"
-	    "rill_gateway_%s{outcome=\"failed\"} %" PRIu64 "\n",
-	    name, good, name, bad);
-}
-
-static void
-print_tls(struct buf *b, const struct tls_metrics *m)
-{
-	print_gauge(b, "tls_certificate_expiry_timestamp_seconds",
+	print_gauge(p, "tls_certificate_expiry_timestamp_seconds",
 	    "When the node's certificate expires.", m->expiry);
 	print_gauge(
-	    b, "tls_handshakes", "TLS handshakes in progress.", m->handshakes);
-	print_total(b, "tls_handshakes_ended_total",
-	    "Finished TLS handshakes, by outcome.");
-	print_outcomes(
-	    b, "tls_handshakes_ended_total", m->completed, m->failed);
-	print_total(
-	    b, "tls_reloads_total", "Reloads of the certificate, by outcome.");
-	print_outcomes(b, "tls_reloads_total", m->reloads, m->failed_reloads);
+	    p, "tls_handshakes", "TLS handshakes in progress.", m->handshakes);
+	prometheus_counter(
+	    p, "tls_handshakes_ended", "Finished TLS handshakes, by outcome.");
+	print_count(p, "outcome", "completed", m->completed);
+	print_count(p, "outcome", "failed", m->failed);
+	prometheus_counter(
+	    p, "tls_reloads", "Reloads of the certificate, by outcome.");
+	print_count(p, "outcome", "completed", m->reloads);
+	print_count(p, "outcome", "failed", m->failed_reloads);
 }
 
 void
@@ -61,35 +55,32 @@ metrics_print(struct buf *b, const struct metrics *c)
 {
 	static const char *const outcomes[OUTCOMES] = {
 	    "answered", "cancelled", "refused", "failed"};
+	struct prometheus *p = &(struct prometheus){
+	    .buf = b, .prefix = "rill_gateway_", .total = "_total"};
 	size_t i;
 
-	print_gauge(b, "connections",
+	print_gauge(p, "connections",
 	    "Open connections, excluding those passed to the web server.",
 	    c->connections);
-	print_gauge(b, "tcp_connections",
+	print_gauge(p, "tcp_connections",
 	    "Open connections that use the TCP protocol.", c->tcp_connections);
-	print_gauge(b, "handed_on_connections",
+	print_gauge(p, "handed_on_connections",
 	    "Open connections passed to the web server.", c->proxies);
-	print_gauge(b, "calls", "Calls in progress.", c->calls);
-	print_gauge(b, "unread_bytes",
+	print_gauge(p, "calls", "Calls in progress.", c->calls);
+	print_gauge(p, "unread_bytes",
 	    "Bytes that workers and clients have not read yet.",
 	    c->request_bytes + c->answer_bytes);
-	print_total(b, "calls_ended_total", "Finished calls, by outcome.");
+	prometheus_counter(p, "calls_ended", "Finished calls, by outcome.");
 	for (i = 0; i < OUTCOMES; i++)
-		buf_printf(b,
-		    "rill_gateway_calls_ended_total{outcome=\"%s\"} %" PRIu64
-		    "\n",
-		    outcomes[i], c->ended[i]);
-	print_total(b, "tcp_answers_total",
+		print_count(p, "outcome", outcomes[i], c->ended[i]);
+	prometheus_counter(p, "tcp_answers",
 	    "Responses and events from workers for TCP clients.");
-	buf_printf(
-	    b, "rill_gateway_tcp_answers_total %" PRIu64 "\n", c->tcp_answers);
-	print_total(
-	    b, "limited_total", "Refusals, by the limit that was reached.");
+	prometheus_int(p, "", c->tcp_answers);
+	prometheus_counter(
+	    p, "limited", "Refusals, by the limit that was reached.");
 	for (i = 0; i < LIMITS; i++)
-		buf_printf(b,
-		    "rill_gateway_limited_total{limit=\"%s\"} %" PRIu64 "\n",
-		    metrics_limit_name((enum limit)i), c->refused[i]);
+		print_count(p, "limit", metrics_limit_name((enum limit)i),
+		    c->refused[i]);
 	if (c->tls.expiry != 0)
-		print_tls(b, &c->tls);
+		print_tls(p, &c->tls);
 }

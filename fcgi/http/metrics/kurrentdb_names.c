@@ -3,7 +3,6 @@
 #include <stdio.h>
 
 #include "fcgi/http/metrics/kurrentdb_names.h"
-#include "fcgi/http/metrics/prometheus.h"
 #include "fcgi/server/request.h"
 #include "fcgi/server/server.h"
 #include "fcgi/service/node_info.h"
@@ -11,6 +10,7 @@
 #include "fcgi/service/stats/inventory.h"
 #include "fcgi/service/stats/snapshot.h"
 #include "lib/clock.h"
+#include "lib/prometheus.h"
 #include "store/process/transaction.h"
 #include "store/read/source.h"
 
@@ -176,7 +176,7 @@ print_open_store(struct prometheus *p, const struct snapshot *s)
 	    s->usage.library.cache_misses);
 }
 
-static const struct prometheus_family of_groups[] = {
+static const struct inventory_family of_groups[] = {
     {"persistent_sub_connections", prometheus_gauge, INVENTORY_CONSUMERS,
 	"Connected consumers."},
     {"persistent_sub_in_flight_messages", prometheus_gauge, INVENTORY_IN_FLIGHT,
@@ -203,7 +203,7 @@ static const struct prometheus_family of_groups[] = {
     {.name = NULL},
 };
 
-static const struct prometheus_family of_projections[] = {
+static const struct inventory_family of_projections[] = {
     {"projection_running", prometheus_gauge, INVENTORY_RUNNING,
 	"Whether the projection is running."},
     {"projection_progress", prometheus_gauge, INVENTORY_PROGRESS,
@@ -218,14 +218,17 @@ static const struct prometheus_family of_projections[] = {
 static void
 print_named(struct prometheus *p, const struct inventory *inventory)
 {
-	const struct inventory_list *list = &inventory->projections;
+	const struct inventory_output groups = {
+	    p, &inventory->groups, "event_stream_id", "group_name"};
+	const struct inventory_output projections = {
+	    p, &inventory->projections, NULL, "projection"};
 
-	prometheus_families(p, of_groups, &inventory->groups);
-	prometheus_families(p, of_projections, list);
+	inventory_print_families(&groups, of_groups);
+	inventory_print_families(&projections, of_projections);
 	prometheus_gauge(p, "projection_status", "1 for the current status.");
-	prometheus_items(p, "status=\"Running\"", list, INVENTORY_RUNNING);
-	prometheus_items(p, "status=\"Faulted\"", list, INVENTORY_FAULTED);
-	prometheus_items(p, "status=\"Stopped\"", list, INVENTORY_STOPPED);
+	inventory_print(&projections, "status=\"Running\"", INVENTORY_RUNNING);
+	inventory_print(&projections, "status=\"Faulted\"", INVENTORY_FAULTED);
+	inventory_print(&projections, "status=\"Stopped\"", INVENTORY_STOPPED);
 }
 
 static void
@@ -235,8 +238,8 @@ print_all(struct buf *b, const struct scrape *s, const char *prefix,
 	struct prometheus p = {.buf = b,
 	    .prefix = prefix,
 	    .total = total,
-	    .stream_label = "event_stream_id",
-	    .group_label = "group_name"};
+	    .limits_us = tally_limits_us,
+	    .nlimits = TALLY_LIMITS};
 
 	prometheus_gauge(
 	    &p, "statuses", "The current statuses; the value is the time.");

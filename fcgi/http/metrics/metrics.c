@@ -8,7 +8,6 @@
 
 #include "fcgi/http/caching.h"
 #include "fcgi/http/metrics/kurrentdb_names.h"
-#include "fcgi/http/metrics/prometheus.h"
 #include "fcgi/http/response.h"
 #include "fcgi/http/routes/routes.h"
 #include "fcgi/server/meter.h"
@@ -16,6 +15,7 @@
 #include "fcgi/service/stats/inventory.h"
 #include "fcgi/service/stats/snapshot.h"
 #include "fcgi/service/stats/statistics.h"
+#include "lib/prometheus.h"
 
 #define LABELS_SIZE 64
 
@@ -173,7 +173,7 @@ print_machine(struct prometheus *p, const struct snapshot *s)
 	prometheus_real(p, "", s->sampled.cpu);
 }
 
-static const struct prometheus_family of_groups[] = {
+static const struct inventory_family of_groups[] = {
     {"group_lag_messages", prometheus_gauge, INVENTORY_LAG,
 	"Messages that the group has yet to deliver, including retries."},
     {"group_in_flight_messages", prometheus_gauge, INVENTORY_IN_FLIGHT,
@@ -189,7 +189,7 @@ static const struct prometheus_family of_groups[] = {
     {.name = NULL},
 };
 
-static const struct prometheus_family of_projections[] = {
+static const struct inventory_family of_projections[] = {
     {"projection_progress_ratio", prometheus_gauge, INVENTORY_PROGRESS,
 	"How much of its source the projection has handled."},
     {"projection_events", prometheus_counter, INVENTORY_HANDLED,
@@ -200,23 +200,27 @@ static const struct prometheus_family of_projections[] = {
 static void
 print_inventory(struct prometheus *p, const struct inventory *inventory)
 {
-	const struct inventory_list *list = &inventory->projections;
+	const struct inventory_output groups = {
+	    p, &inventory->groups, "stream", "group"};
+	const struct inventory_output projections = {
+	    p, &inventory->projections, NULL, "projection"};
 
 	print_groups(p, &inventory->sums);
-	prometheus_families(p, of_groups, &inventory->groups);
+	inventory_print_families(&groups, of_groups);
 	print_gauge(p, "projections_faulted", inventory->faulted,
 	    "Projections that an error has stopped.");
 	prometheus_gauge(p, "projection_state",
 	    "1 for the projection's current state, 0 for the others.");
-	prometheus_items(p, "state=\"running\"", list, INVENTORY_RUNNING);
-	prometheus_items(p, "state=\"stopped\"", list, INVENTORY_STOPPED);
-	prometheus_items(p, "state=\"faulted\"", list, INVENTORY_FAULTED);
-	prometheus_families(p, of_projections, list);
+	inventory_print(&projections, "state=\"running\"", INVENTORY_RUNNING);
+	inventory_print(&projections, "state=\"stopped\"", INVENTORY_STOPPED);
+	inventory_print(&projections, "state=\"faulted\"", INVENTORY_FAULTED);
+	inventory_print_families(&projections, of_projections);
 	prometheus_gauge(p, "omitted",
 	    "Groups and projections that are too many to have their own "
 	    "series.");
 	prometheus_int(p, "what=\"groups\"", inventory->groups.omitted);
-	prometheus_int(p, "what=\"projections\"", list->omitted);
+	prometheus_int(
+	    p, "what=\"projections\"", inventory->projections.omitted);
 }
 
 /* A failing store does not fail the scrape: that is when it is needed most. */
@@ -226,8 +230,8 @@ metrics(struct request *r)
 	struct prometheus p = {.buf = &r->reply.body,
 	    .prefix = "rill_",
 	    .total = "_total",
-	    .stream_label = "stream",
-	    .group_label = "group"};
+	    .limits_us = tally_limits_us,
+	    .nlimits = TALLY_LIMITS};
 	struct inventory *inventory = NULL;
 	struct snapshot s;
 

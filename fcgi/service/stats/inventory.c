@@ -188,3 +188,31 @@ inventory_read(struct inventory **out, struct request *r)
 	}
 	return e;
 }
+
+void
+inventory_print(
+    const struct inventory_output *o, const char *labels, unsigned int figure)
+{
+	struct prometheus_label names[3] = {
+	    {.name = o->stream_label}, {.name = o->name_label}};
+	const struct inventory_item *item = o->list->items;
+
+	for (; item < o->list->items + o->list->n; item++) {
+		names[0].value = item->stream;
+		names[1].value = item->name;
+		if (!isnan(item->figures[figure]))
+			prometheus_labelled(o->text,
+			    o->stream_label != NULL ? names : names + 1, labels,
+			    item->figures[figure]);
+	}
+}
+
+void
+inventory_print_families(
+    const struct inventory_output *o, const struct inventory_family *f)
+{
+	for (; f->name != NULL; f++) {
+		f->begin(o->text, f->name, f->help);
+		inventory_print(o, "", f->figure);
+	}
+}

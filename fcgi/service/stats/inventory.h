@@ -13,6 +13,7 @@
 #include <stdint.h>
 
 #include "lib/err.h"
+#include "lib/prometheus.h"
 #include "lib/slice.h"
 
 struct request;
@@ -75,5 +76,27 @@ struct inventory {
  * or an error of the store: *out is NULL.
  */
 enum err inventory_read(struct inventory **out, struct request *);
+
+/* Where a list is printed, and what the labels with its names are called. */
+struct inventory_output {
+	struct prometheus *text;
+	const struct inventory_list *list;
+	const char *stream_label; /* NULL for projections */
+	const char *name_label;
+};
+
+/* A sample for each item that has this figure, with these labels too. */
+void inventory_print(
+    const struct inventory_output *, const char *labels, unsigned int figure);
+
+/* Whole families of such samples.  A NULL name ends the table. */
+struct inventory_family {
+	const char *name;
+	void (*begin)(struct prometheus *, const char *name, const char *help);
+	unsigned int figure;
+	const char *help;
+};
+void inventory_print_families(
+    const struct inventory_output *, const struct inventory_family *);
 
 #endif

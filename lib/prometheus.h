@@ -3,24 +3,23 @@
  *
  * Begin a family, then print all of its samples.  Labels are passed as they
  * stand between the braces, so they must not come from a client; only
- * prometheus_items() prints names that clients have chosen.
+ * prometheus_labelled() prints names that clients have chosen.
  */
-#ifndef FCGI_HTTP_METRICS_PROMETHEUS_H
-#define FCGI_HTTP_METRICS_PROMETHEUS_H
+#ifndef LIB_PROMETHEUS_H
+#define LIB_PROMETHEUS_H
 
-#include <stdbool.h>
 #include <stdint.h>
 
-struct buf;
-struct inventory_list;
+#include "lib/buf.h"
 
 #define PROMETHEUS_TYPE "text/plain; version=0.0.4; charset=utf-8"
 
 struct prometheus {
 	struct buf *buf;
 	const char *prefix;
-	const char *total; /* what the names of counters end in */
-	const char *stream_label, *group_label;
+	const char *total;         /* what the names of counters end in */
+	const uint32_t *limits_us; /* the upper bounds of histograms' buckets */
+	size_t nlimits;
 	char name[96]; /* of the family that was begun last */
 };
 
@@ -35,22 +34,19 @@ void prometheus_histogram(
 void prometheus_int(struct prometheus *, const char *labels, uint64_t);
 void prometheus_real(struct prometheus *, const char *labels, double);
 
-/* The samples of one histogram, whose buckets are those of tally.h. */
+/* The samples of one histogram, of which buckets has nlimits + 1. */
 void prometheus_buckets(struct prometheus *, const char *labels,
     const uint64_t *buckets, uint64_t sum_us);
 
-/* A sample for each item that has this figure, labelled with its names too. */
-void prometheus_items(struct prometheus *, const char *labels,
-    const struct inventory_list *, unsigned int figure);
-
-/* Whole families of such samples.  A NULL name ends the table. */
-struct prometheus_family {
+/*
+ * A sample whose first labels may have any bytes as values.  There is at least
+ * one of those, and a NULL name ends them.
+ */
+struct prometheus_label {
 	const char *name;
-	void (*begin)(struct prometheus *, const char *name, const char *help);
-	unsigned int figure;
-	const char *help;
+	struct slice value;
 };
-void prometheus_families(struct prometheus *, const struct prometheus_family *,
-    const struct inventory_list *);
+void prometheus_labelled(struct prometheus *, const struct prometheus_label *,
+    const char *labels, double);
 
 #endif

@@ -1,14 +1,11 @@
 #include "config.h"
 
 #include <inttypes.h>
-#include <math.h>
 #include <stdio.h>
 
-#include "fcgi/http/metrics/prometheus.h"
-#include "fcgi/service/stats/inventory.h"
+#include "lib/prometheus.h"
 #include "lib/buf.h"
 #include "lib/json/json.h"
-#include "store/process/stats/tally.h"
 
 static void
 begin_family(
@@ -67,12 +64,12 @@ prometheus_buckets(struct prometheus *p, const char *labels,
 	uint64_t n = 0;
 	size_t i;
 
-	for (i = 0; i < TALLY_LIMITS; i++) {
+	for (i = 0; i < p->nlimits; i++) {
 		n += buckets[i];
 		buf_printf(p->buf, "%s_bucket{%s,le=\"%.6f\"} %" PRIu64 "\n",
-		    p->name, labels, tally_limits_us[i] / 1e6, n);
+		    p->name, labels, p->limits_us[i] / 1e6, n);
 	}
-	n += buckets[TALLY_LIMITS];
+	n += buckets[p->nlimits];
 	buf_printf(p->buf, "%s_bucket{%s,le=\"+Inf\"} %" PRIu64 "\n", p->name,
 	    labels, n);
 	buf_printf(p->buf, "%s_count{%s} %" PRIu64 "\n", p->name, labels, n);
@@ -112,42 +109,17 @@ add_label(struct buf *b, const char *name, struct slice value)
 	buf_add_char(b, '"');
 }
 
-static void
-add_names(struct prometheus *p, const struct inventory_item *item)
-{
-	if (item->stream.n == 0) {
-		add_label(p->buf, "projection", item->name);
-		return;
-	}
-	add_label(p->buf, p->stream_label, item->stream);
-	buf_add_char(p->buf, ',');
-	add_label(p->buf, p->group_label, item->name);
-}
-
 void
-prometheus_items(struct prometheus *p, const char *labels,
-    const struct inventory_list *list, unsigned int figure)
+prometheus_labelled(struct prometheus *p, const struct prometheus_label *names,
+    const char *labels, double value)
 {
-	const struct inventory_item *item;
+	const struct prometheus_label *l;
 
-	for (item = list->items; item < list->items + list->n; item++) {
-		if (isnan(item->figures[figure]))
-			continue;
-		buf_add_str(p->buf, p->name);
-		buf_add_char(p->buf, '{');
-		add_names(p, item);
-		buf_printf(p->buf, "%s%s} %.15g\n",
-		    labels[0] == '\0' ? "" : ",", labels,
-		    item->figures[figure]);
+	buf_add_str(p->buf, p->name);
+	for (l = names; l->name != NULL; l++) {
+		buf_add_char(p->buf, l == names ? '{' : ',');
+		add_label(p->buf, l->name, l->value);
 	}
-}
-
-void
-prometheus_families(struct prometheus *p, const struct prometheus_family *f,
-    const struct inventory_list *list)
-{
-	for (; f->name != NULL; f++) {
-		f->begin(p, f->name, f->help);
-		prometheus_items(p, "", list, f->figure);
-	}
+	buf_printf(p->buf, "%s%s} %.15g\n", labels[0] == '\0' ? "" : ",",
+	    labels, value);
 }
