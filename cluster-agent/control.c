@@ -17,6 +17,7 @@
 #include "lib/clock.h"
 #include "lib/files/files.h"
 #include "lib/log.h"
+#include "lib/net/unix_socket.h"
 #include "store/process/ipc/control.h"
 
 #define ACCEPT_REST_MS 100 /* when descriptors or memory are out */
@@ -225,7 +226,7 @@ control_start(struct control **out, const char *dir,
 	c->arg = arg;
 	c->dir = dir;
 	pthread_mutex_init(&c->mutex, NULL);
-	c->fd = control_listen(dir, CONTROL_SOCKET);
+	c->fd = unix_socket_listen(dir, CONTROL_SOCKET, 0);
 	e = c->fd < 0 ? ERR_IO : start_threads(c);
 	*out = c;
 	if (e == ERR_OK)

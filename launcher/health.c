@@ -4,42 +4,36 @@
 #include <string.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
-#include <sys/time.h>
-#include <sys/un.h>
 #include <unistd.h>
 
 #include "launcher/console.h"
 #include "launcher/health.h"
+#include "lib/net/unix_socket.h"
 
-static struct sockaddr_un
-abstract_address(int which)
+#define NAME_SIZE 40
+#define TIMEOUT_S 2
+
+static const char *
+abstract_name(char name[NAME_SIZE], int which)
 {
-	struct sockaddr_un a = {.sun_family = AF_UNIX};
 	struct stat ns;
 
 	if (which != 0 || stat("/proc/self/ns/pid", &ns) != 0)
 		ns.st_ino = 0;
-	snprintf(a.sun_path + 1, sizeof(a.sun_path) - 1, "rill-health-%lu",
-	    (unsigned long)ns.st_ino);
-	return a;
+	snprintf(name, NAME_SIZE, "rill-health-%lu", (unsigned long)ns.st_ino);
+	return name;
 }
 
-/* The answer is a string, cut off at size.  False: there was none. */
+/* Closes fd.  The answer is a string, cut off at size.  False: there was none.
+ */
 static bool
-converse(
-    const struct sockaddr_un *a, const char *request, char *answer, size_t size)
+converse(int fd, const char *request, char *answer, size_t size)
 {
-	const struct timeval timeout = {.tv_sec = 2};
-	int fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0);
 	ssize_t n = 0;
 
 	if (fd < 0)
 		return false;
-	setsockopt(fd, SOL_SOCKET, SO_SNDTIMEO, &timeout, sizeof(timeout));
-	setsockopt(fd, SOL_SOCKET, SO_RCVTIMEO, &timeout, sizeof(timeout));
-	if (connect(fd, (const struct sockaddr *)a, sizeof(*a)) == 0 &&
-	    (request == NULL ||
-		send(fd, request, strlen(request), MSG_NOSIGNAL) > 0))
+	if (unix_socket_send(fd, slice_str(request)))
 		n = recv(fd, answer, size - 1, 0);
 	close(fd);
 	answer[n > 0 ? n : 0] = '\0';
@@ -49,36 +43,26 @@ converse(
 bool
 health_probe(const char *web_socket, const char *path)
 {
-	struct sockaddr_un a = {.sun_family = AF_UNIX};
+	const int fd = unix_socket_connect(NULL, web_socket, TIMEOUT_S);
 	char request[128], answer[4096];
 
-	snprintf(a.sun_path, sizeof(a.sun_path), "%s", web_socket);
 	snprintf(request, sizeof(request),
 	    "PROXY TCP4 127.0.0.1 127.0.0.1 1 1\r\n"
 	    "GET %s HTTP/1.0\r\n\r\n",
 	    path);
-	return converse(&a, request, answer, sizeof(answer)) &&
+	return converse(fd, request, answer, sizeof(answer)) &&
 	       strncmp(answer, "HTTP/1.0 2", 10) == 0;
 }
 
 void
 health_listen(int listeners[HEALTH_LISTENERS])
 {
-	struct sockaddr_un a;
-	int i, fd;
+	char name[NAME_SIZE];
+	int i;
 
-	for (i = 0; i < HEALTH_LISTENERS; i++) {
-		a = abstract_address(i);
-		fd = socket(
-		    AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
-		if (fd >= 0 &&
-		    (bind(fd, (struct sockaddr *)&a, sizeof(a)) != 0 ||
-			listen(fd, 16) != 0)) {
-			close(fd);
-			fd = -1;
-		}
-		listeners[i] = fd;
-	}
+	for (i = 0; i < HEALTH_LISTENERS; i++)
+		listeners[i] = unix_socket_listen(unix_socket_abstract,
+		    abstract_name(name, i), SOCK_NONBLOCK);
 }
 
 void
@@ -95,13 +79,13 @@ health_answer(int listener, const char *web_socket)
 bool
 health_check(void)
 {
-	struct sockaddr_un a;
-	char web_socket[sizeof(a.sun_path)];
-	int i;
+	char name[NAME_SIZE], web_socket[UNIX_SOCKET_MAX_PATH + 1];
+	int i, fd;
 
 	for (i = 0; i < HEALTH_LISTENERS; i++) {
-		a = abstract_address(i);
-		if (!converse(&a, NULL, web_socket, sizeof(web_socket)))
+		fd = unix_socket_connect(
+		    unix_socket_abstract, abstract_name(name, i), TIMEOUT_S);
+		if (!converse(fd, "", web_socket, sizeof(web_socket)))
 			continue;
 		if (health_probe(web_socket, "/health/live"))
 			return true;

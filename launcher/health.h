@@ -15,7 +15,7 @@ bool health_probe(const char *web_socket, const char *path);
 
 /*
  * Open the abstract sockets: one for this PID namespace, and one for the whole
- * network namespace.  -1: another node has it.
+ * network namespace.  Negative: another node has it.
  */
 #define HEALTH_LISTENERS 2
 void health_listen(int listeners[HEALTH_LISTENERS]);

@@ -18,6 +18,7 @@
 #include "lib/clock.h"
 #include "lib/config/text.h"
 #include "lib/log.h"
+#include "lib/net/unix_socket.h"
 #include "store/process/ipc/agent_link.h"
 #include "store/process/ipc/control.h"
 #include "store/process/ipc/forward_msg.h"
@@ -321,6 +322,6 @@ transport_listen(struct listener l, const char *address)
 enum err
 transport_listen_locally(struct listener l, const char *dir)
 {
-	return start_acceptor(
-	    l, control_listen(dir, AGENT_LINK_SOCKET), true, AGENT_LINK_SOCKET);
+	return start_acceptor(l, unix_socket_listen(dir, AGENT_LINK_SOCKET, 0),
+	    true, AGENT_LINK_SOCKET);
 }

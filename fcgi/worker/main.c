@@ -11,7 +11,6 @@
 #include <string.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
-#include <sys/un.h>
 #include <sysexits.h>
 #include <unistd.h>
 
@@ -20,9 +19,8 @@
 #include "lib/alloc.h"
 #include "lib/config/conf.h"
 #include "lib/log.h"
+#include "lib/net/unix_socket.h"
 #include "lib/option.h"
-
-#define BACKLOG 4096
 
 static const char usage[] =
     "usage: rill.fcgi [--config FILE] [--listen PATH]\n"
@@ -53,18 +51,13 @@ fail(const char *path, const char *why)
 
 /* Whether it is a socket that another process left. */
 static bool
-is_left_over(const struct sockaddr_un *address)
+is_left_over(const char *path)
 {
-	int fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
-	bool refused = false;
+	int fd = unix_socket_connect(NULL, path, UNIX_SOCKET_NONBLOCKING);
 
-	if (fd < 0)
-		return false;
-	if (connect(fd, (const struct sockaddr *)address, sizeof(*address)) !=
-	    0)
-		refused = errno == ECONNREFUSED;
-	close(fd);
-	return refused;
+	if (fd >= 0)
+		close(fd);
+	return fd == -ECONNREFUSED;
 }
 
 /*
@@ -72,41 +65,32 @@ is_left_over(const struct sockaddr_un *address)
  * be.
  */
 static const char *
-make_way(const struct sockaddr_un *address)
+make_way(const char *path)
 {
 	struct stat st;
 
-	if (lstat(address->sun_path, &st) != 0)
+	if (lstat(path, &st) != 0)
 		return NULL;
 	if (!S_ISSOCK(st.st_mode))
 		return "the path exists and is not a socket";
-	if (!is_left_over(address))
+	if (!is_left_over(path))
 		return "another process is already listening there";
-	return unlink(address->sun_path) == 0 ? NULL : strerror(errno);
+	return unlink(path) == 0 ? NULL : strerror(errno);
 }
 
 static int
 listen_at(const char *path)
 {
-	struct sockaddr_un address = {.sun_family = AF_UNIX};
 	const char *why;
 	int fd;
 
-	if (strlen(path) >= sizeof(address.sun_path))
+	if (strlen(path) > UNIX_SOCKET_MAX_PATH)
 		return fail(
 		    path, "a socket path can be at most 107 bytes long");
-	memcpy(address.sun_path, path, strlen(path));
-	if ((why = make_way(&address)) != NULL)
+	if ((why = make_way(path)) != NULL)
 		return fail(path, why);
-	fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0);
-	if (fd >= 0 &&
-	    bind(fd, (struct sockaddr *)&address, sizeof(address)) == 0 &&
-	    listen(fd, BACKLOG) == 0)
-		return fd;
-	fail(path, strerror(errno));
-	if (fd >= 0)
-		close(fd);
-	return -1;
+	fd = unix_socket_listen(NULL, path, 0);
+	return fd >= 0 ? fd : fail(path, strerror(-fd));
 }
 
 /*

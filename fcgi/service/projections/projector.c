@@ -1,17 +1,15 @@
 #include "config.h"
 
 #include <errno.h>
-#include <fcntl.h>
 #include <jansson.h>
 #include <poll.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <sys/socket.h>
-#include <sys/un.h>
 #include <unistd.h>
 
 #include "fcgi/service/projections/projector.h"
 #include "lib/buf.h"
+#include "lib/net/unix_socket.h"
 
 #define PATIENCE_S  15
 #define START_MS    10000 /* for one that has run here, or is announced */
@@ -23,30 +21,7 @@
 static int
 open_connection(const char *folder)
 {
-	const struct timeval patience = {.tv_sec = PATIENCE_S};
-	struct sockaddr_un a = {.sun_family = AF_UNIX};
-	int dir = open(folder, O_PATH | O_DIRECTORY | O_CLOEXEC);
-	int fd, error = 0;
-
-	if (dir < 0)
-		return -errno;
-	/* However long the folder's path is, this one fits. */
-	snprintf(a.sun_path, sizeof(a.sun_path),
-	    "/proc/self/fd/%d/" PROJECTOR_SOCKET, dir);
-	fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0);
-	if (fd < 0 ||
-	    setsockopt(fd, SOL_SOCKET, SO_RCVTIMEO, &patience,
-		sizeof(patience)) != 0 ||
-	    setsockopt(fd, SOL_SOCKET, SO_SNDTIMEO, &patience,
-		sizeof(patience)) != 0 ||
-	    connect(fd, (struct sockaddr *)&a, sizeof(a)) != 0)
-		error = errno;
-	close(dir);
-	if (error == 0)
-		return fd;
-	if (fd >= 0)
-		close(fd);
-	return -error;
+	return unix_socket_connect(folder, PROJECTOR_SOCKET, PATIENCE_S);
 }
 
 bool
@@ -60,18 +35,10 @@ projector_is_there(const char *folder)
 }
 
 static bool
-send_all(int fd, const char *text, size_t n)
+send_line(int fd, const char *text)
 {
-	ssize_t sent;
-
-	while (n > 0) {
-		sent = send(fd, text, n, MSG_NOSIGNAL);
-		if (sent <= 0)
-			return false;
-		text += sent;
-		n -= (size_t)sent;
-	}
-	return true;
+	return unix_socket_send(fd, slice_str(text)) &&
+	       unix_socket_send(fd, slice_str("\n"));
 }
 
 void
@@ -81,8 +48,7 @@ projector_tell(const char *folder, json_t *notice)
 	int fd = text != NULL ? open_connection(folder) : -1;
 
 	if (fd >= 0) {
-		if (send_all(fd, text, strlen(text)))
-			send_all(fd, "\n", 1);
+		send_line(fd, text);
 		close(fd);
 	}
 	free(text);
@@ -108,8 +74,7 @@ exchange(int fd, json_t *question, json_t **answer)
 	enum err e = ERR_UNAVAILABLE;
 
 	*answer = NULL;
-	if (text != NULL && send_all(fd, text, strlen(text)) &&
-	    send_all(fd, "\n", 1) && receive_all(fd, &came) &&
+	if (text != NULL && send_line(fd, text) && receive_all(fd, &came) &&
 	    !buf_failed(&came))
 		*answer = json_loadb(came.p, came.n, 0, NULL);
 	if (json_is_object(*answer)) {

@@ -8,6 +8,7 @@
 #include "lib/be.h"
 #include "lib/clock.h"
 #include "lib/mutex.h"
+#include "lib/net/unix_socket.h"
 #include "store/bdb/txn.h"
 #include "store/process/ipc/agent_link.h"
 #include "store/process/ipc/channel.h"
@@ -74,7 +75,8 @@ take_channel(struct agent_link *l, struct channel *c)
 	}
 	mutex_unlock(&l->mutex);
 	if (c->fd < 0)
-		c->fd = control_connect(l->dir, AGENT_LINK_SOCKET, true);
+		c->fd = unix_socket_connect(
+		    l->dir, AGENT_LINK_SOCKET, UNIX_SOCKET_NONBLOCKING);
 	c->max_bytes = FORWARD_MSG_MAX;
 	return c->fd >= 0;
 }

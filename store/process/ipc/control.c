@@ -1,20 +1,18 @@
 #include "config.h"
 
 #include <errno.h>
-#include <fcntl.h>
 #include <jansson.h>
 #include <poll.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/socket.h>
-#include <sys/stat.h>
-#include <sys/un.h>
 #include <unistd.h>
 
 #include "lib/alloc.h"
 #include "lib/array_size.h"
 #include "lib/clock.h"
+#include "lib/net/unix_socket.h"
 #include "store/process/ipc/control.h"
 
 /* The errors that a command may end with; any other is told as "io". */
@@ -68,44 +66,6 @@ struct control_hold {
 	struct control_reader reader;
 };
 
-/*
- * A socket's address in a data folder, however long its path is.  The address
- * leads through the descriptor that is returned, which the caller closes after
- * bind(2) or connect(2).  -1: errno says why.
- */
-static int
-find_socket(const char *dir, const char *name, struct sockaddr_un *address)
-{
-	int folder = open(dir, O_PATH | O_DIRECTORY | O_CLOEXEC);
-
-	*address = (struct sockaddr_un){.sun_family = AF_UNIX};
-	snprintf(address->sun_path, sizeof(address->sun_path),
-	    "/proc/self/fd/%d/%s", folder, name);
-	return folder;
-}
-
-/* Only this user may open it, so its mode is set before it has a name. */
-int
-control_listen(const char *dir, const char *name)
-{
-	struct sockaddr_un address;
-	int folder, fd, error;
-
-	if ((folder = find_socket(dir, name, &address)) < 0)
-		return -errno;
-	fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0);
-	if (fd < 0 || fchmod(fd, 0600) != 0 ||
-	    (unlinkat(folder, name, 0) != 0 && errno != ENOENT) ||
-	    bind(fd, (struct sockaddr *)&address, sizeof(address)) != 0 ||
-	    listen(fd, SOMAXCONN) != 0) {
-		error = errno;
-		close(fd);
-		fd = -error;
-	}
-	close(folder);
-	return fd;
-}
-
 /* Take what has come, waiting for it. */
 static enum err
 receive_more(struct control_reader *r, int64_t deadline_ms)
@@ -151,23 +111,6 @@ control_read(struct control_reader *r, int64_t deadline_ms, json_t **line)
 	return ERR_INVALID;
 }
 
-static enum err
-send_all(int fd, const char *text, size_t n)
-{
-	ssize_t sent;
-
-	while (n > 0) {
-		sent = send(fd, text, n, MSG_NOSIGNAL);
-		if (sent < 0 && errno == EINTR)
-			continue;
-		if (sent <= 0)
-			return ERR_UNAVAILABLE;
-		text += sent;
-		n -= (size_t)sent;
-	}
-	return ERR_OK;
-}
-
 enum err
 control_write(int fd, json_t *line)
 {
@@ -178,28 +121,7 @@ control_write(int fd, json_t *line)
 	if (n == 0 || n >= sizeof(text))
 		return ERR_TOO_LARGE;
 	text[n++] = '\n';
-	return send_all(fd, text, n);
-}
-
-int
-control_connect(const char *dir, const char *name, bool never_blocks)
-{
-	struct sockaddr_un address;
-	int folder, fd, error;
-
-	if ((folder = find_socket(dir, name, &address)) < 0)
-		return -errno;
-	fd = socket(AF_UNIX,
-	    SOCK_STREAM | SOCK_CLOEXEC | (never_blocks ? SOCK_NONBLOCK : 0), 0);
-	error = errno;
-	if (fd >= 0 &&
-	    connect(fd, (struct sockaddr *)&address, sizeof(address)) != 0) {
-		error = errno;
-		close(fd);
-		fd = -1;
-	}
-	close(folder);
-	return fd >= 0 ? fd : -error;
+	return unix_socket_send(fd, slice(text, n)) ? ERR_OK : ERR_UNAVAILABLE;
 }
 
 static enum err
@@ -270,8 +192,8 @@ refuse_connection(struct control_call *c, int error)
 enum err
 control_ask(struct control_call *c)
 {
-	struct control_reader r = {
-	    .fd = control_connect(c->dir, CONTROL_SOCKET, false)};
+	struct control_reader r = {.fd = unix_socket_connect(c->dir,
+				       CONTROL_SOCKET, UNIX_SOCKET_NO_TIMEOUT)};
 	enum err e;
 
 	c->result = NULL;
@@ -318,7 +240,8 @@ control_hold(struct control_hold **out, const char *dir, const char *what,
 	struct control_hold *h = xcalloc(1, sizeof(*h));
 	enum err e;
 
-	h->reader.fd = control_connect(dir, CONTROL_SOCKET, false);
+	h->reader.fd =
+	    unix_socket_connect(dir, CONTROL_SOCKET, UNIX_SOCKET_NO_TIMEOUT);
 	if (h->reader.fd < 0)
 		e = refuse_connection(&c, -h->reader.fd);
 	else if (control_write(h->reader.fd, json_pack("{s:s, s:s}", "command",

@@ -72,13 +72,6 @@ void control_release(struct control_hold **);
 
 /* For both sides. */
 
-/*
- * Listen at a Unix socket of this name in a data folder, in place of what a
- * dead agent left; or connect to it.  Return a descriptor, or minus the errno.
- */
-int control_listen(const char *dir, const char *name);
-int control_connect(const char *dir, const char *name, bool never_blocks);
-
 /* What comes in on a socket, line by line.  Starts as {.fd = fd}. */
 struct control_reader {
 	int fd;

@@ -14,6 +14,7 @@
 #include "lib/array_size.h"
 #include "lib/clock.h"
 #include "lib/log.h"
+#include "lib/net/unix_socket.h"
 #include "store/process/ipc/control.h"
 #include "tests/unit/fixtures/agent.h"
 
@@ -144,7 +145,8 @@ ask(struct ask *a, const char *dir, const char *command)
 static int
 connect_to(const struct side *s)
 {
-	int fd = control_connect(s->dir, CONTROL_SOCKET, false);
+	int fd =
+	    unix_socket_connect(s->dir, CONTROL_SOCKET, UNIX_SOCKET_NO_TIMEOUT);
 
 	assert_true(fd >= 0);
 	return fd;

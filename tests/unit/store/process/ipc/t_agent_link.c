@@ -8,6 +8,7 @@
 
 #include "lib/alloc.h"
 #include "lib/array_size.h"
+#include "lib/net/unix_socket.h"
 #include "store/process/ipc/agent_link.h"
 #include "store/process/ipc/channel.h"
 #include "store/process/ipc/control.h"
@@ -98,7 +99,7 @@ setup(void **state)
 	alarm(TIME_LIMIT);
 	fixture_make_dir(&a->f);
 	a->link = agent_link_new(a->f.dir);
-	a->listener = control_listen(a->f.dir, AGENT_LINK_SOCKET);
+	a->listener = unix_socket_listen(a->f.dir, AGENT_LINK_SOCKET, 0);
 	a->channel.fd = -1;
 	a->kind = FRAME_ANSWER;
 	*state = a;

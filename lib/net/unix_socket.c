@@ -1,0 +1,117 @@
+#include "config.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <sys/socket.h>
+#include <sys/stat.h>
+#include <sys/un.h>
+#include <unistd.h>
+
+#include "lib/net/unix_socket.h"
+
+const char unix_socket_abstract[] = "(abstract)";
+
+/* A socket that is about to be connected or bound.  -1: not open. */
+struct new_socket {
+	int fd;
+	int folder; /* the address leads through it */
+	struct sockaddr_un address;
+};
+
+/* False: errno says why.  finish_socket() follows either way. */
+static bool
+begin_socket(
+    struct new_socket *s, const char *folder, const char *name, int flags)
+{
+	const size_t size = sizeof(s->address.sun_path);
+	char *path = s->address.sun_path;
+	int n;
+
+	*s = (struct new_socket){-1, -1, {.sun_family = AF_UNIX}};
+	if (folder == NULL)
+		n = snprintf(path, size, "%s", name);
+	else if (folder == unix_socket_abstract)
+		n = 1 + snprintf(path + 1, size - 1, "%s", name);
+	else if ((s->folder = open(folder, O_PATH | O_DIRECTORY | O_CLOEXEC)) >=
+		 0)
+		n = snprintf(
+		    path, size, "/proc/self/fd/%d/%s", s->folder, name);
+	else
+		return false;
+	if (n > UNIX_SOCKET_MAX_PATH)
+		errno = ENAMETOOLONG;
+	else
+		s->fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | flags, 0);
+	return s->fd >= 0;
+}
+
+static int
+finish_socket(const struct new_socket *s, bool has_succeeded)
+{
+	const int result = has_succeeded ? s->fd : -errno;
+
+	if (s->folder >= 0)
+		close(s->folder);
+	if (!has_succeeded && s->fd >= 0)
+		close(s->fd);
+	return result;
+}
+
+static bool
+set_timeout(int fd, int seconds)
+{
+	const struct timeval t = {.tv_sec = seconds};
+
+	return setsockopt(fd, SOL_SOCKET, SO_RCVTIMEO, &t, sizeof(t)) == 0 &&
+	       setsockopt(fd, SOL_SOCKET, SO_SNDTIMEO, &t, sizeof(t)) == 0;
+}
+
+int
+unix_socket_connect(const char *folder, const char *name, int timeout_s)
+{
+	struct new_socket s;
+	const bool is_connected =
+	    begin_socket(&s, folder, name, timeout_s < 0 ? SOCK_NONBLOCK : 0) &&
+	    (timeout_s <= 0 || set_timeout(s.fd, timeout_s)) &&
+	    connect(s.fd, (struct sockaddr *)&s.address, sizeof(s.address)) ==
+		0;
+
+	return finish_socket(&s, is_connected);
+}
+
+/* The mode is set before the socket has a name by which others could open it.
+ */
+static bool
+claim_name(const struct new_socket *s, const char *name)
+{
+	return fchmod(s->fd, 0600) == 0 &&
+	       (unlinkat(s->folder, name, 0) == 0 || errno == ENOENT);
+}
+
+int
+unix_socket_listen(const char *folder, const char *name, int flags)
+{
+	struct new_socket s;
+	const bool listens =
+	    begin_socket(&s, folder, name, flags) &&
+	    (s.folder < 0 || claim_name(&s, name)) &&
+	    bind(s.fd, (struct sockaddr *)&s.address, sizeof(s.address)) == 0 &&
+	    listen(s.fd, SOMAXCONN) == 0;
+
+	return finish_socket(&s, listens);
+}
+
+bool
+unix_socket_send(int fd, struct slice bytes)
+{
+	ssize_t sent;
+
+	while (bytes.n > 0) {
+		if ((sent = send(fd, bytes.p, bytes.n, MSG_NOSIGNAL)) > 0)
+			bytes = slice_from(bytes, (size_t)sent);
+		else if (sent == 0 || errno != EINTR)
+			return false;
+	}
+	return true;
+}

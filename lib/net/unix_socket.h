@@ -1,0 +1,39 @@
+/*
+ * unix_socket - Unix stream sockets.
+ *
+ * A socket is named by a folder and a name in it, and then the folder's path
+ * may have any length.  With a NULL folder, the name is a path of at most
+ * UNIX_SOCKET_MAX_PATH bytes.  Descriptors are the caller's, and close on exec;
+ * a negative result is minus the errno.
+ */
+#ifndef LIB_NET_UNIX_SOCKET_H
+#define LIB_NET_UNIX_SOCKET_H
+
+#include <stdbool.h>
+
+#include "lib/slice.h"
+
+#define UNIX_SOCKET_MAX_PATH 107
+
+/* As a folder: the name is in Linux's abstract namespace. */
+extern const char unix_socket_abstract[];
+
+/* In place of a timeout. */
+enum { UNIX_SOCKET_NONBLOCKING = -1, UNIX_SOCKET_NO_TIMEOUT };
+
+/*
+ * The timeout also applies to each later send and receive.  ENOENT and
+ * ECONNREFUSED: nobody listens.  EAGAIN: the listener's backlog is full.
+ */
+int unix_socket_connect(const char *folder, const char *name, int timeout_s);
+
+/*
+ * A socket in a folder replaces whatever has its name, and only this user may
+ * open it.  flags: 0 or SOCK_NONBLOCK.
+ */
+int unix_socket_listen(const char *folder, const char *name, int flags);
+
+/* Send all bytes.  False: the peer is gone, or the timeout has passed. */
+bool unix_socket_send(int fd, struct slice);
+
+#endif
