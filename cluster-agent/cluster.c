@@ -20,6 +20,7 @@
 #include "lib/clock.h"
 #include "lib/config/cluster.h"
 #include "lib/config/conf.h"
+#include "lib/files/data_folder.h"
 #include "lib/files/files.h"
 #include "lib/log.h"
 #include "store/process/ipc/agent_link.h"
@@ -268,5 +269,5 @@ cluster_stop(struct cluster *c)
 		consensus_halt(c->node.consensus);
 	while (!store_shut(c->node.store, DRAIN_MS))
 		log_warn("cluster", "waiting for a thread to leave the store");
-	files_remove(c->node.conf->data, AGENT_LINK_SOCKET);
+	files_remove(c->node.conf->data, DATA_CLUSTER_SOCKET);
 }

@@ -15,6 +15,7 @@
 #include "cluster-agent/control.h"
 #include "lib/alloc.h"
 #include "lib/clock.h"
+#include "lib/files/data_folder.h"
 #include "lib/files/files.h"
 #include "lib/log.h"
 #include "lib/net/unix_socket.h"
@@ -226,12 +227,12 @@ control_start(struct control **out, const char *dir,
 	c->arg = arg;
 	c->dir = dir;
 	pthread_mutex_init(&c->mutex, NULL);
-	c->fd = unix_socket_listen(dir, CONTROL_SOCKET, 0);
+	c->fd = unix_socket_listen(dir, DATA_AGENT_SOCKET, 0);
 	e = c->fd < 0 ? ERR_IO : start_threads(c);
 	*out = c;
 	if (e == ERR_OK)
 		return ERR_OK;
-	log_error("control", "%s/" CONTROL_SOCKET ": %s", dir,
+	log_error("control", "%s/" DATA_AGENT_SOCKET ": %s", dir,
 	    strerror(c->fd < 0 ? -c->fd : errno));
 	control_stop(out);
 	return e;
@@ -265,7 +266,7 @@ control_stop(struct control **cp)
 	for (i = 0; i < c->nclients; i++)
 		pthread_join(c->clients[i].thread, NULL);
 	if (c->fd >= 0) {
-		files_remove(c->dir, CONTROL_SOCKET);
+		files_remove(c->dir, DATA_AGENT_SOCKET);
 		close(c->fd);
 	}
 	pthread_mutex_destroy(&c->mutex);

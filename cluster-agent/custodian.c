@@ -25,6 +25,7 @@
 #include "lib/alloc.h"
 #include "lib/clock.h"
 #include "lib/config/conf.h"
+#include "lib/files/data_folder.h"
 #include "lib/files/files.h"
 #include "lib/log.h"
 #include "store/bdb/env.h"
@@ -81,7 +82,7 @@ static enum err
 leave_cluster(struct custodian *c)
 {
 	const char *dir = c->conf->data;
-	const bool has_log = files_have(dir, RAFT_LOG_FOLDER);
+	const bool has_log = files_have(dir, DATA_RAFT_FOLDER);
 	enum err e;
 
 	if (has_log || repmgr_store_exists(dir))

@@ -12,6 +12,7 @@
 
 #include "cluster-agent/master_file.h"
 #include "lib/alloc.h"
+#include "lib/files/data_folder.h"
 #include "lib/log.h"
 
 /* 0 when there is no file, or none that can be right. */
@@ -46,8 +47,8 @@ write_file(const char *path, json_t *line)
 enum err
 master_file_write(const char *dir, enum role_kind role, const char *url)
 {
-	char *path = xasprintf("%s/master", dir);
-	char *draft = xasprintf("%s/master.new", dir);
+	char *path = xasprintf("%s/" DATA_MASTER, dir);
+	char *draft = xasprintf("%s/" DATA_MASTER ".new", dir);
 	/* "s*": a NULL leaves the member out. */
 	json_t *line = json_pack("{s:I, s:s, s:s*}", "generation",
 	    last_generation(path) + 1, "role", role_text(role), "url",

@@ -14,6 +14,7 @@
 #include "launcher/own_certificate.h"
 #include "launcher/plan.h"
 #include "lib/config/conf.h"
+#include "lib/files/data_folder.h"
 #include "lib/guid.h"
 
 static const char *
@@ -29,8 +30,8 @@ find_way_in(const struct plan *p)
 	struct own_certificate way = {.host = p->local};
 
 	if (p->is_dev)
-		way.authority = arena_printf(
-		    "%s/" DEV_CERTIFICATE_FOLDER "/ca.crt", p->data);
+		way.authority =
+		    arena_printf("%s/" DATA_CERTIFICATES "/ca.crt", p->data);
 	else if (plan_has_tls(p))
 		way = own_certificate_inspect(p);
 	return way;

@@ -16,6 +16,7 @@
 #include "launcher/data_folder.h"
 #include "launcher/plan.h"
 #include "launcher/temporary_folder.h"
+#include "lib/files/data_folder.h"
 #include "lib/files/files.h"
 #include "lib/files/node_folder.h"
 #include "store/process/log_fingerprint.h"
@@ -120,7 +121,7 @@ find_volume(const struct plan *p)
 static const char *
 choose_store(const struct plan *p)
 {
-	const char *inner = below(p->data, NODE_FOLDER_STORE);
+	const char *inner = below(p->data, DATA_STORE_FOLDER);
 
 	if (!node_folder_has_tables(inner))
 		return p->is_make_run && !node_folder_has_tables(p->data)
@@ -159,7 +160,7 @@ static bool
 is_moved_from(const char *folder)
 {
 	if (log_fingerprint_has_chunks(folder) ||
-	    files_have(folder, MOVE_DATA_FOLDER "/" MOVE_RECORD))
+	    files_have(folder, MOVE_DATA_FOLDER "/" DATA_MOVE_RECORD))
 		return true;
 	if (!files_have(folder, "writer.chk"))
 		return false;
@@ -180,7 +181,7 @@ data_folder_choose(struct plan *p)
 		return;
 	p->data = folder = choose_folder(p);
 	is_kurrentdbs = folder != p->named_data && folder != p->default_data;
-	is_moved = files_have(folder, MOVE_RECORD) ||
+	is_moved = files_have(folder, DATA_MOVE_RECORD) ||
 		   (is_subfolder(folder) &&
 		       log_fingerprint_has_chunks(parent_folder(folder)));
 	if (!is_moved && !node_folder_is_used(folder)) {
@@ -246,7 +247,7 @@ find_owner(const struct plan *p, struct stat *st)
 		return false;
 	stat_nearest(folder, st);
 	if ((st->st_mode & S_IWOTH) != 0 &&
-	    (stat(below(folder, NODE_FOLDER_RUN), &other) == 0 ||
+	    (stat(below(folder, DATA_RUN_FOLDER), &other) == 0 ||
 		stat_private_key(p, &other)))
 		*st = other;
 	return st->st_uid != 0;
@@ -322,7 +323,7 @@ data_folder_prepare(struct plan *p)
 			    "choose another: %s",
 		    p->data, geteuid(), plan_hint(p, "data", "..."));
 	p->data = real_folder(p->data);
-	p->run = below(p->data, NODE_FOLDER_RUN);
+	p->run = below(p->data, DATA_RUN_FOLDER);
 	if (!make_path(p->run) || !make_path(p->store) ||
 	    access(p->run, W_OK) != 0)
 		refuse_unwritable(p);

@@ -15,6 +15,7 @@
 #include "launcher/plan.h"
 #include "lib/config/text.h"
 #include "lib/config/tls.h"
+#include "lib/files/data_folder.h"
 #include "lib/files/files.h"
 #include "lib/net/address.h"
 #include "lib/tls/bundle.h"
@@ -246,8 +247,7 @@ use_given_certificate(struct plan *p)
 void
 dev_certificate_provide(struct plan *p)
 {
-	const char *folder =
-	    arena_printf("%s/" DEV_CERTIFICATE_FOLDER, p->data);
+	const char *folder = arena_printf("%s/" DATA_CERTIFICATES, p->data);
 	const char *path = arena_printf("%s/node.crt", folder),
 		   *host = plan_public_host(p);
 	char machine[HOST_NAME_MAX + 1] = "";

@@ -7,9 +7,6 @@
 #ifndef LAUNCHER_DEV_CERTIFICATE_H
 #define LAUNCHER_DEV_CERTIFICATE_H
 
-/* In the node's folder; it has ca.crt, node.crt and node.key. */
-#define DEV_CERTIFICATE_FOLDER "certificates"
-
 struct plan;
 
 /*

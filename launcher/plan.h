@@ -16,7 +16,6 @@
 #define PLAN_HTTP_PORT   2113
 #define PLAN_TCP_PORT    1113
 #define PLAN_MAX_WORKERS 64
-#define PLAN_MOVE_REPORT "move-report.txt" /* beside the store */
 
 struct plan_tcp {
 	const char *option;  /* [ADDRESS:]PORT or "off"; empty: not asked for */

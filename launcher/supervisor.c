@@ -20,6 +20,7 @@
 #include "launcher/supervisor.h"
 #include "lib/array_size.h"
 #include "lib/clock.h"
+#include "lib/files/data_folder.h"
 #include "lib/files/files.h"
 
 #define TICK_MS       100
@@ -107,7 +108,7 @@ describe_projector(struct child *c, const struct plan *p)
 	add_options(c, p->projector_options);
 	/* Requests wait for the projector to replace this file by its socket.
 	 */
-	if ((fd = files_open(p->store, "projector.socket")) >= 0)
+	if ((fd = files_open(p->store, DATA_PROJECTOR_SOCKET)) >= 0)
 		close(fd);
 }
 

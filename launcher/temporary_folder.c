@@ -15,6 +15,7 @@
 #include "launcher/temporary_folder.h"
 #include "lib/alloc.h"
 #include "lib/array_size.h"
+#include "lib/files/data_folder.h"
 
 #define PREFIX "/rill-temporary."
 
@@ -63,7 +64,8 @@ remove_abandoned(const char *parent)
 	for (path = found.gl_pathv; *path != NULL; path++)
 		if (lstat(*path, &st) == 0 && S_ISDIR(st.st_mode) &&
 		    st.st_uid == geteuid() &&
-		    run_lock_is_abandoned(arena_printf("%s/run", *path)))
+		    run_lock_is_abandoned(
+			arena_printf("%s/" DATA_RUN_FOLDER, *path)))
 			remove_tree(0, *path);
 	globfree(&found);
 }

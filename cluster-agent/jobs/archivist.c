@@ -9,13 +9,12 @@
 #include "lib/alloc.h"
 #include "lib/clock.h"
 #include "lib/config/conf.h"
+#include "lib/files/data_folder.h"
 #include "lib/log.h"
 #include "lib/loop.h"
 #include "store/maintenance/backup/backup.h"
 #include "store/maintenance/keeper.h"
 #include "store/process/store.h"
-
-#define FILE_NAME "backed_up"
 
 /* For a backup to stop.  One that takes longer hangs on its disk. */
 #define STOP_MS 2000
@@ -48,7 +47,7 @@ time_text(int64_t ticks)
 static void
 read_last(struct archivist *a)
 {
-	char *path = xasprintf("%s/" FILE_NAME, a->conf->data);
+	char *path = xasprintf("%s/" DATA_BACKED_UP, a->conf->data);
 
 	a->last = json_load_file(path, JSON_REJECT_DUPLICATES, NULL);
 	if (!json_is_object(a->last)) {
@@ -139,7 +138,7 @@ conclude(struct archivist *a, const struct archivist_note *n, json_t *why,
 	    "isIncrement", n->is_increment, "bytes", (json_int_t)n->bytes,
 	    "error", why);
 
-	mark_note(a->conf->data, FILE_NAME, json_incref(last), "backup");
+	mark_note(a->conf->data, DATA_BACKED_UP, json_incref(last), "backup");
 	mutex_lock(&a->loop.mutex);
 	json_decref(a->last);
 	a->last = last;

@@ -7,6 +7,7 @@
 #include "cluster-agent/jobs/moved_store.h"
 #include "cluster-agent/membership/store_copy.h"
 #include "lib/config/conf.h"
+#include "lib/files/data_folder.h"
 #include "lib/files/files.h"
 #include "lib/log.h"
 #include "store/bdb/tables/counters.h"
@@ -19,8 +20,8 @@ moved_store_flag(const char *dir, enum move_flag flag, bool is_set)
 	const int error = move_state_set(dir, flag, is_set);
 
 	if (error != 0)
-		log_error(
-		    "move", "%s/" MOVE_FOLDER ": %s", dir, strerror(error));
+		log_error("move", "%s/" DATA_MOVE_FOLDER ": %s", dir,
+		    strerror(error));
 	return error == 0 ? ERR_OK : ERR_IO;
 }
 
@@ -75,8 +76,8 @@ read_move_record(const char *dir, struct move_record *record)
 
 	if (error == 0 || error == ENOENT)
 		return ERR_OK;
-	log_error(
-	    "move", "cannot read %s/" MOVE_RECORD ": %s", dir, strerror(error));
+	log_error("move", "cannot read %s/" DATA_MOVE_RECORD ": %s", dir,
+	    strerror(error));
 	return ERR_INVALID;
 }
 

@@ -11,6 +11,7 @@
 #include "lib/alloc.h"
 #include "lib/clock.h"
 #include "lib/config/conf.h"
+#include "lib/files/data_folder.h"
 #include "lib/log.h"
 #include "store/bdb/compact.h"
 #include "store/bdb/scrub.h"
@@ -59,7 +60,7 @@ struct pace {
 static int64_t
 read_purged(const char *dir)
 {
-	char *path = xasprintf("%s/" PURGER_FILE, dir);
+	char *path = xasprintf("%s/" DATA_PURGED, dir);
 	json_t *line = json_load_file(path, 0, NULL);
 	const char *text =
 	    json_string_value(json_object_get(line, "requested"));
@@ -302,7 +303,7 @@ end_part(struct purger *p)
 {
 	const int64_t ms = clock_mono_ms() - p->begun_ms;
 
-	mark_note(p->conf->data, PURGER_FILE,
+	mark_note(p->conf->data, DATA_PURGED,
 	    json_pack("{s:o, s:I}", "requested", describe_request(p->request),
 		"milliseconds", (json_int_t)ms),
 	    "purge");

@@ -22,8 +22,6 @@
 
 #include "lib/err.h"
 
-#define PURGER_FILE "purged"
-
 struct cluster;
 struct conf;
 struct env;

@@ -14,6 +14,7 @@
 #include "cluster-agent/mark.h"
 #include "lib/alloc.h"
 #include "lib/clock.h"
+#include "lib/files/data_folder.h"
 #include "lib/log.h"
 #include "lib/loop.h"
 #include "store/bdb/compact.h"
@@ -22,7 +23,6 @@
 #include "store/maintenance/upgrade.h"
 #include "store/process/role.h"
 
-#define FILE_NAME     "scavenged"
 #define LOOK_EVERY_MS 1000 /* whether it is time for a pass, or to tidy */
 
 #define QUIET_STEPS    2     /* until a replica compacts */
@@ -136,7 +136,7 @@ goes_by_hours(const struct scavenger *sc)
 static bool
 is_due(const struct scavenger *sc)
 {
-	char *path = xasprintf("%s/" FILE_NAME, sc->dir);
+	char *path = xasprintf("%s/" DATA_SCAVENGED, sc->dir);
 	int64_t age = 0, hours = (int64_t)sc->every_hours;
 	struct stat st;
 
@@ -147,7 +147,7 @@ is_due(const struct scavenger *sc)
 	if (stat(path, &st) == 0 && st.st_size > 0)
 		age = (int64_t)time(NULL) - (int64_t)st.st_mtime;
 	else
-		mark_note(sc->dir, FILE_NAME, json_object(), "scavenge");
+		mark_note(sc->dir, DATA_SCAVENGED, json_object(), "scavenge");
 	free(path);
 	return hours > 0 && age >= hours * 3600 &&
 	       clock_mono_ms() >= sc->first_ms && scavenger_may_schedule(sc) &&
@@ -442,7 +442,8 @@ make_pass(struct scavenger *sc)
 	log_pass(&s, is_cancelled ? ERR_OK : e);
 	/* After a failure, too, or it would be tried again and again. */
 	if (!was_interrupted(e, is_cancelled) && sc->kind != PASS_SYNC)
-		mark_note(sc->dir, FILE_NAME, scavenger_report(&s), "scavenge");
+		mark_note(
+		    sc->dir, DATA_SCAVENGED, scavenger_report(&s), "scavenge");
 	mutex_lock(&sc->loop.mutex);
 	sc->is_running = false;
 	sc->pass.did = s;

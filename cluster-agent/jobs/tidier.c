@@ -8,10 +8,10 @@
 #include "cluster-agent/jobs/tidier.h"
 #include "lib/alloc.h"
 #include "lib/clock.h"
+#include "lib/files/data_folder.h"
 #include "lib/log.h"
 #include "store/bdb/tables/move.h"
 
-#define TIDY_FILE     "tidied"
 #define TIDY_MS       5000
 #define NOTE_EVERY_MS 10000
 #define IDLE_STEPS    5 /* until files are made smaller */
@@ -19,7 +19,7 @@
 void
 tidier_begin(struct tidier *t)
 {
-	char *path = xasprintf("%s/" TIDY_FILE, t->dir);
+	char *path = xasprintf("%s/" DATA_TIDIED, t->dir);
 	json_t *line = json_load_file(path, 0, NULL);
 	json_int_t position = 0, pages = 0;
 
@@ -38,7 +38,7 @@ tidier_begin(struct tidier *t)
 static void
 write_tidied(struct tidier *t)
 {
-	char *path = xasprintf("%s/" TIDY_FILE, t->dir);
+	char *path = xasprintf("%s/" DATA_TIDIED, t->dir);
 	json_t *line = json_pack("{s:I, s:I}", "position",
 	    (json_int_t)t->tidy.position, "pages", (json_int_t)t->tidy.pages);
 

@@ -12,6 +12,7 @@
 #include "cluster-agent/raft/applier.h"
 #include "cluster-agent/raft/log.h"
 #include "lib/alloc.h"
+#include "lib/files/data_folder.h"
 #include "lib/files/files.h"
 #include "lib/log.h"
 #include "store/bdb/repmgr_store.h"
@@ -142,7 +143,7 @@ open_files(struct joining *j, bool was_copied)
 {
 	enum err e;
 
-	j->folder = xasprintf("%s/" RAFT_LOG_FOLDER, j->dir);
+	j->folder = xasprintf("%s/" DATA_RAFT_FOLDER, j->dir);
 	if ((e = read_row(j)) != ERR_OK)
 		return e;
 	if ((e = node_state_open(&j->state, j->folder)) == ERR_CORRUPT) {

@@ -14,8 +14,10 @@
 #include "lib/alloc.h"
 #include "lib/clock.h"
 #include "lib/config/conf.h"
+#include "lib/files/data_folder.h"
 #include "lib/files/files.h"
 #include "lib/log.h"
+#include "lib/slice.h"
 #include "store/bdb/env_copy.h"
 #include "store/bdb/repmgr_store.h"
 #include "store/bdb/tables/cluster.h"
@@ -23,7 +25,6 @@
 #include "store/process/ipc/channel.h"
 #include "store/process/store.h"
 
-#define FOLDER "copy"
 /* Empty files there: all of it has come; the old store is gone. */
 #define COMPLETE "complete"
 #define MOVING   "moving"
@@ -197,7 +198,7 @@ is_store_file(const char *name)
 		if (strcmp(name, tables_kind(t)->file) == 0)
 			return true;
 	return strlen(name) == ENV_LOG_NAME_SIZE - 2 &&
-	       strncmp(name, "log.", 4) == 0 &&
+	       slice_starts(slice_str(name), DATA_LOG_PREFIX) &&
 	       name[4 + strspn(name + 4, "0123456789")] == '\0';
 }
 
@@ -300,7 +301,7 @@ enum err
 store_copy_fetch(
     const char *dir, struct channel *c, store_copy_go_on_f *go_on, void *arg)
 {
-	struct fetching f = {.folder = xasprintf("%s/" FOLDER, dir)};
+	struct fetching f = {.folder = xasprintf("%s/" DATA_COPY_FOLDER, dir)};
 	int error;
 
 	if ((error = files_make_dir(f.folder)) == 0 &&
@@ -376,7 +377,7 @@ replace_store(const char *dir, const char *folder)
 		if (repmgr_store_forget(dir) != ERR_OK)
 			return EIO;
 		/* The sender may not have purged as far as this node had. */
-		if ((error = files_remove(dir, PURGER_FILE)) == 0 &&
+		if ((error = files_remove(dir, DATA_PURGED)) == 0 &&
 		    (error = sweep_store(dir, NULL)) == 0 &&
 		    (error = move_file(folder, COMPLETE, folder, MOVING)) == 0)
 			error = files_flush_names(folder);
@@ -414,7 +415,7 @@ store_copy_adopt(const char *dir, const char *subfolder)
 	if ((error = files_each(folder, remove_unless_stored, &s)) == 0 &&
 	    (error = s.error) == 0 &&
 	    (error = files_write(folder, COMPLETE, "")) == 0 &&
-	    (error = move_file(dir, subfolder, dir, FOLDER)) == 0)
+	    (error = move_file(dir, subfolder, dir, DATA_COPY_FOLDER)) == 0)
 		error = files_flush_names(dir);
 	return end_installing(folder, error);
 }
@@ -422,7 +423,7 @@ store_copy_adopt(const char *dir, const char *subfolder)
 enum err
 store_copy_install(const char *dir, bool *is_copy)
 {
-	char *folder = xasprintf("%s/" FOLDER, dir);
+	char *folder = xasprintf("%s/" DATA_COPY_FOLDER, dir);
 	int error;
 
 	*is_copy = files_have(folder, COMPLETE) || files_have(folder, MOVING);
@@ -443,7 +444,7 @@ store_copy_install(const char *dir, bool *is_copy)
 enum err
 store_copy_finish(const char *dir)
 {
-	char *folder = xasprintf("%s/" FOLDER, dir);
+	char *folder = xasprintf("%s/" DATA_COPY_FOLDER, dir);
 	int error = files_remove_dir(folder, is_staged_file);
 
 	return end_installing(

@@ -14,6 +14,7 @@
 #include "lib/clock.h"
 #include "lib/config/cluster.h"
 #include "lib/config/conf.h"
+#include "lib/files/data_folder.h"
 #include "lib/log.h"
 
 #define BEATS_PER_HEARTBEAT 4
@@ -653,7 +654,7 @@ consensus_tend_log(
 {
 	const uint64_t max_bytes = (uint64_t)c->conf->cluster->log_keep_mb
 				   << 20;
-	char *folder = xasprintf("%s/" RAFT_LOG_FOLDER, c->conf->data);
+	char *folder = xasprintf("%s/" DATA_RAFT_FOLDER, c->conf->data);
 	uint64_t first, keep_from, applied;
 	bool has_spare;
 

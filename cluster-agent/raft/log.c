@@ -14,11 +14,11 @@
 #include "cluster-agent/raft/log.h"
 #include "lib/alloc.h"
 #include "lib/be.h"
+#include "lib/files/data_folder.h"
 #include "lib/files/files.h"
 #include "lib/log.h"
 #include "store/bdb/env_log.h"
 
-#define SPARE_NAME  "spare"
 #define NAME_DIGITS 20
 
 #define AT_CHECKSUM 0
@@ -300,7 +300,7 @@ raft_log_open(struct raft_log **out, const char *folder)
 	enum err e = ERR_CORRUPT;
 
 	/* After a power failure it may be a segment that lost its new name. */
-	files_remove(folder, SPARE_NAME);
+	files_remove(folder, DATA_RAFT_SPARE);
 	if (l->nsegments > 0 && raft_log_first(l) > 0)
 		e = scan_segments(l);
 	if (e != ERR_OK)
@@ -422,7 +422,7 @@ static enum err
 begin_segment(struct raft_log *l)
 {
 	const uint64_t first = raft_log_last(l) + 1;
-	char *spare = xasprintf("%s/" SPARE_NAME, l->folder);
+	char *spare = xasprintf("%s/" DATA_RAFT_SPARE, l->folder);
 	char *path = segment_path(l->folder, first);
 	int fd, error = l->flushed < raft_log_last(l) || l->has_skipped
 			    ? flush_now(l)
@@ -580,8 +580,8 @@ raft_log_wants_spare(const struct raft_log *l)
 bool
 raft_log_make_spare(const char *folder)
 {
-	return env_make_spare_log(folder, SPARE_NAME, RAFT_LOG_SEGMENT_BYTES) ==
-	       0;
+	return env_make_spare_log(
+		   folder, DATA_RAFT_SPARE, RAFT_LOG_SEGMENT_BYTES) == 0;
 }
 
 void

@@ -22,7 +22,6 @@
 #include "lib/err.h"
 #include "lib/slice.h"
 
-#define RAFT_LOG_FOLDER        "raft"
 #define RAFT_LOG_SEGMENT_BYTES ((uint32_t)8 << 20)
 
 struct raft_log;

@@ -9,11 +9,11 @@
 #include "cluster-agent/raft/term_and_vote.h"
 #include "lib/alloc.h"
 #include "lib/be.h"
+#include "lib/files/data_folder.h"
 #include "lib/files/files.h"
 #include "lib/guid.h"
 #include "lib/log.h"
 
-#define FILE_NAME "state"
 #define SLOT_SIZE 4096 /* a block of its own for each */
 
 #define AT_CHECKSUM  0
@@ -105,11 +105,11 @@ begin_state(struct node_state *s, const char *folder)
 enum err
 node_state_open(struct node_state *s, const char *folder)
 {
-	const bool was_there = files_have(folder, FILE_NAME);
+	const bool was_there = files_have(folder, DATA_RAFT_STATE);
 	int error = files_make_dir(folder);
 	enum err e;
 
-	*s = (struct node_state){.fd = files_open(folder, FILE_NAME)};
+	*s = (struct node_state){.fd = files_open(folder, DATA_RAFT_STATE)};
 	/* The last agent may have died between a write and its flush. */
 	if (s->fd < 0 || fdatasync(s->fd) != 0) {
 		log_error("raft", "%s: %s", folder,

@@ -17,6 +17,7 @@
 #include "lib/alloc.h"
 #include "lib/clock.h"
 #include "lib/config/text.h"
+#include "lib/files/data_folder.h"
 #include "lib/log.h"
 #include "lib/net/unix_socket.h"
 #include "store/process/ipc/agent_link.h"
@@ -322,6 +323,7 @@ transport_listen(struct listener l, const char *address)
 enum err
 transport_listen_locally(struct listener l, const char *dir)
 {
-	return start_acceptor(l, unix_socket_listen(dir, AGENT_LINK_SOCKET, 0),
-	    true, AGENT_LINK_SOCKET);
+	return start_acceptor(l,
+	    unix_socket_listen(dir, DATA_CLUSTER_SOCKET, 0), true,
+	    DATA_CLUSTER_SOCKET);
 }

@@ -10,6 +10,7 @@
 #include "fcgi/server/request.h"
 #include "fcgi/server/server.h"
 #include "lib/config/conf.h"
+#include "lib/files/data_folder.h"
 #include "lib/identity.h"
 
 /* Where the parts of the header begin. */
@@ -32,7 +33,7 @@ read_key(const char *folder, char key[PROGRAM_KEY_LEN])
 
 	if (dir < 0)
 		return false;
-	fd = openat(dir, PROGRAM_KEY_FILE, O_RDONLY | O_NOFOLLOW | O_CLOEXEC);
+	fd = openat(dir, DATA_PROJECTOR_KEY, O_RDONLY | O_NOFOLLOW | O_CLOEXEC);
 	close(dir);
 	if (fd < 0)
 		return false;

@@ -18,10 +18,9 @@
 
 struct request;
 
-#define PROGRAM_SCHEME   "Rill-Projector "
-#define PROGRAM_LOGIN    "$projector"
-#define PROGRAM_KEY_FILE "projector.key"
-#define PROGRAM_KEY_LEN  64 /* bytes; a line end may stand behind them */
+#define PROGRAM_SCHEME  "Rill-Projector "
+#define PROGRAM_LOGIN   "$projector"
+#define PROGRAM_KEY_LEN 64 /* bytes; a line end may stand behind them */
 
 /* Whether the request's credentials can only be the program's. */
 bool program_is(const struct request *);

@@ -12,6 +12,7 @@
 #include "fcgi/worker/stats_stream.h"
 #include "lib/clock.h"
 #include "lib/config/conf.h"
+#include "lib/files/data_folder.h"
 #include "lib/files/files.h"
 #include "lib/log.h"
 #include "store/accounts/own_event.h"
@@ -98,7 +99,7 @@ stats_stream_run(struct server *server)
 
 	if (period_ms == 0)
 		return;
-	if ((lock = files_open(server->conf->data, "stats.lock")) < 0) {
+	if ((lock = files_open(server->conf->data, DATA_STATS_LOCK)) < 0) {
 		log_error("stats", "opening stats.lock: %s", strerror(errno));
 		return;
 	}

@@ -17,6 +17,7 @@
 #include "launcher/move/plan.h"
 #include "launcher/plan.h"
 #include "launcher/temporary_folder.h"
+#include "lib/files/data_folder.h"
 #include "lib/files/files.h"
 #include "migrate/projections/copy.h"
 #include "store/process/custody.h"
@@ -50,10 +51,10 @@ mover_init(struct mover *m)
 {
 	const struct plan *p = m->plan;
 
-	m->folder = arena_printf("%s/" MOVE_FOLDER, p->store);
+	m->folder = arena_printf("%s/" DATA_MOVE_FOLDER, p->store);
 	m->staging = arena_printf("%s/" MOVE_STAGING, p->store);
 	m->config = arena_printf("%s/rill.json", m->folder);
-	m->report = arena_printf("%s/" PLAN_MOVE_REPORT, p->store);
+	m->report = arena_printf("%s/" DATA_MOVE_REPORT, p->store);
 	m->results = open_pipe(&m->rillctl->output);
 	m->messages = open_pipe(&m->rillctl->errors);
 	child_add(m->agent, p->programs.agent, "--config", m->config, END);

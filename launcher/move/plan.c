@@ -9,6 +9,7 @@
 #include "launcher/move/plan.h"
 #include "launcher/plan.h"
 #include "launcher/temporary_folder.h"
+#include "lib/files/data_folder.h"
 #include "lib/files/files.h"
 #include "store/process/log_fingerprint.h"
 
@@ -51,7 +52,7 @@ begin_move(struct plan *p)
 	if ((error = move_state_set(dir, MOVE_STAGED, false)) == 0)
 		error = temporary_folder_remove(
 		    arena_printf("%s/" MOVE_STAGING, dir));
-	if (error != 0 || (error = files_remove(dir, PLAN_MOVE_REPORT)) != 0 ||
+	if (error != 0 || (error = files_remove(dir, DATA_MOVE_REPORT)) != 0 ||
 	    (error = move_state_set(dir, MOVE_CHOSEN, false)) != 0 ||
 	    (error = move_state_set(dir, MOVE_UNREADY, r->end > 0)) != 0 ||
 	    (error = move_state_set(dir, MOVE_PENDING, r->end > 0)) != 0 ||
@@ -69,7 +70,7 @@ check_begun_move(struct plan *p)
 
 	/* DATA/copy has a store that the agent is about to install. */
 	if (!move_state_has(p->store, MOVE_PENDING) ||
-	    files_have(p->store, "copy")) {
+	    files_have(p->store, DATA_COPY_FOLDER)) {
 		changed = log_fingerprint_find_change(
 		    r->fingerprint, p->move.source, r->end);
 		p->move.is_outdated = changed != NULL;
@@ -102,12 +103,13 @@ move_plan_prepare(struct plan *p)
 	}
 	if ((error = move_state_read(dir, &p->move.record)) == 0)
 		check_begun_move(p);
-	else if (error == ENOENT && !files_have(dir, "events.db"))
+	else if (error == ENOENT && !files_have(dir, DATA_EVENTS))
 		begin_move(p);
 	else
 		console_die(
 		    "cannot tell whether the store in %s has the events of "
-		    "KurrentDB's chunks beside it (" MOVE_RECORD ": %s). To "
+		    "KurrentDB's chunks beside it (" DATA_MOVE_RECORD
+		    ": %s). To "
 		    "move in from the chunks, run `mv -T %s %s.old`; to serve "
 		    "the store as it is, move the files chunk-* to another "
 		    "folder",

@@ -10,6 +10,7 @@
 #include "lib/config/conf.h"
 #include "lib/config/relocate.h"
 #include "lib/config/tls.h"
+#include "lib/files/data_folder.h"
 #include "lib/files/files.h"
 #include "lib/files/node_folder.h"
 
@@ -19,7 +20,7 @@ parent_of_inner_store(const char *data)
 {
 	const char *last = strrchr(data, '/');
 
-	if (last == data || strcmp(last + 1, NODE_FOLDER_STORE) != 0)
+	if (last == data || strcmp(last + 1, DATA_STORE_FOLDER) != 0)
 		return NULL;
 	return xstrndup(data, (size_t)(last - data));
 }
@@ -67,13 +68,13 @@ is_store_inner(const char *folder, const char *inner, bool was_inner)
 	if (node_folder_has_tables(folder))
 		return was_inner && node_folder_has_tables(inner);
 	return lstat(inner, &st) == 0 ||
-	       (was_inner && !files_have(folder, "agent.lock"));
+	       (was_inner && !files_have(folder, DATA_AGENT_LOCK));
 }
 
 void
 conf_relocate(struct conf *c, const char *folder)
 {
-	char *inner = xasprintf("%s/" NODE_FOLDER_STORE, folder);
+	char *inner = xasprintf("%s/" DATA_STORE_FOLDER, folder);
 	char *parent = parent_of_inner_store(c->data);
 	const bool is_inner = is_store_inner(folder, inner, parent != NULL);
 	const char *store = is_inner ? inner : folder;
@@ -95,8 +96,8 @@ conf_relocate(struct conf *c, const char *folder)
 static bool
 share_run_folder(const char *a, const char *b)
 {
-	char *run_a = xasprintf("%s/" NODE_FOLDER_RUN, a);
-	char *run_b = xasprintf("%s/" NODE_FOLDER_RUN, b);
+	char *run_a = xasprintf("%s/" DATA_RUN_FOLDER, a);
+	char *run_b = xasprintf("%s/" DATA_RUN_FOLDER, b);
 	const bool is_shared = files_share_inode(run_a, run_b);
 
 	free(run_b);

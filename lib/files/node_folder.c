@@ -4,23 +4,24 @@
 #include <stdlib.h>
 
 #include "lib/alloc.h"
+#include "lib/files/data_folder.h"
 #include "lib/files/files.h"
 #include "lib/files/node_folder.h"
 
 bool
 node_folder_has_tables(const char *folder)
 {
-	return files_have(folder, "counters.db") &&
-	       files_have(folder, "events.db");
+	return files_have(folder, DATA_COUNTERS) &&
+	       files_have(folder, DATA_EVENTS);
 }
 
 bool
 node_folder_is_used(const char *folder)
 {
-	char *inner = xasprintf("%s/" NODE_FOLDER_STORE, folder);
+	char *inner = xasprintf("%s/" DATA_STORE_FOLDER, folder);
 	const bool is_used = node_folder_has_tables(folder) ||
 			     node_folder_has_tables(inner) ||
-			     files_have(folder, NODE_FOLDER_CONFIG);
+			     files_have(folder, DATA_RUN_CONFIG);
 
 	free(inner);
 	return is_used;
@@ -36,10 +37,10 @@ node_folder_of_config(const char *path)
 	if (real == NULL)
 		return NULL;
 	folder = dirname(dirname(real));
-	generated = xasprintf("%s/" NODE_FOLDER_CONFIG, folder);
+	generated = xasprintf("%s/" DATA_RUN_CONFIG, folder);
 	if (files_share_inode(path, generated) &&
-	    files_have(folder, NODE_FOLDER_RUN "/lock") &&
-	    files_have(folder, NODE_FOLDER_RUN "/lighttpd.conf"))
+	    files_have(folder, DATA_RUN_FOLDER "/lock") &&
+	    files_have(folder, DATA_RUN_FOLDER "/lighttpd.conf"))
 		found = xstrdup(folder);
 	free(generated);
 	free(real);

@@ -9,10 +9,6 @@
 
 #include <stdbool.h>
 
-#define NODE_FOLDER_STORE  "store"
-#define NODE_FOLDER_RUN    "run"
-#define NODE_FOLDER_CONFIG NODE_FOLDER_RUN "/rill.json"
-
 /* Whether a store's tables are directly in this folder. */
 bool node_folder_has_tables(const char *folder);
 

@@ -11,6 +11,7 @@
 #include <unistd.h>
 
 #include "lib/alloc.h"
+#include "lib/files/data_folder.h"
 #include "lib/files/owner.h"
 
 static struct stat adopted; /* st_uid 0: nobody */
@@ -18,7 +19,7 @@ static struct stat adopted; /* st_uid 0: nobody */
 void
 file_owner_adopt(const char *folder)
 {
-	char *table = xasprintf("%s/events.db", folder);
+	char *table = xasprintf("%s/" DATA_EVENTS, folder);
 	struct stat st;
 
 	if (geteuid() == 0 && (stat(table, &st) == 0 || stat(folder, &st) == 0))

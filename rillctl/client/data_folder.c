@@ -8,6 +8,7 @@
 #include "lib/alloc.h"
 #include "lib/config/conf.h"
 #include "lib/config/relocate.h"
+#include "lib/files/data_folder.h"
 #include "lib/files/files.h"
 #include "lib/files/node_folder.h"
 #include "rillctl/client/data_folder.h"
@@ -53,7 +54,7 @@ find_settings(const char *folder)
 
 	if (ctl_data_folder_is_installed(folder))
 		return xstrdup(CONF_DEFAULT_PATH);
-	path = xasprintf("%s/" NODE_FOLDER_CONFIG, folder);
+	path = xasprintf("%s/" DATA_RUN_CONFIG, folder);
 	if (files_may_exist(path))
 		return path;
 	free(path);
@@ -64,7 +65,8 @@ find_settings(const char *folder)
 static bool
 has_had_store(const char *folder)
 {
-	return node_folder_is_used(folder) || files_have(folder, "agent.lock");
+	return node_folder_is_used(folder) ||
+	       files_have(folder, DATA_AGENT_LOCK);
 }
 
 static void
@@ -111,7 +113,7 @@ read_settings(const char *path, const char *folder)
 static struct conf *
 default_settings(const char *folder)
 {
-	char *inner = xasprintf("%s/" NODE_FOLDER_STORE, folder);
+	char *inner = xasprintf("%s/" DATA_STORE_FOLDER, folder);
 	const bool is_inner =
 	    !node_folder_has_tables(folder) && node_folder_has_tables(inner);
 	struct conf *conf = conf_default(is_inner ? inner : folder);

@@ -13,6 +13,7 @@
 
 #include "lib/alloc.h"
 #include "lib/config/conf.h"
+#include "lib/files/data_folder.h"
 #include "lib/files/files.h"
 #include "lib/files/owner.h"
 #include "rillctl/client/data_folder.h"
@@ -78,7 +79,7 @@ is_installed_in_use(void)
 
 	if (conf_read(&conf, CONF_DEFAULT_PATH, why) != ERR_OK)
 		return files_may_exist(CONF_DEFAULT_PATH);
-	table = find_file(conf->data, "events.db");
+	table = find_file(conf->data, DATA_EVENTS);
 	is = table != NULL;
 	free(table);
 	conf_free(&conf);

@@ -12,7 +12,9 @@
 #include "lib/alloc.h"
 #include "lib/clock.h"
 #include "lib/config/conf.h"
+#include "lib/files/data_folder.h"
 #include "lib/files/files.h"
+#include "lib/slice.h"
 #include "rillctl/commands/commands.h"
 #include "rillctl/options/args.h"
 #include "rillctl/terminal/report.h"
@@ -36,9 +38,9 @@ add_size(void *all, const char *name)
 	char *path = xasprintf("%s/%s", ctl_text_of(all, "data"), name);
 	struct stat st;
 
-	if (end != NULL && strcmp(end, ".db") == 0)
+	if (end != NULL && strcmp(end, DATA_TABLE_SUFFIX) == 0)
 		kind = "tableBytes";
-	else if (strncmp(name, "log.", 4) == 0)
+	else if (slice_starts(slice_str(name), DATA_LOG_PREFIX))
 		kind = "logBytes";
 	if (kind != NULL && stat(path, &st) == 0)
 		json_object_set_new(all, kind,
@@ -52,7 +54,7 @@ add_size(void *all, const char *name)
 static void
 add_master(json_t *all, const char *dir)
 {
-	char *path = xasprintf("%s/master", dir), *why;
+	char *path = xasprintf("%s/" DATA_MASTER, dir), *why;
 	json_error_t fault;
 	json_t *master = json_load_file(path, 0, &fault);
 

@@ -8,7 +8,9 @@
 #include <sys/stat.h>
 #include <sys/statvfs.h>
 
+#include "lib/files/data_folder.h"
 #include "lib/log.h"
+#include "lib/slice.h"
 #include "store/bdb/disk_space.h"
 #include "store/bdb/env_tables.h"
 #include "store/bdb/handles.h"
@@ -93,7 +95,7 @@ hole_in_log(const char *dir)
 	struct stat st = {0};
 
 	while (d != NULL && (entry = readdir(d)) != NULL)
-		if (strncmp(entry->d_name, "log.", 4) == 0 &&
+		if (slice_starts(slice_str(entry->d_name), DATA_LOG_PREFIX) &&
 		    strcmp(entry->d_name, last) > 0)
 			snprintf(last, sizeof(last), "%s", entry->d_name);
 	if (last[0] != '\0')

@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "store/bdb/env_copy.h"
+#include "lib/files/data_folder.h"
 #include "store/bdb/env_log.h"
 #include "store/bdb/handles.h"
 
@@ -126,5 +127,5 @@ env_copy_log_end(struct env *env, uint32_t *file, uint64_t *bytes)
 void
 env_copy_log_name(char name[ENV_LOG_NAME_SIZE], uint32_t file)
 {
-	snprintf(name, ENV_LOG_NAME_SIZE, "log.%010" PRIu32, file);
+	snprintf(name, ENV_LOG_NAME_SIZE, DATA_LOG_PREFIX "%010" PRIu32, file);
 }

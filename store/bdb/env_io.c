@@ -13,6 +13,7 @@
 #include <unistd.h>
 
 #include "lib/alloc.h"
+#include "lib/files/data_folder.h"
 #include "lib/files/files.h"
 #include "lib/files/owner.h"
 #include "lib/log.h"
@@ -22,7 +23,6 @@
 #include "store/bdb/handles.h"
 #include "store/bdb/regions.h"
 
-#define LOG_PREFIX     "log."
 #define LOG_PREFIX_LEN 4
 #define MEGABYTE       (1 << 20)
 #define PACE_PAGES     32
@@ -55,7 +55,7 @@ env_io_names_log(const char *path)
 	const char *name = strrchr(path, '/');
 
 	return name != NULL &&
-	       strncmp(name + 1, LOG_PREFIX, LOG_PREFIX_LEN) == 0;
+	       strncmp(name + 1, DATA_LOG_PREFIX, LOG_PREFIX_LEN) == 0;
 }
 
 /*
@@ -138,7 +138,8 @@ env_io_flush_logs(const char *dir)
 	if (d == NULL)
 		return errno;
 	while (r == 0 && (entry = readdir(d)) != NULL) {
-		if (strncmp(entry->d_name, LOG_PREFIX, LOG_PREFIX_LEN) != 0)
+		if (strncmp(entry->d_name, DATA_LOG_PREFIX, LOG_PREFIX_LEN) !=
+		    0)
 			continue;
 		path = xasprintf("%s/%s", dir, entry->d_name);
 		r = flush_path(path);

@@ -8,6 +8,7 @@
 
 #include "lib/alloc.h"
 #include "lib/clock.h"
+#include "lib/files/data_folder.h"
 #include "lib/files/files.h"
 #include "lib/log.h"
 #include "store/bdb/disk_space.h"
@@ -88,7 +89,7 @@ env_take_spare_log(const char *path)
 		return false;
 	/* If there is no spare, the library makes the file itself. */
 	end = strrchr(path, '/');
-	spare = xasprintf("%.*s/" ENV_SPARE_LOG, (int)(end - path), path);
+	spare = xasprintf("%.*s/" DATA_SPARE_LOG, (int)(end - path), path);
 	rename(spare, path);
 	free(spare);
 	return true;
@@ -224,11 +225,11 @@ env_prepare_log(struct env *env)
 	const char *dir;
 	int r;
 
-	if (h->get_home(h, &dir) != 0 || files_have(dir, ENV_SPARE_LOG) ||
+	if (h->get_home(h, &dir) != 0 || files_have(dir, DATA_SPARE_LOG) ||
 	    !is_time(env) ||
 	    !env_has_room(env, (uint64_t)SPARE_ROOM * ENV_LOG_FILE_BYTES))
 		return ERR_OK;
-	if ((r = env_make_spare_log(dir, ENV_SPARE_LOG, ENV_LOG_FILE_BYTES)) ==
+	if ((r = env_make_spare_log(dir, DATA_SPARE_LOG, ENV_LOG_FILE_BYTES)) ==
 	    0)
 		return ERR_OK;
 	log_warn("store", "creating the next log file: %s", strerror(r));

@@ -53,8 +53,6 @@ enum err env_renew_log(struct env *);
 /* The number in the name of a log file, log.NNNNNNNNNN. */
 uint32_t env_log_number(const char *path);
 
-#define ENV_SPARE_LOG "spare-log"
-
 /*
  * Make a spare file in dir, with so many zero bytes that are on the disk.
  * Returns 0, or errno, and then there is no spare.

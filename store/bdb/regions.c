@@ -10,11 +10,11 @@
 #include <unistd.h>
 
 #include "lib/alloc.h"
+#include "lib/files/data_folder.h"
 #include "lib/files/files.h"
 #include "lib/files/owner.h"
+#include "lib/slice.h"
 #include "store/bdb/regions.h"
-
-#define REFUSAL "regions-in-files"
 
 /* Kernels from 6.3 on can insist on it; older headers lack it. */
 #ifndef MFD_NOEXEC_SEAL
@@ -36,7 +36,7 @@ static struct {
 static char *
 path_of(const char *dir, unsigned int number)
 {
-	return xasprintf("%s/__db.%03u", dir, number);
+	return xasprintf("%s/" DATA_REGION_PREFIX "%03u", dir, number);
 }
 
 bool
@@ -44,7 +44,8 @@ regions_names_one(const char *path)
 {
 	const char *name = strrchr(path, '/');
 
-	return name != NULL && strncmp(name, "/__db.", 6) == 0 &&
+	return name != NULL &&
+	       slice_starts(slice_str(name), "/" DATA_REGION_PREFIX) &&
 	       strspn(name + 6, "0123456789") == 3 && name[9] == '\0';
 }
 
@@ -232,7 +233,8 @@ regions_begin(const char *dir)
 			unlink(path);
 		free(path);
 	}
-	held.is_wanted = !files_have(dir, REFUSAL) && is_possible(dir);
+	held.is_wanted =
+	    !files_have(dir, DATA_REGIONS_IN_FILES) && is_possible(dir);
 	return held.is_wanted;
 }
 
@@ -252,7 +254,7 @@ regions_are_out_of_reach(const char *dir)
 int
 regions_refuse_memory(const char *dir)
 {
-	return files_write(dir, REFUSAL, "");
+	return files_write(dir, DATA_REGIONS_IN_FILES, "");
 }
 
 /*
@@ -294,7 +296,8 @@ regions_find(struct regions *rs, const char *dir)
 		if ((path = strchr(line, '/')) == NULL ||
 		    ((name = skip_start(real, path)) == NULL &&
 			(name = skip_start(memory, path)) == NULL) ||
-		    sscanf(name, "/__db.%u", &rg.number) != 1 ||
+		    sscanf(name, "/" DATA_REGION_PREFIX "%u", &rg.number) !=
+			1 ||
 		    sscanf(line, "%lx-%lx", &rg.from, &rg.to) != 2 ||
 		    rs->n == REGIONS_MAX)
 			continue;

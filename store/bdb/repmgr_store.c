@@ -8,13 +8,13 @@
 
 #include "lib/alloc.h"
 #include "lib/be.h"
+#include "lib/files/data_folder.h"
 #include "lib/files/files.h"
 #include "lib/log.h"
 #include "store/bdb/handles.h"
 #include "store/bdb/repmgr_store.h"
 #include "store/bdb/tables/tbl.h"
 
-#define GROUP_MARK  "group"
 #define SYSTEM_FILE "__db.rep.system"
 #define INIT_FILE   "__db.rep.init"
 
@@ -33,12 +33,12 @@
 /* The mark goes last: while it is there, the others may be, too. */
 static const char *const repmgr_files[] = {"__db.rep.gen", "__db.rep.egen",
     "__db.rep.db", "__db.reppg.db", "__db.spare-log", INIT_FILE, "settled",
-    "whole", SYSTEM_FILE, GROUP_MARK, NULL};
+    "whole", SYSTEM_FILE, DATA_REPMGR_GROUP, NULL};
 
 bool
 repmgr_store_exists(const char *dir)
 {
-	return files_have(dir, GROUP_MARK);
+	return files_have(dir, DATA_REPMGR_GROUP);
 }
 
 bool

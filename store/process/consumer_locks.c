@@ -3,6 +3,7 @@
 #include <fcntl.h>
 
 #include "lib/be.h"
+#include "lib/files/data_folder.h"
 #include "lib/files/files.h"
 #include "lib/guid.h"
 #include "store/process/consumer_locks.h"
@@ -10,7 +11,7 @@
 int
 consumer_locks_open(const char *dir)
 {
-	return files_open(dir, "consumers.lock");
+	return files_open(dir, DATA_CONSUMERS_LOCK);
 }
 
 int64_t

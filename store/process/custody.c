@@ -12,6 +12,7 @@
 #include "lib/alloc.h"
 #include "lib/be.h"
 #include "lib/clock.h"
+#include "lib/files/data_folder.h"
 #include "lib/files/files.h"
 #include "lib/log.h"
 #include "store/process/custody.h"
@@ -97,9 +98,9 @@ custody_open(struct custody **out, const char *dir)
 
 	c->slot = -1;
 	c->ready = BYTE_READY;
-	c->agent_fd = files_open(dir, "agent.lock");
-	c->env_fd = files_open(dir, "env.lock");
-	c->workers_fd = files_open(dir, "workers");
+	c->agent_fd = files_open(dir, DATA_AGENT_LOCK);
+	c->env_fd = files_open(dir, DATA_ENV_LOCK);
+	c->workers_fd = files_open(dir, DATA_WORKERS);
 	*out = c;
 	if (c->agent_fd >= 0 && c->env_fd >= 0 && c->workers_fd >= 0)
 		return ERR_OK;

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 
 #include "lib/alloc.h"
+#include "lib/files/data_folder.h"
 #include "lib/files/files.h"
 #include "store/process/log_fingerprint.h"
 #include "store/process/move_state.h"
@@ -19,7 +20,7 @@ move_state_has(const char *dir, enum move_flag flag)
 {
 	char name[32];
 
-	snprintf(name, sizeof(name), MOVE_FOLDER "/%s", flag_files[flag]);
+	snprintf(name, sizeof(name), DATA_MOVE_FOLDER "/%s", flag_files[flag]);
 	return files_have(dir, name);
 }
 
@@ -31,7 +32,7 @@ move_state_set(const char *dir, enum move_flag flag, bool is_set)
 
 	if (move_state_has(dir, flag) == is_set)
 		return 0;
-	folder = xasprintf("%s/" MOVE_FOLDER, dir);
+	folder = xasprintf("%s/" DATA_MOVE_FOLDER, dir);
 	if (!is_set) {
 		if ((error = files_remove(folder, flag_files[flag])) == 0)
 			error = files_flush_names(folder);
@@ -65,7 +66,7 @@ unpack_record(json_t *all, struct move_record *r)
 int
 move_state_read(const char *dir, struct move_record *r)
 {
-	char *path = xasprintf("%s/" MOVE_RECORD, dir);
+	char *path = xasprintf("%s/" DATA_MOVE_RECORD, dir);
 	FILE *file = fopen(path, "re");
 	int error = errno;
 	json_t *all;
@@ -84,7 +85,7 @@ move_state_read(const char *dir, struct move_record *r)
 json_t *
 move_state_export(const char *dir)
 {
-	char *path = xasprintf("%s/" MOVE_RECORD, dir);
+	char *path = xasprintf("%s/" DATA_MOVE_RECORD, dir);
 	json_t *record = json_load_file(path, 0, NULL);
 
 	if (record == NULL && files_may_exist(path))
@@ -98,7 +99,7 @@ move_state_import(const char *dir, const json_t *record)
 {
 	char *text = json_dumps(record, JSON_INDENT(2) | JSON_SORT_KEYS);
 	const int error =
-	    text == NULL ? ENOMEM : files_write(dir, MOVE_RECORD, text);
+	    text == NULL ? ENOMEM : files_write(dir, DATA_MOVE_RECORD, text);
 
 	free(text);
 	return error;

@@ -19,9 +19,7 @@
 #include "lib/guid.h"
 
 #define MOVE_DATA_FOLDER "rill"
-#define MOVE_RECORD      "move.json"
-#define MOVE_FOLDER      "moving"
-#define MOVE_STAGING     MOVE_FOLDER "/store"
+#define MOVE_STAGING     DATA_MOVE_FOLDER "/store"
 
 enum move_flag {
 	MOVE_UNREADY, /* the node has not served since it learned of a move */

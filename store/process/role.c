@@ -6,6 +6,7 @@
 #include <sys/mman.h>
 
 #include "lib/clock.h"
+#include "lib/files/data_folder.h"
 #include "lib/files/mapped.h"
 #include "store/process/role.h"
 
@@ -54,7 +55,7 @@ _Static_assert(sizeof(struct role) <= FILE_SIZE, "it fits into the file");
 enum err
 role_open(struct role **out, const char *dir)
 {
-	*out = mapped_open(dir, "role", FILE_SIZE, NULL);
+	*out = mapped_open(dir, DATA_ROLE, FILE_SIZE, NULL);
 	return *out == NULL ? ERR_IO : ERR_OK;
 }
 

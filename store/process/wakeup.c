@@ -9,16 +9,11 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "lib/files/data_folder.h"
 #include "lib/files/mapped.h"
 #include "store/access/policies.h"
 #include "store/events/name.h"
 #include "store/process/wakeup.h"
-
-/*
- * The number is that of the layout: processes of different builds that would
- * misread each other have different files.
- */
-#define FILE_NAME "wakeup.3"
 
 #define GROUPS 16384 /* a power of two */
 
@@ -48,7 +43,7 @@ struct wakeup {
 enum err
 wakeup_open(struct wakeup **out, const char *dir)
 {
-	*out = mapped_open(dir, FILE_NAME, sizeof(**out), NULL);
+	*out = mapped_open(dir, DATA_WAKEUP, sizeof(**out), NULL);
 	return *out == NULL ? ERR_IO : ERR_OK;
 }
 

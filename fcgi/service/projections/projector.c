@@ -9,6 +9,7 @@
 
 #include "fcgi/service/projections/projector.h"
 #include "lib/buf.h"
+#include "lib/files/data_folder.h"
 #include "lib/net/unix_socket.h"
 
 #define PATIENCE_S  15
@@ -21,7 +22,7 @@
 static int
 open_connection(const char *folder)
 {
-	return unix_socket_connect(folder, PROJECTOR_SOCKET, PATIENCE_S);
+	return unix_socket_connect(folder, DATA_PROJECTOR_SOCKET, PATIENCE_S);
 }
 
 bool

@@ -30,8 +30,6 @@
 
 struct json_t; /* jansson's */
 
-#define PROJECTOR_SOCKET "projector.socket"
-
 /* What is said where it does not answer. */
 #define PROJECTOR_MISSING                                                      \
 	"rill-projector is not running on this node. With rill or the image, " \

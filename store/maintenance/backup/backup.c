@@ -9,7 +9,9 @@
 
 #include "lib/alloc.h"
 #include "lib/clock.h"
+#include "lib/files/data_folder.h"
 #include "lib/files/files.h"
+#include "lib/slice.h"
 #include "protocol/cluster.pb-c.h"
 #include "store/bdb/env_copy.h"
 #include "store/bdb/tables/cluster.h"
@@ -51,8 +53,8 @@ is_copied(const char *name)
 {
 	const char *end = strrchr(name, '.');
 
-	return strncmp(name, "log.", 4) == 0 ||
-	       (end != NULL && strcmp(end, ".db") == 0);
+	return slice_starts(slice_str(name), DATA_LOG_PREFIX) ||
+	       (end != NULL && strcmp(end, DATA_TABLE_SUFFIX) == 0);
 }
 
 static int

@@ -10,7 +10,9 @@
 #include <unistd.h>
 
 #include "lib/alloc.h"
+#include "lib/files/data_folder.h"
 #include "lib/files/files.h"
+#include "lib/slice.h"
 #include "store/bdb/env.h"
 #include "store/bdb/env_copy.h"
 #include "store/maintenance/backup/manifest.h"
@@ -19,7 +21,6 @@
 #include "store/process/custody.h"
 #include "store/process/move_state.h"
 
-#define MARK       "restoring"
 #define GRACE_MS   1000
 #define HEAD_BYTES 12 /* of a record */
 
@@ -342,10 +343,11 @@ look_for_store(void *arg, const char *name)
 	const char *end = strrchr(name, '.');
 	bool *found = arg;
 
-	*found = (end != NULL && strcmp(end, ".db") == 0) ||
-		 strncmp(name, "log.", 4) == 0 ||
-		 strncmp(name, "__db.", 5) == 0 || strcmp(name, "group") == 0 ||
-		 strcmp(name, MARK) == 0;
+	*found = (end != NULL && strcmp(end, DATA_TABLE_SUFFIX) == 0) ||
+		 slice_starts(slice_str(name), DATA_LOG_PREFIX) ||
+		 slice_starts(slice_str(name), DATA_REGION_PREFIX) ||
+		 strcmp(name, DATA_REPMGR_GROUP) == 0 ||
+		 strcmp(name, DATA_RESTORING) == 0;
 	return !*found;
 }
 
@@ -371,7 +373,7 @@ open_data(struct restore *r, struct custody **c)
 		    "An agent is running on %s: stop it first.", r->data);
 	if (custody_seize(*c, GRACE_MS) != ERR_OK)
 		return fail_file(r, r->data, errno);
-	if ((error = files_write(r->data, MARK, "")) != 0)
+	if ((error = files_write(r->data, DATA_RESTORING, "")) != 0)
 		return fail_file(r, r->data, error);
 	return ERR_OK;
 }
@@ -475,7 +477,7 @@ remove_group_file(void *arg, const char *name)
 static enum err
 open_to_agents(struct restore *r)
 {
-	char *mark = xasprintf("%s/" MARK, r->data);
+	char *mark = xasprintf("%s/" DATA_RESTORING, r->data);
 	int error = files_each(r->data, remove_group_file, r);
 
 	if (error == 0)
@@ -518,5 +520,5 @@ restore_run(struct restore *r)
 bool
 restore_is_unfinished(const char *data)
 {
-	return files_have(data, MARK);
+	return files_have(data, DATA_RESTORING);
 }

@@ -7,6 +7,7 @@
 #include "lib/array_size.h"
 #include "lib/be.h"
 #include "lib/clock.h"
+#include "lib/files/data_folder.h"
 #include "lib/mutex.h"
 #include "lib/net/unix_socket.h"
 #include "store/bdb/txn.h"
@@ -76,7 +77,7 @@ take_channel(struct agent_link *l, struct channel *c)
 	mutex_unlock(&l->mutex);
 	if (c->fd < 0)
 		c->fd = unix_socket_connect(
-		    l->dir, AGENT_LINK_SOCKET, UNIX_SOCKET_NONBLOCKING);
+		    l->dir, DATA_CLUSTER_SOCKET, UNIX_SOCKET_NONBLOCKING);
 	c->max_bytes = FORWARD_MSG_MAX;
 	return c->fd >= 0;
 }

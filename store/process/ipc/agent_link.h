@@ -19,8 +19,6 @@
 #include "lib/err.h"
 #include "lib/slice.h"
 
-#define AGENT_LINK_SOCKET "cluster.socket"
-
 struct agent_link;
 struct txn_proposal;
 

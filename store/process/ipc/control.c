@@ -12,6 +12,7 @@
 #include "lib/alloc.h"
 #include "lib/array_size.h"
 #include "lib/clock.h"
+#include "lib/files/data_folder.h"
 #include "lib/net/unix_socket.h"
 #include "store/process/ipc/control.h"
 
@@ -192,8 +193,9 @@ refuse_connection(struct control_call *c, int error)
 enum err
 control_ask(struct control_call *c)
 {
-	struct control_reader r = {.fd = unix_socket_connect(c->dir,
-				       CONTROL_SOCKET, UNIX_SOCKET_NO_TIMEOUT)};
+	struct control_reader r = {
+	    .fd = unix_socket_connect(
+		c->dir, DATA_AGENT_SOCKET, UNIX_SOCKET_NO_TIMEOUT)};
 	enum err e;
 
 	c->result = NULL;
@@ -241,7 +243,7 @@ control_hold(struct control_hold **out, const char *dir, const char *what,
 	enum err e;
 
 	h->reader.fd =
-	    unix_socket_connect(dir, CONTROL_SOCKET, UNIX_SOCKET_NO_TIMEOUT);
+	    unix_socket_connect(dir, DATA_AGENT_SOCKET, UNIX_SOCKET_NO_TIMEOUT);
 	if (h->reader.fd < 0)
 		e = refuse_connection(&c, -h->reader.fd);
 	else if (control_write(h->reader.fd, json_pack("{s:s, s:s}", "command",

@@ -27,7 +27,6 @@
 
 #include "lib/err.h"
 
-#define CONTROL_SOCKET   "agent.socket"
 #define CONTROL_MAX_LINE 4096 /* bytes, the line's end included */
 #define CONTROL_WHY_SIZE 256
 

@@ -8,11 +8,10 @@
 #include <unistd.h>
 
 #include "lib/alloc.h"
+#include "lib/files/data_folder.h"
 #include "lib/files/files.h"
 #include "lib/files/mapped.h"
 #include "store/process/stats/clients_file.h"
-
-#define FILE_NAME "clients.1"
 
 #define PARTS 64
 #define PART_BYTES                                                       \
@@ -59,7 +58,7 @@ clients_file_take(struct clients_part **part, int *fd, const char *dir)
 	int saved;
 
 	*part = NULL;
-	if ((*fd = files_open(dir, FILE_NAME)) < 0)
+	if ((*fd = files_open(dir, DATA_CLIENTS)) < 0)
 		return ERR_IO;
 	if ((e = take_part(part, *fd)) == ERR_OK)
 		return ERR_OK;
@@ -105,7 +104,7 @@ show_part(int fd, size_t i, clients_part_f *told, void *arg)
 enum err
 clients_file_walk(const char *dir, clients_part_f *told, void *arg)
 {
-	char *path = xasprintf("%s/" FILE_NAME, dir);
+	char *path = xasprintf("%s/" DATA_CLIENTS, dir);
 	int fd = open(path, O_RDONLY | O_CLOEXEC);
 	enum err e = ERR_OK;
 	size_t i;

@@ -5,11 +5,9 @@
 #include <stdbool.h>
 #include <unistd.h>
 
+#include "lib/files/data_folder.h"
 #include "lib/files/files.h"
 #include "store/process/stats/history.h"
-
-/* The number is that of the layout, as with wakeup's file. */
-#define FILE_NAME "history.1"
 
 #define PLACES (HISTORY_MOST_S / HISTORY_STEP_S)
 
@@ -24,7 +22,7 @@ place_of(int64_t at_s)
 int
 history_open(const char *dir)
 {
-	return files_open(dir, FILE_NAME);
+	return files_open(dir, DATA_HISTORY);
 }
 
 enum err

@@ -10,12 +10,10 @@
 
 #include "lib/alloc.h"
 #include "lib/clock.h"
+#include "lib/files/data_folder.h"
 #include "lib/files/files.h"
 #include "lib/files/mapped.h"
 #include "store/process/stats/tally.h"
-
-/* The number is that of the layout, as with wakeup's file. */
-#define FILE_NAME "tally.2"
 
 #define WORDS      (sizeof(struct tally_sums) / sizeof(uint64_t))
 #define WORD(name) (offsetof(struct tally_sums, name) / sizeof(uint64_t))
@@ -103,7 +101,7 @@ enum err
 tally_open(struct tally **out, const char *dir)
 {
 	int fd;
-	struct layout *file = mapped_open(dir, FILE_NAME, sizeof(*file), &fd);
+	struct layout *file = mapped_open(dir, DATA_TALLY, sizeof(*file), &fd);
 
 	if (file == NULL)
 		return ERR_IO;

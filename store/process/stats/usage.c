@@ -8,6 +8,8 @@
 
 #include "lib/alloc.h"
 #include "lib/clock.h"
+#include "lib/files/data_folder.h"
+#include "lib/slice.h"
 #include "store/bdb/tables/schema.h"
 #include "store/process/stats/usage.h"
 #include "store/process/store.h"
@@ -34,7 +36,7 @@ log_bytes(const char *dir)
 	if (d == NULL)
 		return 0;
 	while ((entry = readdir(d)) != NULL)
-		if (strncmp(entry->d_name, "log.", 4) == 0 &&
+		if (slice_starts(slice_str(entry->d_name), DATA_LOG_PREFIX) &&
 		    fstatat(dirfd(d), entry->d_name, &st, 0) == 0)
 			n += (uint64_t)st.st_size;
 	closedir(d);

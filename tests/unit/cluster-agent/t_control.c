@@ -13,6 +13,7 @@
 #include "lib/alloc.h"
 #include "lib/array_size.h"
 #include "lib/clock.h"
+#include "lib/files/data_folder.h"
 #include "lib/log.h"
 #include "lib/net/unix_socket.h"
 #include "store/process/ipc/control.h"
@@ -145,8 +146,8 @@ ask(struct ask *a, const char *dir, const char *command)
 static int
 connect_to(const struct side *s)
 {
-	int fd =
-	    unix_socket_connect(s->dir, CONTROL_SOCKET, UNIX_SOCKET_NO_TIMEOUT);
+	int fd = unix_socket_connect(
+	    s->dir, DATA_AGENT_SOCKET, UNIX_SOCKET_NO_TIMEOUT);
 
 	assert_true(fd >= 0);
 	return fd;
@@ -231,7 +232,7 @@ static void
 the_socket_is_its_users_alone(void **state)
 {
 	struct side *s = *state;
-	char *path = xasprintf("%s/" CONTROL_SOCKET, s->dir);
+	char *path = xasprintf("%s/" DATA_AGENT_SOCKET, s->dir);
 	struct stat st;
 
 	assert_int_equal(lstat(path, &st), 0);
@@ -244,7 +245,7 @@ static void
 what_a_dead_agent_left_is_replaced(void **state)
 {
 	struct side *s = *state;
-	char *path = xasprintf("%s/" CONTROL_SOCKET, s->dir);
+	char *path = xasprintf("%s/" DATA_AGENT_SOCKET, s->dir);
 	int fd;
 
 	control_stop(&s->control);

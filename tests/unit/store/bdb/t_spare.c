@@ -16,6 +16,7 @@
 #include <cmocka.h>
 
 #include "lib/alloc.h"
+#include "lib/files/data_folder.h"
 #include "lib/files/files.h"
 #include "store/bdb/env.h"
 #include "store/bdb/env_log.h"
@@ -99,17 +100,17 @@ a_spare_is_whole(void **state)
 	struct fixture *f = *state;
 	struct stat st;
 
-	assert_false(files_have(f->dir, ENV_SPARE_LOG));
+	assert_false(files_have(f->dir, DATA_SPARE_LOG));
 	write_max = 70000;
-	assert_int_equal(env_make_spare_log(f->dir, ENV_SPARE_LOG, n), 0);
+	assert_int_equal(env_make_spare_log(f->dir, DATA_SPARE_LOG, n), 0);
 	write_max = 0;
-	assert_true(files_have(f->dir, ENV_SPARE_LOG));
+	assert_true(files_have(f->dir, DATA_SPARE_LOG));
 	assert_true(look(f, "spare-log", &st));
 	assert_int_equal(st.st_size, n);
 	assert_true((size_t)st.st_blocks * 512 >= n);
 	assert_int_equal(st.st_mode & 07777, 0600);
 	check_zeros(f, "spare-log", n);
-	assert_int_equal(files_remove(f->dir, ENV_SPARE_LOG), 0);
+	assert_int_equal(files_remove(f->dir, DATA_SPARE_LOG), 0);
 }
 
 static void
@@ -120,13 +121,13 @@ what_is_not_whole_is_no_spare(void **state)
 
 	write_error = ENOSPC;
 	assert_int_equal(
-	    env_make_spare_log(f->dir, ENV_SPARE_LOG, 100), ENOSPC);
-	assert_false(files_have(f->dir, ENV_SPARE_LOG));
+	    env_make_spare_log(f->dir, DATA_SPARE_LOG, 100), ENOSPC);
+	assert_false(files_have(f->dir, DATA_SPARE_LOG));
 	assert_false(look(f, "spare-log.part", &st));
 	write_error = EINTR;
-	assert_int_equal(env_make_spare_log(f->dir, ENV_SPARE_LOG, 100), 0);
-	assert_true(files_have(f->dir, ENV_SPARE_LOG));
-	assert_int_equal(files_remove(f->dir, ENV_SPARE_LOG), 0);
+	assert_int_equal(env_make_spare_log(f->dir, DATA_SPARE_LOG, 100), 0);
+	assert_true(files_have(f->dir, DATA_SPARE_LOG));
+	assert_int_equal(files_remove(f->dir, DATA_SPARE_LOG), 0);
 }
 
 static void
@@ -138,13 +139,13 @@ it_is_taken_for_a_log_file_that_is_not_there(void **state)
 
 	assert_true(take(f, "log.0000000077"));
 	assert_false(look(f, "log.0000000077", &st));
-	assert_int_equal(env_make_spare_log(f->dir, ENV_SPARE_LOG, 100), 0);
+	assert_int_equal(env_make_spare_log(f->dir, DATA_SPARE_LOG, 100), 0);
 	assert_false(take(f, "log.0000000001"));
 	assert_false(take(f, "other.db"));
 	assert_false(take(f, "other-log.0000000077"));
-	assert_true(files_have(f->dir, ENV_SPARE_LOG));
+	assert_true(files_have(f->dir, DATA_SPARE_LOG));
 	assert_true(take(f, "log.0000000077"));
-	assert_false(files_have(f->dir, ENV_SPARE_LOG));
+	assert_false(files_have(f->dir, DATA_SPARE_LOG));
 	assert_true(look(f, "log.0000000077", &st));
 	assert_int_equal(st.st_size, 100);
 	path = xasprintf("%s/log.0000000077", f->dir);
@@ -159,7 +160,7 @@ it_is_made_when_a_log_file_fills(void **state)
 	struct stat spare, st;
 
 	assert_int_equal(env_prepare_log(f->env), ERR_OK);
-	assert_false(files_have(f->dir, ENV_SPARE_LOG));
+	assert_false(files_have(f->dir, DATA_SPARE_LOG));
 	fixture_fill(f, "s", SOME_EVENTS, LARGE_BYTES);
 	assert_int_equal(env_prepare_log(f->env), ERR_OK);
 	assert_true(look(f, "spare-log", &spare));
@@ -167,7 +168,7 @@ it_is_made_when_a_log_file_fills(void **state)
 	assert_false(look(f, "log.0000000002", &st));
 
 	fixture_fill(f, "s", MANY_EVENTS, LARGE_BYTES);
-	assert_false(files_have(f->dir, ENV_SPARE_LOG));
+	assert_false(files_have(f->dir, DATA_SPARE_LOG));
 	assert_true(look(f, "log.0000000002", &st));
 	assert_int_equal(st.st_ino, spare.st_ino);
 	assert_int_equal(st.st_size, spare.st_size);
@@ -236,7 +237,7 @@ a_name_that_is_not_flushed_ends_it(void **state)
 
 	fixture_fill(f, "s", SOME_EVENTS, LARGE_BYTES);
 	assert_int_equal(env_prepare_log(f->env), ERR_OK);
-	assert_true(files_have(f->dir, ENV_SPARE_LOG));
+	assert_true(files_have(f->dir, DATA_SPARE_LOG));
 	sync_error = EIO;
 	a = fixture_fill(f, "s", MANY_EVENTS, LARGE_BYTES);
 	assert_int_equal(sync_error, 0);
@@ -254,7 +255,7 @@ a_failed_write_is_no_reason_to_stop(void **state)
 	fixture_fill(f, "s", SOME_EVENTS, LARGE_BYTES);
 	write_error = ENOSPC;
 	assert_int_equal(env_prepare_log(f->env), ERR_DISK_FULL);
-	assert_false(files_have(f->dir, ENV_SPARE_LOG));
+	assert_false(files_have(f->dir, DATA_SPARE_LOG));
 	fixture_fill(f, "s", MANY_EVENTS, LARGE_BYTES);
 	assert_int_equal(f->failure, ERR_OK);
 	assert_true(env_is_sound(f->env));

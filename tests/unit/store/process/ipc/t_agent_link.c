@@ -8,6 +8,7 @@
 
 #include "lib/alloc.h"
 #include "lib/array_size.h"
+#include "lib/files/data_folder.h"
 #include "lib/net/unix_socket.h"
 #include "store/process/ipc/agent_link.h"
 #include "store/process/ipc/channel.h"
@@ -99,7 +100,7 @@ setup(void **state)
 	alarm(TIME_LIMIT);
 	fixture_make_dir(&a->f);
 	a->link = agent_link_new(a->f.dir);
-	a->listener = unix_socket_listen(a->f.dir, AGENT_LINK_SOCKET, 0);
+	a->listener = unix_socket_listen(a->f.dir, DATA_CLUSTER_SOCKET, 0);
 	a->channel.fd = -1;
 	a->kind = FRAME_ANSWER;
 	*state = a;

@@ -1,0 +1,67 @@
+/*
+ * data_folder - the names of the files in a data folder.  docs/store.md says
+ * what each contains.  Released versions know them, so none may change.
+ */
+#ifndef LIB_FILES_DATA_FOLDER_H
+#define LIB_FILES_DATA_FOLDER_H
+
+/* Berkeley DB. */
+#define DATA_STREAMS          "streams.db"
+#define DATA_EVENTS           "events.db"
+#define DATA_ALL              "all.db"
+#define DATA_EVENT_IDS        "event_ids.db"
+#define DATA_COUNTERS         "counters.db"
+#define DATA_INDEXES          "indexes.db"
+#define DATA_GROUPS           "subscriptions.db"
+#define DATA_TABLE_SUFFIX     ".db"
+#define DATA_LOG_PREFIX       "log."
+#define DATA_SPARE_LOG        "spare-log"
+#define DATA_REGION_PREFIX    "__db."
+#define DATA_REGIONS_IN_FILES "regions-in-files"
+#define DATA_REPMGR_GROUP     "group" /* see store/bdb/repmgr_store.h */
+
+/* How the node's processes find and exclude each other. */
+#define DATA_AGENT_LOCK       "agent.lock"
+#define DATA_ENV_LOCK         "env.lock"
+#define DATA_CONSUMERS_LOCK   "consumers.lock"
+#define DATA_STATS_LOCK       "stats.lock"
+#define DATA_WORKERS          "workers"
+#define DATA_ROLE             "role"
+#define DATA_MASTER           "master"
+#define DATA_AGENT_SOCKET     "agent.socket"
+#define DATA_CLUSTER_SOCKET   "cluster.socket"
+#define DATA_PROJECTOR_SOCKET "projector.socket"
+#define DATA_PROJECTOR_KEY    "projector.key"
+
+/*
+ * Shared memory.  The number is the format's, so that versions that would
+ * misread each other have different files.
+ */
+#define DATA_WAKEUP  "wakeup.3"
+#define DATA_TALLY   "tally.2"
+#define DATA_CLIENTS "clients.1"
+#define DATA_HISTORY "history.1"
+
+/* How far long jobs have come. */
+#define DATA_BACKED_UP   "backed_up"
+#define DATA_PURGED      "purged"
+#define DATA_SCAVENGED   "scavenged"
+#define DATA_TIDIED      "tidied"
+#define DATA_RESTORING   "restoring"
+#define DATA_MOVE_RECORD "move.json"
+#define DATA_MOVE_REPORT "move-report.txt"
+#define DATA_MOVE_FOLDER "moving"
+
+/* A cluster. */
+#define DATA_COPY_FOLDER "copy"
+#define DATA_RAFT_FOLDER "raft"
+#define DATA_RAFT_STATE  "state" /* in that folder */
+#define DATA_RAFT_SPARE  "spare" /* likewise */
+
+/* Subfolders that rill(1) makes: see node_folder.h. */
+#define DATA_STORE_FOLDER "store"
+#define DATA_CERTIFICATES "certificates"
+#define DATA_RUN_FOLDER   "run"
+#define DATA_RUN_CONFIG   DATA_RUN_FOLDER "/rill.json"
+
+#endif
