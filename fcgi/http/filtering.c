@@ -152,12 +152,12 @@ filtering_read(struct request *r, struct filter *f)
 	f->type_pattern = f->stream_pattern = NULL;
 	f->query = NULL;
 	f->with_system = false;
+	f->keeps_links = r->as_kurrentdb;
 	read_hidden_since(r, f);
 	return read_list(r, "type", &f->types) &&
 	       read_list(r, "stream", &f->streams) &&
-	       read_time(r, "since", &f->since) &&
-	       options_read_rules(r, &f->keeps_links) && read_content(r, f) &&
-	       read_tags(r, f);
+	       read_time(r, "since", &f->since) && options_check_rules(r) &&
+	       read_content(r, f) && read_tags(r, f);
 }
 
 /* Add names or prefixes that have commas between them. */

@@ -221,12 +221,9 @@ options_is_conditional(const struct request *r)
 }
 
 bool
-options_read_rules(struct request *r, bool *as_kurrentdb)
+options_check_rules(struct request *r)
 {
-	struct slice rules = request_query(r, "rules");
-
-	*as_kurrentdb = slice_is(rules, OPTIONS_KURRENTDB_RULES);
-	return *as_kurrentdb || rules.n == 0 ||
+	return r->as_kurrentdb || request_query(r, "rules").n == 0 ||
 	       fail_because(r, ERR_INVALID,
 		   "rules can only be " OPTIONS_KURRENTDB_RULES ".");
 }
@@ -238,8 +235,7 @@ options_for_write(struct request *r, struct write_options *o)
 
 	*o = (struct write_options){.expected = EXPECT_ANY};
 	return read_expected(r, o) && read_conditions(r, o) &&
-	       options_read_rules(r, &o->as_kurrentdb) &&
-	       check_master(r, &required);
+	       options_check_rules(r) && check_master(r, &required);
 }
 
 bool

@@ -18,7 +18,6 @@
 struct write_options {
 	int64_t expected; /* ES-ExpectedVersion or If-Match; EXPECT_ANY */
 	bool hard_delete;
-	bool as_kurrentdb; /* ?rules=kurrentdb */
 };
 
 /*
@@ -52,7 +51,7 @@ bool options_is_conditional(const struct request *);
 bool options_for_all(struct request *, struct read_options *);
 bool options_for_all_poll(struct request *, struct read_options *);
 
-/* Whether the query has rules=kurrentdb.  Fails with ERR_INVALID. */
-bool options_read_rules(struct request *, bool *as_kurrentdb);
+/* Fails with ERR_INVALID if the query names unknown rules. */
+bool options_check_rules(struct request *);
 
 #endif

@@ -56,6 +56,7 @@ struct request {
 	struct request *next; /* in whatever list it is */
 	struct server *server;
 	const struct protocol *protocol;
+	bool as_kurrentdb; /* by its rules, not Rill's: route_begin() decides */
 	bool has_default_limits; /* at least; see kurrentdb_limits */
 	FCGX_Request fcgx;
 	struct mux_call *mux_call; /* NULL: it has a connection of its own */

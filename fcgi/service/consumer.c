@@ -374,7 +374,7 @@ take_messages(struct consumer *c, struct request *r)
 		t.n = TASK_MOST_MESSAGES;
 	t.page = r->page;
 	t.keeps_order = true;
-	t.named = 1u << SUBSCRIPTION_AS_KURRENTDB;
+	t.named = (unsigned int)r->as_kurrentdb << SUBSCRIPTION_AS_KURRENTDB;
 	if (c->timings_ms <= clock_mono_ms())
 		report_timings(c, &t.consumer.profile);
 	poll_look(r, task_channel(&t, c->member.seat));

@@ -195,7 +195,7 @@ bool
 groups_check_settings(struct request *r, struct task *t, struct slice strategy)
 {
 	t->named = 1u << SUBSCRIPTION_START;
-	t->settings.numbers[SUBSCRIPTION_AS_KURRENTDB] = 1;
+	t->settings.numbers[SUBSCRIPTION_AS_KURRENTDB] = r->as_kurrentdb;
 	if (check_strategy(r, &t->settings, strategy) &&
 	    check_numbers(r, t->settings.numbers))
 		return true;

@@ -152,7 +152,7 @@ begin_subscription(struct request *r)
 	    .options = {.resolve_links = m->resolve_links, .min_position = -1},
 	    .max_events = SUBSCRIBER_PAGE,
 	    .max_bytes = PAGE_BYTES,
-	    .as_kurrentdb = true,
+	    .as_kurrentdb = r->as_kurrentdb,
 	    .after = request.note != 0 ? t->counted : SUBSCRIBER_END,
 	    .is_confirmed = request.note != 0,
 	    .print = print_page};

@@ -5,6 +5,7 @@
 #include "fcgi/grpc/call.h"
 #include "fcgi/http/caching.h"
 #include "fcgi/http/errors.h"
+#include "fcgi/http/options.h"
 #include "fcgi/http/response.h"
 #include "fcgi/server/fastcgi/mux_call.h"
 #include "fcgi/server/host.h"
@@ -87,6 +88,10 @@ route_begin(struct request *r)
 		to.method = routes_find_method(
 		    to.resource, request_header(r, HEADER_METHOD));
 	r->route = path_of(&to);
+	r->as_kurrentdb =
+	    to.call != NULL ||
+	    (to.resource != NULL &&
+		slice_is(request_query(r, "rules"), OPTIONS_KURRENTDB_RULES));
 	if (r->protocol->is_rpc)
 		count_call(r, to.call);
 	return to;

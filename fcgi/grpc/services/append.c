@@ -32,7 +32,7 @@ decode_options(struct request *r, const Pb__WriteOptions *o, struct append *a)
 	memcpy(r->meta_name, name.p, name.n);
 	a->stream = slice(r->meta_name, name.n);
 	a->who = r->who;
-	a->as_kurrentdb = true;
+	a->as_kurrentdb = r->as_kurrentdb;
 	return append_read_expected(o, &a->expected) ||
 	       fail_because(r, ERR_INVALID,
 		   "The request does not specify an expected revision.");

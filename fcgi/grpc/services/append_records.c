@@ -105,7 +105,7 @@ add_append(struct decoder *t, struct slice stream)
 	a->append.stream = slice(a->name, stream.n);
 	a->append.expected = EXPECT_ANY;
 	a->append.who = r->who;
-	a->append.as_kurrentdb = true;
+	a->append.as_kurrentdb = r->as_kurrentdb;
 	a->check = RECORDED_UNCHECKED;
 	*t->next = &a->append;
 	t->next = &a->append.next;

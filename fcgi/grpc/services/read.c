@@ -340,7 +340,7 @@ begin_call(struct request *r)
 	    .options = {.resolve_links = c->resolve_links, .min_position = -1},
 	    .max_events = c->page_size,
 	    .max_bytes = PAGE_BYTES,
-	    .as_kurrentdb = true,
+	    .as_kurrentdb = r->as_kurrentdb,
 	    .after = c->at_end ? SUBSCRIBER_END : c->from - 1,
 	    .print = print_subscription};
 	/* With flags, $all includes the accounts, which it otherwise hides. */

@@ -72,11 +72,11 @@ scavenge(struct request *r)
 	struct operations_pass pass;
 	struct scavenge_options options = {0};
 	const char *why = read_scavenge_options(r, &options);
-	bool as_kurrentdb = false;
 
-	if (!options_read_rules(r, &as_kurrentdb) || !operations_check_right(r))
+	if (!options_check_rules(r) || !operations_check_right(r))
 		return;
-	if (!as_kurrentdb && r->server->conf->state_names != CONF_STATES_LEADER)
+	if (!r->as_kurrentdb &&
+	    r->server->conf->state_names != CONF_STATES_LEADER)
 		operations_scavenge_with(r, options, NULL);
 	else if (why != NULL)
 		fail_because(r, ERR_INVALID, why);

@@ -267,7 +267,7 @@ post_events(struct request *r, const struct posted *w)
 			.expected = o.expected,
 			.events = b->events,
 			.n = b->n,
-			.as_kurrentdb = o.as_kurrentdb,
+			.as_kurrentdb = r->as_kurrentdb,
 			.who = r->who},
 		    answer_append);
 		return;
@@ -293,7 +293,7 @@ redirect_to_incoming(struct request *r, struct slice stream)
 	uri_add_stream(h, buf_slice(&r->base), stream);
 	buf_add_str(h, "/incoming/");
 	buf_add_str(h, text);
-	if (slice_is(request_query(r, "rules"), OPTIONS_KURRENTDB_RULES))
+	if (r->as_kurrentdb)
 		buf_add_str(h, "?rules=" OPTIONS_KURRENTDB_RULES);
 	buf_add_str(h, "\r\n");
 }
@@ -375,8 +375,8 @@ http_delete_stream(struct request *r)
 		return;
 	a.kind = o.hard_delete ? APPEND_HARD_DELETE : APPEND_SOFT_DELETE;
 	a.expected = o.expected;
-	a.as_kurrentdb = o.as_kurrentdb;
-	a.must_have_existed = o.as_kurrentdb && !o.hard_delete;
+	a.as_kurrentdb = r->as_kurrentdb;
+	a.must_have_existed = r->as_kurrentdb && !o.hard_delete;
 	pending_begin(r);
 	pending_leave_append(r, &a, answer_deletion);
 }

@@ -34,7 +34,7 @@ check_manager(struct request *r)
 {
 	if (!identity_is_operator(r->who) || identity_is_admin(r->who) ||
 	    r->server->conf->permissions == CONF_PERMISSIONS_KURRENTDB ||
-	    slice_is(request_query(r, "rules"), OPTIONS_KURRENTDB_RULES))
+	    r->as_kurrentdb)
 		return ERR_OK;
 	return run_read(r->server->store, check_settings, r);
 }

@@ -101,7 +101,7 @@ read_settings(struct request *r, struct task *task)
 	else if (e != ERR_OK)
 		fail_with(r, e);
 	buf_fini(&json);
-	if (slice_is(request_query(r, "rules"), OPTIONS_KURRENTDB_RULES))
+	if (r->as_kurrentdb)
 		s->numbers[SUBSCRIPTION_AS_KURRENTDB] = 1;
 	task->named = t.named;
 	task->removes_acl = t.has_acl && s->acl_len == 0;
@@ -398,7 +398,7 @@ take_messages(struct request *r, int64_t count)
 
 	if (!options_for_poll(r, &o))
 		return;
-	if (slice_is(request_query(r, "rules"), OPTIONS_KURRENTDB_RULES))
+	if (r->as_kurrentdb)
 		t.named = 1u << SUBSCRIPTION_AS_KURRENTDB;
 	callers_describe(r, &t.consumer.profile);
 	poll_look(r, source_wakes(t.stream));

@@ -208,7 +208,7 @@ serve_feed(struct request *r, struct subscriber *s)
 	if (is_new && !(read_place(r, s) && read_end(r, s) && read_last(r, s)))
 		return;
 	s->options.min_position = -1; /* it waits for all that comes anyway */
-	s->as_kurrentdb = s->filter->keeps_links; /* ?rules=kurrentdb */
+	s->as_kurrentdb = r->as_kurrentdb;
 	s->is_confirmed = !is_new;
 	r->answering_ms = UNREAD_MS;
 	if (subscriber_read(r, s) && (!is_new || begin_response(r, s)))

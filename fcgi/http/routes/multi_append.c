@@ -385,7 +385,7 @@ is_of_older_program(const struct request *r)
 }
 
 static void
-leave_list(struct request *r, const struct write_options *o)
+leave_list(struct request *r)
 {
 	struct pending *p = r->pending;
 	struct append *a;
@@ -396,7 +396,7 @@ leave_list(struct request *r, const struct write_options *o)
 	    .condition = p->list.condition};
 	for (a = p->list.appends; a != NULL; a = a->next) {
 		a->who = r->who;
-		a->as_kurrentdb = o->as_kurrentdb;
+		a->as_kurrentdb = r->as_kurrentdb;
 	}
 	for (t = p->list.tasks; t != NULL; t = t->next)
 		t->who = r->who;
@@ -426,7 +426,7 @@ multi_append_serve(struct request *r)
 
 	e = append_list_read(&p->list, &p->events, buf_slice(&r->body));
 	if (e == ERR_OK && check_names(r, p->list.appends)) {
-		leave_list(r, &o);
+		leave_list(r);
 		return;
 	}
 	if (e != ERR_OK)

@@ -260,7 +260,7 @@ reply_without_metadata(struct serving *s)
 static void
 serve_event(struct request *r, const struct feed_query *q, run_body_f *body)
 {
-	struct filter filter = {.since = 0};
+	struct filter filter = {.keeps_links = r->as_kurrentdb};
 	struct serving s = {.request = r,
 	    .query = q,
 	    .source = {.name = q->stream, .who = r->who, .filter = &filter}};
@@ -268,8 +268,7 @@ serve_event(struct request *r, const struct feed_query *q, run_body_f *body)
 	    .options = &s.options, .body = body, .arg = &s};
 
 	if (!read_check_name(r, q->stream) ||
-	    !options_for_read(r, &s.options) ||
-	    !options_read_rules(r, &filter.keeps_links))
+	    !options_for_read(r, &s.options) || !options_check_rules(r))
 		return;
 	s.source.follows_links = s.options.resolve_links;
 	if (!read_or_fail(r, &read))

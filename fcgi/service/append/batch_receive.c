@@ -84,7 +84,7 @@ batch_append_begin(struct batch_call *b, const struct identity *who,
 	a->events = new_events_for(b->request);
 	a->charge.request = b->request;
 	a->append.who = a->who;
-	a->append.as_kurrentdb = true;
+	a->append.as_kurrentdb = b->request->as_kurrentdb;
 	a->change.appends = &a->append;
 	if (append_name_is_valid(name, &why))
 		a->append.stream =
