@@ -56,6 +56,7 @@ main(int argc, char **argv)
 		config_files_read(&plan);
 	kurrentdb_apply(&plan, &overrides);
 	config_files_read_default(&plan);
+	plan_apply_profile(&plan);
 	data_folder_choose(&plan);
 	move_plan_set_defaults(&plan);
 	if (overrides_bool(&overrides, "WhatIf", false))

@@ -6,6 +6,7 @@
 #include "launcher/console.h"
 #include "launcher/network.h"
 #include "launcher/plan.h"
+#include "lib/config/conf.h"
 #include "lib/config/text.h"
 
 void
@@ -26,6 +27,21 @@ plan_require(struct plan *p, const char *key, json_t *value)
 			    "above; remove one or the other",
 		    key);
 	plan_default(p, key, value);
+}
+
+void
+plan_apply_profile(struct plan *p)
+{
+	json_t *defaults = json_loads(CONF_KURRENTDB_DEFAULTS, 0, NULL);
+
+	/* KurrentDB's settings turn these on only with an address or a size. */
+	json_object_del(defaults, "strict_url");
+	json_object_del(defaults, "kurrentdb_limits");
+	if (p->as_kurrentdb && json_object_get(p->settings, "profile") != NULL)
+		plan_require(p, "profile", json_string("kurrentdb"));
+	if (p->as_kurrentdb || plan_says(p, "profile", "kurrentdb"))
+		json_object_update_missing(p->settings, defaults);
+	json_decref(defaults);
 }
 
 bool

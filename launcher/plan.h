@@ -75,6 +75,12 @@ void plan_default(struct plan *, const char *key, json_t *value);
 /* The same, but dies if the key is set to something else. */
 void plan_require(struct plan *, const char *key, json_t *value);
 
+/*
+ * Add the defaults of the profile "kurrentdb", if it was chosen or KurrentDB's
+ * settings imply it.  Exits if those come with another profile.
+ */
+void plan_apply_profile(struct plan *);
+
 bool plan_has_tls(const struct plan *);
 bool plan_has_cluster(const struct plan *);
 

@@ -133,14 +133,12 @@ apply_access(struct plan *p, const struct overrides *o)
 			     "is not used");
 	if (is_insecure)
 		plan_require(p, "sign_in", json_string("off"));
-	plan_default(p, "sign_in", json_string("required"));
+	plan_apply_profile(p);
 	plan_default(
 	    p, "anonymous_access", json_string(anonymous[streams][endpoints]));
-	plan_default(p, "permissions", json_string("kurrentdb"));
 	if (!overrides_bool(
 		o, "OverrideAnonymousEndpointAccessForGossip", true))
 		plan_require(p, "anonymous_gossip", json_false());
-	plan_default(p, "kurrentdb_accounts", json_true());
 	if (overrides_bool(o, "DisableStatsOnHttp", false) ||
 	    !overrides_bool(o, "StatsOnExt", true))
 		plan_require(p, "stats", json_string("ops"));
@@ -379,9 +377,6 @@ apply_version(struct plan *p, const struct overrides *o)
 		plan_default(p, "permissions", json_string("rill"));
 		plan_default(p, "state_names", json_string("master"));
 	}
-	plan_default(p, "state_names", json_string("leader"));
-	plan_default(p, "strict_leader", json_true());
-	plan_default(p, "strict_schemas", json_true());
 	if (!overrides_have_source(o, FROM_KURRENTDB))
 		plan_default(p, "dashboard_metrics", json_string("both"));
 }

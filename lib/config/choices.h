@@ -6,6 +6,15 @@
 #ifndef LIB_CONFIG_CHOICES_H
 #define LIB_CONFIG_CHOICES_H
 
+enum conf_profile { CONF_PROFILE_RILL, CONF_PROFILE_KURRENTDB };
+
+/* The defaults that "profile": "kurrentdb" stands for. */
+#define CONF_KURRENTDB_DEFAULTS                                       \
+	"{\"sign_in\": \"required\", \"permissions\": \"kurrentdb\"," \
+	" \"kurrentdb_accounts\": true, \"kurrentdb_limits\": true,"  \
+	" \"state_names\": \"leader\", \"strict_leader\": true,"      \
+	" \"strict_schemas\": true, \"strict_url\": true}"
+
 /* When an append is answered. */
 enum conf_durability {
 	CONF_DISK, /* after fdatasync */

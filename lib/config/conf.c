@@ -13,6 +13,7 @@
 #include "lib/config/tls.h"
 #include "lib/encoding.h"
 #include "lib/json/line_column.h"
+#include "lib/json/string.h"
 #include "lib/json/syntax_error.h"
 
 #define MIB 1048576
@@ -24,7 +25,7 @@
 #define ADDRESSES "an array of at most 100 IP addresses, as in [\"127.0.0.1\"]"
 #define PEERS \
 	"an array of at most 100 users or IP addresses, as in [\"www-data\"]"
-#define MEMBERS 47       /* rows of members[] */
+#define MEMBERS 48       /* rows of members[] */
 #define A_YEAR  31536000 /* seconds */
 
 /* A file while it is read. */
@@ -191,6 +192,8 @@ static const struct conf_member members[MEMBERS] = {
 	.max = 100},
     {FIELD(trusted_web_servers), .read = read_names, .must = PEERS, .max = 100},
     {FIELD(trusted_gateways), .read = read_names, .must = PEERS, .max = 100},
+    {FIELD(profile), .read = conf_read_word,
+	.must = "\"rill\" or \"kurrentdb\"", .words = {"rill", "kurrentdb"}},
     {FIELD(sign_in), .read = conf_read_word,
 	.must = "\"optional\", \"required\" or \"off\"",
 	.words = {"optional", "required", "off"}},
@@ -262,6 +265,23 @@ find_seen(const struct file *f, const char *name)
 	return f->seen[i];
 }
 
+/* What the file says itself wins, before or after "profile". */
+static void
+apply_profile(struct file *f)
+{
+	const struct json_value profile = {
+	    JSON_KIND_OBJECT, slice_str(CONF_KURRENTDB_DEFAULTS)};
+	struct json_value v;
+	size_t i;
+
+	for (i = 0; i < MEMBERS; i++) {
+		v = json_member(profile, members[i].name);
+		if (f->seen[i] == NULL && v.kind != JSON_KIND_NULL)
+			members[i].read((char *)&f->conf + members[i].field,
+			    &members[i], v);
+	}
+}
+
 /* Fill in the sizes that the file leaves out, to fit those that it has. */
 static void
 complete_sizes(struct conf *c)
@@ -318,6 +338,8 @@ check_whole(struct file *f, const char *end)
 	    (c->tls == NULL || c->tls->ca_file == NULL))
 		return conf_refuse(&f->fault, find_seen(f, "cluster"),
 		    "\"use_tls\" needs a \"tls\" section with a \"ca_file\"");
+	if (c->profile == CONF_PROFILE_KURRENTDB)
+		apply_profile(f);
 	complete_sizes(&f->conf);
 	e = check_holds_event(f, "max_body_bytes", c->max_body_bytes);
 	return e != ERR_OK || c->kurrentdb_limits

@@ -71,6 +71,7 @@ struct conf {
 	/* Users or IP addresses, likewise: see
 	 * fcgi/server/fastcgi/front_trust.h. */
 	struct conf_names trusted_web_servers, trusted_gateways;
+	enum conf_profile profile;            /* only sets defaults; "rill" */
 	enum conf_sign_in sign_in;            /* "optional" */
 	enum conf_anonymous anonymous_access; /* "none" */
 	enum conf_permissions

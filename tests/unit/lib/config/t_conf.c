@@ -304,7 +304,7 @@ an_unknown_key_is_refused_with_the_known_ones(void **state)
 	    "backup_log_mb, backup_folder, password_cost, "
 	    "trusted_auth, trusted_proxies, "
 	    "trusted_web_servers, trusted_gateways, "
-	    "sign_in, anonymous_access, "
+	    "profile, sign_in, anonymous_access, "
 	    "permissions, "
 	    "stats, strict_leader, strict_schemas, kurrentdb_accounts, "
 	    "strict_url, state_names, http_cache_seconds, "
@@ -507,7 +507,7 @@ what_editors_add_is_read_over(void **state)
 	    "backup_log_mb, backup_folder, password_cost, trusted_auth, "
 	    "trusted_proxies, "
 	    "trusted_web_servers, trusted_gateways, "
-	    "sign_in, anonymous_access, permissions, "
+	    "profile, sign_in, anonymous_access, permissions, "
 	    "stats, strict_leader, strict_schemas, kurrentdb_accounts, "
 	    "strict_url, state_names, http_cache_seconds, "
 	    "dashboard_metrics, disabled_routes, anonymous_gossip, "
@@ -613,6 +613,33 @@ the_option_comes_before_the_environment_before_the_default(void **state)
 	assert_string_equal(conf_path(NULL), CONF_DEFAULT_PATH);
 }
 
+static void
+a_profile_sets_defaults(void **state)
+{
+	struct conf *c =
+	    accepted(*state, "{\"data\": \"/d\", \"profile\": \"kurrentdb\"}");
+
+	assert_int_equal(c->sign_in, CONF_SIGN_IN_REQUIRED);
+	assert_int_equal(c->permissions, CONF_PERMISSIONS_KURRENTDB);
+	assert_int_equal(c->state_names, CONF_STATES_LEADER);
+	assert_true(c->kurrentdb_accounts && c->kurrentdb_limits);
+	assert_true(c->strict_leader && c->strict_schemas && c->strict_url);
+	conf_free(&c);
+}
+
+static void
+settings_win_over_a_profile(void **state)
+{
+	struct conf *c = accepted(*state,
+	    "{\"data\": \"/d\", \"strict_url\": false,"
+	    " \"profile\": \"kurrentdb\", \"sign_in\": \"optional\"}");
+
+	assert_false(c->strict_url);
+	assert_int_equal(c->sign_in, CONF_SIGN_IN_OPTIONAL);
+	assert_true(c->strict_leader);
+	conf_free(&c);
+}
+
 #define TEST(name) \
 	cmocka_unit_test_setup_teardown(name, place_make, place_remove)
 
@@ -653,6 +680,8 @@ main(void)
 {
 	const struct CMUnitTest tests[] = {
 	    TEST(a_file_with_data_alone_gets_the_defaults),
+	    TEST(a_profile_sets_defaults),
+	    TEST(settings_win_over_a_profile),
 	    TEST(every_key_is_read),
 	    TEST(sizes_that_are_left_out_fit_those_that_are_set),
 	    TEST(the_ends_of_each_range_are_accepted),
