@@ -4,8 +4,8 @@ import { readCategoryRule } from "./category.mjs";
 import { Exhausted } from "./engine/engine.mjs";
 import { Unreadable } from "./feed.mjs";
 import { readLinks } from "./links.mjs";
-import { isClosed, nextOf, positionOf } from "./part.mjs";
-import { explain } from "./say.mjs";
+import { explain } from "./log.mjs";
+import { isClosed, nextOf, positionOf } from "./merge_input.mjs";
 import { feedOf } from "./source.mjs";
 
 /**

@@ -2,8 +2,8 @@
 // comes to the same events: what stands there already is not written once more.
 
 import { membersOf } from "./links.mjs";
+import { nextOf } from "./merge_input.mjs";
 import { address } from "./node.mjs";
-import { nextOf } from "./part.mjs";
 import { isName, isReserved } from "./targets.mjs";
 import { resultType } from "./writer.mjs";
 

@@ -1,6 +1,6 @@
 // Several feeds as one, in the order in which their entries were written.  What stands in several of them comes once.
 
-import { Part } from "./part.mjs";
+import { Part } from "./merge_input.mjs";
 
 const MOST_WAITING = 1 << 20; // characters in all feeds
 const PAUSE_MS = 100;

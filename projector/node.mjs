@@ -3,7 +3,7 @@
 import http from "node:http";
 import https from "node:https";
 
-import { redact, say } from "./say.mjs";
+import { redact, say } from "./log.mjs";
 
 const PAUSE_MS = 250;
 const PATIENCE_MS = 30000;

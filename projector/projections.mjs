@@ -5,13 +5,13 @@ import { randomUUID } from "node:crypto";
 
 import { keepSpare } from "./engine/pool.mjs";
 import { Feed } from "./feed.mjs";
-import { History } from "./moved/history.mjs";
+import { Turns } from "./limiter.mjs";
+import { say } from "./log.mjs";
+import { History } from "./migrated/history.mjs";
 import { LINES, address, linesOf, pause } from "./node.mjs";
-import { check } from "./questions.mjs";
 import { Runner } from "./runner.mjs";
-import { say } from "./say.mjs";
 import { isReserved } from "./targets.mjs";
-import { Turns } from "./turns.mjs";
+import { check } from "./worker_requests.mjs";
 
 /**
  * @typedef {import("./runner.mjs").Stored & { maker?: string, sourceFault?: string | null, deleteEmitted?: boolean | string }} Stored

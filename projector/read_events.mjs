@@ -3,7 +3,7 @@
 import { randomUUID } from "node:crypto";
 
 import { Unreadable } from "./feed.mjs";
-import { GONE, nextOf, positionOf } from "./part.mjs";
+import { GONE, nextOf, positionOf } from "./merge_input.mjs";
 import { feedOf, namesOf } from "./source.mjs";
 
 /**

@@ -5,9 +5,9 @@
 
 import { randomUUID } from "node:crypto";
 
+import { redact, say } from "./log.mjs";
+import { nextOf } from "./merge_input.mjs";
 import { LINES, address, linesOf } from "./node.mjs";
-import { nextOf } from "./part.mjs";
-import { redact, say } from "./say.mjs";
 
 const TOGETHER = 16; // streams at a time
 const PAGE = 1000;

@@ -10,12 +10,12 @@ import { setFlagsFromString } from "node:v8";
 
 import { MAX_LIMIT, defaultLimits, isLimit } from "./engine/limits.mjs";
 import { readKey } from "./key.mjs";
+import { allowEventData, say } from "./log.mjs";
 import { Node, pause } from "./node.mjs";
 import { Projections } from "./projections.mjs";
-import { answerIn } from "./questions.mjs";
 import { isRelocated } from "./relocation.mjs";
-import { allowEventData, say } from "./say.mjs";
 import { Trust } from "./trust.mjs";
+import { answerIn } from "./worker_requests.mjs";
 
 const LOOK_MS = 1000;
 const FIRST_LOOK_MS = 200; // until it serves: clients may be waiting for that

@@ -8,14 +8,14 @@ import { Emitted } from "./emitted.mjs";
 import { Engine, Exhausted } from "./engine/engine.mjs";
 import { Feed, Unreadable } from "./feed.mjs";
 import { followLinks, readLinks } from "./links.mjs";
+import { ProjectionLog, explain, redact, say } from "./log.mjs";
 import { Merge } from "./merge.mjs";
-import { Checkpoint } from "./moved/checkpoint.mjs";
-import { CannotResume, History } from "./moved/history.mjs";
-import { MovedOutput } from "./moved/output.mjs";
-import { MovedStates } from "./moved/states.mjs";
+import { GONE, positionOf } from "./merge_input.mjs";
+import { Checkpoint } from "./migrated/checkpoint.mjs";
+import { CannotResume, History } from "./migrated/history.mjs";
+import { MovedOutput } from "./migrated/output.mjs";
+import { MovedStates } from "./migrated/states.mjs";
 import { pause } from "./node.mjs";
-import { GONE, positionOf } from "./part.mjs";
-import { ProjectionLog, explain, redact, say } from "./say.mjs";
 import { feedOf } from "./source.mjs";
 import { IncompatibleSource, SourceChange, earlierReachOf } from "./source_change.mjs";
 import { Stamp } from "./stamp.mjs";
@@ -25,12 +25,12 @@ import { Refused, Superseded, Writer } from "./writer.mjs";
  * @typedef {{ mode: string, query: string, enabled: boolean, run: string, former?: string[], runAs: string | null,
  *   config: Record<string, any>, definition: import("./engine/engine.mjs").Definition, deleted?: boolean,
  *   deleteEmitted?: boolean, dialect?: import("./engine/engine.mjs").Dialect, version?: number, epoch?: number,
- *   first?: string, brought?: number, wasStopped?: boolean, moved?: import("./moved/history.mjs").Origin }} Stored
+ *   first?: string, brought?: number, wasStopped?: boolean, moved?: import("./migrated/history.mjs").Origin }} Stored
  *   a definition as the store has it
  * @typedef {{ definition: number, stream: string, id: number, last: number, at: Record<string, any>, position: string,
  *   progress: number, handled: number, after?: number, fault?: string, completed?: boolean, printed?: number,
  *   emitted?: Record<string, number>, version?: number, sinceStart?: number, busyMs?: number, cached?: number, buffered?: number,
- *   moved?: import("./moved/checkpoint.mjs").Saved, earlier?: import("./source_change.mjs").Earlier[], source?: number }} Progress
+ *   moved?: import("./migrated/checkpoint.mjs").Saved, earlier?: import("./source_change.mjs").Earlier[], source?: number }} Progress
  *   last: the highest position of an event; after: up to which position events count as handled, wherever the feed
  *   is; printed: results that have been written in the end; emitted: see Emitted; source: the definition that the
  *   places belong to, if that is an earlier one
@@ -103,7 +103,7 @@ export class Runner {
   ended;
 
   /** @param {import("./node.mjs").Node} node @param {string} name @param {number} number of the definition's event
-   * @param {Stored} stored @param {import("./turns.mjs").Turns} turns of transient ones */
+   * @param {Stored} stored @param {import("./limiter.mjs").Turns} turns of transient ones */
   constructor(node, name, number, stored, turns) {
     // Many requests at a time look whether it was stopped.
     setMaxListeners(0, this.#abort.signal);
@@ -117,7 +117,7 @@ export class Runner {
     this.ended = stored.mode === "Transient" ? this.#runInTurn(turns) : this.#run();
   }
 
-  /** @param {import("./turns.mjs").Turns} turns */
+  /** @param {import("./limiter.mjs").Turns} turns */
   async #runInTurn(turns) {
     const leave = await turns.take(this.#stored.runAs);
     await this.#run().finally(leave);

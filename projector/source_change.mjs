@@ -4,8 +4,8 @@
 // A feed that gains something therefore begins again.  The progress lists the earlier sources and how far each came,
 // and what they have passed is left out until the feed is beyond them.
 
+import { redact } from "./log.mjs";
 import { LINES, address, linesOf } from "./node.mjs";
-import { redact } from "./say.mjs";
 import { namesOf } from "./source.mjs";
 
 /**

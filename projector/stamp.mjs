@@ -1,7 +1,7 @@
 // The metadata by which a projection in KurrentDB's dialect knows the events that it wrote, and in which run.
 
 import { membersOf } from "./links.mjs";
-import { isFrom } from "./moved/history.mjs";
+import { isFrom } from "./migrated/history.mjs";
 
 const FORMAT = 4; // of $v, as KurrentDB counts
 

@@ -75,7 +75,7 @@ export class StateReader {
   /**
    * The states of partitions as they are stored, in any order; null: there is none.
    * @param {string[]} partitions @param {AskVersions} askVersions
-   * @param {import("./moved/states.mjs").MovedStates | null} [moved] has those that were never written here
+   * @param {import("./migrated/states.mjs").MovedStates | null} [moved] has those that were never written here
    */
   async read(partitions, askVersions, moved) {
     /** @type {StoredState[]} */

@@ -6,9 +6,9 @@
 import { randomUUID } from "node:crypto";
 import { isDeepStrictEqual } from "node:util";
 
+import { redact } from "./log.mjs";
 import { address } from "./node.mjs";
 import { hideEarlierRuns } from "./reset.mjs";
-import { redact } from "./say.mjs";
 import { KEPT, StateReader, printStates } from "./states.mjs";
 import { baseOf, faultOf, isReserved } from "./targets.mjs";
 
@@ -89,7 +89,7 @@ export class Writer {
 
   /**
    * The states of partitions as they are stored; null: there is none.
-   * @param {string[]} partitions @param {import("./moved/states.mjs").MovedStates | null} moved has those never written here
+   * @param {string[]} partitions @param {import("./migrated/states.mjs").MovedStates | null} moved has those never written here
    * @returns {Promise<import("./engine/engine.mjs").StoredState[]>}
    */
   readStates(partitions, moved) {

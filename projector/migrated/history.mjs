@@ -1,9 +1,9 @@
 // What a projection wrote on the server that it was moved from.  store/projections/migrated.h describes these streams.
 
 import { membersOf } from "../links.mjs";
+import { redact } from "../log.mjs";
+import { nextOf } from "../merge_input.mjs";
 import { LINES, address, linesOf } from "../node.mjs";
-import { nextOf } from "../part.mjs";
-import { redact } from "../say.mjs";
 
 /**
  * @typedef {{ $c?: number, $p?: number, $s?: Record<string, number>, $ph?: number, $causedBy?: string }} Tag a place in

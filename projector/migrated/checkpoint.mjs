@@ -3,8 +3,8 @@
 // A projection that reads several streams and emits has recorded in which order it took the events after its
 // checkpoint.  These are replayed first, in that order; its feed then begins behind them.
 
+import { positionOf } from "../merge_input.mjs";
 import { LINES, address } from "../node.mjs";
-import { positionOf } from "../part.mjs";
 import { namesOf } from "../source.mjs";
 import { CannotResume, isAfter, mapLimited, tagOf } from "./history.mjs";
 

@@ -4,7 +4,7 @@ import assert from "node:assert/strict";
 import { test } from "node:test";
 import { setImmediate } from "node:timers/promises";
 
-import { Turns } from "../../projector/turns.mjs";
+import { Turns } from "../../projector/limiter.mjs";
 
 const waits = (/** @type {Promise<unknown>} */ turn) => Promise.race([turn.then(() => false), setImmediate(true)]);
 

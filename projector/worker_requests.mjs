@@ -6,10 +6,10 @@ import net from "node:net";
 
 import { runDry } from "./dry_run.mjs";
 import { Ended, Engine } from "./engine/engine.mjs";
+import { Turns } from "./limiter.mjs";
+import { explain } from "./log.mjs";
 import { readEvents } from "./read_events.mjs";
-import { explain } from "./say.mjs";
 import { feedOf } from "./source.mjs";
-import { Turns } from "./turns.mjs";
 
 /** @typedef {import("./engine/engine.mjs").Definition} Definition */
 /** @typedef {import("./engine/engine.mjs").Dialect} Dialect */

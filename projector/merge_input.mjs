@@ -1,8 +1,8 @@
 // One of several feeds that are merged.
 
 import { Feed, Unreadable } from "./feed.mjs";
+import { redact, say } from "./log.mjs";
 import { pause } from "./node.mjs";
-import { redact, say } from "./say.mjs";
 
 const MOST_HELD = 1000; // entries
 const AGAIN_MS = 5000; // until a closed stream is tried again
