@@ -1,6 +1,6 @@
 // When a projection writes a checkpoint for events that have changed nothing.
 //
-// One event can wake hundreds of projections.  If all that ignore it said so at once, the
+// One event can wake hundreds of projections.  If all that ignore it wrote one at once, the
 // few that have output would wait behind them.
 
 import { pause } from "./node.mjs";

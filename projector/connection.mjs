@@ -8,14 +8,14 @@ import http from "node:http";
 
 import { address, pause } from "./node.mjs";
 
-const SILENCE_MS = 45000; // the node says something every 15 s
+const IDLE_TIMEOUT_MS = 45000; // the node sends something every 15 s
 const PAUSE_MS = 500;
 
 /**
  * @typedef {number | "end" | null} Place the id after which events come; null: from the start
  * @typedef {{ node: import("./node.mjs").Node, path: string, isRaw: boolean, as?: string | null }} Target
- * @typedef {{ lines: string[], ids: number[], last: Place, hasMoved: boolean, isLive: boolean, startsOver: boolean }} Chunk
- *   hasMoved: also without an event
+ * @typedef {{ lines: string[], ids: number[], last: Place, hasAdvanced: boolean, isLive: boolean, startsOver: boolean }} Chunk
+ *   hasAdvanced: also without an event
  * @typedef {{ connection?: Connection, receive: (chunk: Chunk) => void, interrupt: (error: Unreadable | null) => void,
  *   isFull: () => boolean }} Reader connection: kept up to date here; interrupt: a response has ended, with an error for good
  */
@@ -40,7 +40,7 @@ export class Connection {
   /** None: it is closed. @type {Set<Reader>} */
   #readers = new Set();
   /** @type {http.IncomingMessage | null} */
-  #answer = null;
+  #response = null;
   #rest = "";
   /** Set while it waits for its only reader. @type {(() => void) | null} */
   #resume = null;
@@ -64,7 +64,7 @@ export class Connection {
     this.#readers.delete(reader);
     if (this.#readers.size > 0) return;
     mergeable.delete(this);
-    this.#answer?.destroy();
+    this.#response?.destroy();
     this.resume();
   }
 
@@ -94,21 +94,21 @@ export class Connection {
     return node.open("GET", path + query, { headers, as, agent: new http.Agent() });
   }
 
-  /** One answer, to its end. */
+  /** Read one response to its end. */
   async #read() {
-    const answer = await this.#open();
-    this.#answer = answer;
+    const response = await this.#open();
+    this.#response = response;
     this.#rest = "";
-    answer.setEncoding("utf8");
-    answer.setTimeout(SILENCE_MS, () => answer.destroy());
-    if (answer.statusCode !== 200) {
+    response.setEncoding("utf8");
+    response.setTimeout(IDLE_TIMEOUT_MS, () => response.destroy());
+    if (response.statusCode !== 200) {
       let text = "";
-      for await (const part of answer) text += part;
-      const status = answer.statusCode ?? 0;
+      for await (const part of response) text += part;
+      const status = response.statusCode ?? 0;
       if (status >= 400 && status < 500) throw new Unreadable(`${decodeURIComponent(this.#target.path)}: ${text.trim()}`, status);
       return;
     }
-    for await (const part of answer) {
+    for await (const part of response) {
       if (this.#readers.size === 0) return;
       this.#deliver(part);
       if (this.#splitOffFull()) await new Promise((resolve) => (this.#resume = () => resolve(undefined)));
@@ -148,7 +148,7 @@ export class Connection {
     }
     const text = this.#rest + part;
     /** @type {Chunk} */
-    const chunk = { lines: [], ids: [], last: this.#last, hasMoved: false, isLive: false, startsOver: false };
+    const chunk = { lines: [], ids: [], last: this.#last, hasAdvanced: false, isLive: false, startsOver: false };
     let start = 0;
     for (let end = text.indexOf("\n\n"); end >= 0; end = text.indexOf("\n\n", start)) {
       addMessage(chunk, text, start, end);
@@ -169,9 +169,9 @@ function addMessage(chunk, text, start, end) {
     const head = text.indexOf("\n", start);
     const line = text.slice(head + 7, end); // data: and a blank
     chunk.last = Number(text.slice(start + 4, head));
-    // Without data it tells that events were passed over, up to there.
+    // An id without data means that events up to it were skipped.
     if (line === "") {
-      chunk.hasMoved = true;
+      chunk.hasAdvanced = true;
       return;
     }
     chunk.lines.push(line);
@@ -181,6 +181,6 @@ function addMessage(chunk, text, start, end) {
   } else if (text.startsWith("event: caught-up", start)) {
     const id = /\nid: (\d+)/.exec(text.slice(start, end));
     if (id) chunk.last = Number(id[1]);
-    chunk.isLive = chunk.hasMoved = true;
+    chunk.isLive = chunk.hasAdvanced = true;
   }
 }

@@ -1,10 +1,10 @@
-// What a source makes of the newest events that it reads.  Nothing is written.
+// Runs a source over the newest events that it reads.  Nothing is written.
 
 import { readCategoryRule } from "./category.mjs";
 import { Exhausted } from "./engine/engine.mjs";
 import { Unreadable } from "./feed.mjs";
 import { readLinks } from "./links.mjs";
-import { explain } from "./log.mjs";
+import { formatFault } from "./log.mjs";
 import { isClosed, nextOf, positionOf } from "./merge_input.mjs";
 import { feedOf } from "./source.mjs";
 
@@ -17,34 +17,34 @@ import { feedOf } from "./source.mjs";
  *   partitions, written: how many there are; of states and writes only the first that fit
  */
 
-const MOST_EVENTS = 1000;
-const MOST_AT_ONCE = 100; // events of a page
-const MOST_PASSED = 1000; // where most are none of them
-const MOST_PAGES = 100; // a filter may leave none of a page
-const MOST_BYTES = 16 << 20; // of events
-const MOST_READING_MS = 5000;
-const MOST_MS = 10000; // the node waits for 15 s
-const MOST_SHOWN = 100;
-const MOST_CHARACTERS = 100000; // of all states, or writes, or logs that are shown
+const MAX_EVENTS = 1000;
+const PAGE = 100; // events of a page
+const FILTERED_PAGE = 1000; // the same, where a filter drops most of them
+const MAX_PAGES = 100; // a filter may leave none of a page
+const MAX_BYTES = 16 << 20; // of events
+const READ_TIMEOUT_MS = 5000;
+const TIMEOUT_MS = 10000; // the node waits for 15 s
+const MAX_SHOWN = 100;
+const MAX_CHARACTERS = 100000; // of all states, or writes, or logs that are shown
 
 /**
  * The newest events of a feed, the newest first, as its lines.
  * @param {import("./node.mjs").Node} node @param {import("./source.mjs").Part} feed @param {string | null} as for whom
  * @param {{ end: number, bytes: number }} limits what is left of them
  */
-async function readBack(node, { path: feed, takes }, as, limits) {
+async function readBack(node, { path: feed, accepts }, as, limits) {
   const [stream, query = ""] = feed.split("?");
   /** @type {string[]} */
   const lines = [];
-  let path = /** @type {string | null} */ (`${stream}/head/backward/${takes ? MOST_PASSED : MOST_AT_ONCE}?${query}`);
-  for (let pages = 0; path !== null && lines.length < MOST_EVENTS; pages++) {
-    if (pages === MOST_PAGES || limits.bytes < 0 || Date.now() > limits.end) break;
-    const answer = await node.ask("GET", path, { headers: { Accept: "application/x-ndjson" }, as });
-    if (answer.status === 404) break; // nobody has written to it
-    if (answer.status !== 200) throw new Unreadable(`${decodeURIComponent(stream)}: ${answer.body.toString().trim()}`, answer.status);
-    lines.push(...answer.body.toString().split("\n").filter((line) => line !== "" && (!takes || takes(line))));
-    limits.bytes -= answer.body.length;
-    path = nextOf(answer);
+  let path = /** @type {string | null} */ (`${stream}/head/backward/${accepts ? FILTERED_PAGE : PAGE}?${query}`);
+  for (let pages = 0; path !== null && lines.length < MAX_EVENTS; pages++) {
+    if (pages === MAX_PAGES || limits.bytes < 0 || Date.now() > limits.end) break;
+    const response = await node.request("GET", path, { headers: { Accept: "application/x-ndjson" }, as });
+    if (response.status === 404) break; // nobody has written to it
+    if (response.status !== 200) throw new Unreadable(`${decodeURIComponent(stream)}: ${response.body.toString().trim()}`, response.status);
+    lines.push(...response.body.toString().split("\n").filter((line) => line !== "" && (!accepts || accepts(line))));
+    limits.bytes -= response.body.length;
+    path = nextOf(response);
   }
   return lines;
 }
@@ -54,26 +54,26 @@ async function readBack(node, { path: feed, takes }, as, limits) {
  * @param {import("./node.mjs").Node} node @param {import("./source.mjs").Source} source @param {string | null} as for whom
  */
 async function readNewest(node, source, as) {
-  const end = Date.now() + MOST_READING_MS;
+  const end = Date.now() + READ_TIMEOUT_MS;
   const { parts } = source;
-  if (!parts) return (await readBack(node, source, as, { end, bytes: MOST_BYTES })).slice(0, MOST_EVENTS).reverse();
+  if (!parts) return (await readBack(node, source, as, { end, bytes: MAX_BYTES })).slice(0, MAX_EVENTS).reverse();
   const pages = await Promise.all(parts.map((part) =>
-    readBack(node, part, as, { end, bytes: MOST_BYTES / parts.length }).catch((error) => {
+    readBack(node, part, as, { end, bytes: MAX_BYTES / parts.length }).catch((error) => {
       if (error instanceof Unreadable && isClosed(error)) return [];
       throw error;
     })));
   const found = new Map(pages.reverse().flat().map((line) => [positionOf(line), line]));
-  return [...found].sort(([a], [b]) => a - b).slice(-MOST_EVENTS).map(([, line]) => line);
+  return [...found].sort(([a], [b]) => a - b).slice(-MAX_EVENTS).map(([, line]) => line);
 }
 
 /** The first of them that fit. @template T @param {T[]} items @returns {T[]} */
 function fitting(items) {
   let characters = 0;
-  const end = items.findIndex((item, i) => i === MOST_SHOWN || (characters += JSON.stringify(item).length) > MOST_CHARACTERS);
+  const end = items.findIndex((item, i) => i === MAX_SHOWN || (characters += JSON.stringify(item).length) > MAX_CHARACTERS);
   return end < 0 ? items : items.slice(0, end);
 }
 
-/** What a part of the events came to; the fault, if the source has used more than it may.
+/** The outcome of some of the events; the fault, if the source has used more than it may.
  * @param {Engine} engine @param {string[]} lines @param {(string | null)[]} links @returns {Promise<import("./engine/engine.mjs").Outcome>} */
 async function handleSome(engine, lines, links) {
   try {
@@ -95,10 +95,10 @@ async function handle(engine, lines, links) {
   while (all.handled < lines.length && all.fault === "") {
     const { handled, fault, states: changed, writes, logs } = await handleSome(engine, lines.slice(all.handled), links.slice(all.handled));
     all.handled += handled;
-    all.fault = fault ? explain(fault) : "";
+    all.fault = fault ? formatFault(fault) : "";
     for (const [partition, state, result] of changed) {
       const computed = { partition, state, result };
-      const isShown = (states.get(partition) || states.size < MOST_SHOWN) && JSON.stringify(computed).length <= MOST_CHARACTERS;
+      const isShown = (states.get(partition) || states.size < MAX_SHOWN) && JSON.stringify(computed).length <= MAX_CHARACTERS;
       states.set(partition, isShown ? computed : null);
     }
     if (all.writes.length === all.written) all.writes = fitting([...all.writes, ...writes]);
@@ -115,7 +115,7 @@ async function handle(engine, lines, links) {
  * @returns {Promise<Outcome>} Throws when the events cannot be read.
  */
 export async function runDry(node, engine, source, definition, as) {
-  const timer = setTimeout(() => engine.stop(new Exhausted(`it took longer than ${MOST_MS / 1000} s`)), MOST_MS);
+  const timer = setTimeout(() => engine.stop(new Exhausted(`it took longer than ${TIMEOUT_MS / 1000} s`)), TIMEOUT_MS);
   try {
     const feed = feedOf(definition, { isDry: true, categoryOf: await readCategoryRule(node) });
     const lines = await readNewest(node, feed, as);

@@ -1,5 +1,5 @@
-// What Event Store's projections had emitted before their streams were moved here.  A projection that reads all again
-// comes to the same events: what stands there already is not written once more.
+// What Event Store's projections had emitted before their streams were migrated.  A projection that reads all again
+// computes the same events: those that exist are not written twice.
 
 import { membersOf } from "./links.mjs";
 import { nextOf } from "./merge_input.mjs";
@@ -12,16 +12,16 @@ import { resultType } from "./writer.mjs";
  * @typedef {{ stream: unknown, type: string, metadata?: any }} Output
  * @typedef {{ page: string | null, found: Map<string, number[]>, count: number, last: number }} Target
  *   page: what is to be read next; found: the numbers of events by what they are, and how many these are together;
- *   last: the newest that a projection has come to again
+ *   last: the newest that the projection has computed again
  */
 
-const FIRST = 100; // events of a stream; a page without any that was emitted there is the last one
+const FIRST_PAGE = 100; // events of a stream; a page without any that was emitted there is the last one
 const PAGE = 1000;
-const MOST_AHEAD = 100000; // events of a stream that are remembered
-const MOST = 200000; // of all
-const MOST_TARGETS = 100000;
-const SLACK = 1000; // by so many the order may be another than it was
-const FAR = 10000; // from where on a stream is not read from its beginning, after a restart
+const MAX_AHEAD = 100000; // events of a stream that are remembered
+const MAX_CACHED = 200000; // of all
+const MAX_TARGETS = 100000;
+const SLACK = 1000; // events by which the order may differ from the old one
+const MIN_RESUME_NUMBER = 10000; // below it, a restart reads the stream from its beginning
 
 /** @param {string} type @param {unknown} cause */
 const keyOf = (type, cause) => `${String(cause).toLowerCase()} ${type}`;
@@ -33,7 +33,7 @@ export class Emitted {
   /** @type {Map<string, Target>} what was used last stands last */
   #targets = new Map();
   #count = 0;
-  /** Where it goes on in long streams. @type {Record<string, number>} */
+  /** Where it resumes in long streams. @type {Record<string, number>} */
   places;
 
   /** @param {import("./node.mjs").Node} node @param {import("./writer.mjs").Writer} writer that knows which streams are there
@@ -55,36 +55,36 @@ export class Emitted {
       stream: partition === "" ? all : each?.replaceAll("{0}", () => partition), type: resultType(data), metadata }));
     const streams = [...new Set([...batch.writes, ...results].map(({ stream }) => stream))];
     await this.#open(streams.filter((stream) => isName(stream) && !isReserved(String(stream))).map(String));
-    const rest = { writes: await this.#left(batch.writes, batch.writes), results: await this.#left(batch.results, results) };
+    const rest = { writes: await this.#unwritten(batch.writes, batch.writes), results: await this.#unwritten(batch.results, results) };
     this.#dropUnused(null);
     return { ...batch, ...rest };
   }
 
-  /** Those that do not stand there. @template T @param {T[]} items @param {Output[]} outputs what each would write */
-  async #left(items, outputs) {
+  /** Those that do not exist yet. @template T @param {T[]} items @param {Output[]} outputs what each would write */
+  async #unwritten(items, outputs) {
     const left = [];
     for (const [i, { stream, type, metadata }] of outputs.entries()) {
       const target = this.#targets.get(String(stream));
-      const isThere = target && (target.page !== null || target.count > 0) &&
-        (await this.#meet(String(stream), target, keyOf(type, metadata?.$causedBy)));
-      if (!isThere) left.push(items[i]);
+      const exists = target && (target.page !== null || target.count > 0) &&
+        (await this.#match(String(stream), target, keyOf(type, metadata?.$causedBy)));
+      if (!exists) left.push(items[i]);
     }
     return left;
   }
 
-  /** Know of these streams whether anything was emitted there. @param {string[]} streams */
+  /** Find out whether anything was emitted to these streams. @param {string[]} streams */
   async #open(streams) {
     const unknown = streams.filter((stream) => !this.#targets.has(stream));
     const last = await this.#writer.lastOf(unknown);
     for (const stream of streams) {
-      const isThere = (last.get(stream) ?? -1) >= 0;
+      const exists = (last.get(stream) ?? -1) >= 0;
       const target = this.#targets.get(stream) ??
-        { page: isThere ? this.#page(stream, FIRST) : null, found: new Map(), count: 0, last: -1 };
+        { page: exists ? this.#page(stream, FIRST_PAGE) : null, found: new Map(), count: 0, last: -1 };
       this.#targets.delete(stream);
       this.#targets.set(stream, target);
     }
     const targets = unknown.map((stream) => /** @type {Target} */ (this.#targets.get(stream)));
-    await Promise.all(targets.map((target) => target.page && this.#readOn(target)));
+    await Promise.all(targets.map((target) => target.page && this.#readPage(target)));
   }
 
   /** @param {string} stream @param {number} count */
@@ -93,10 +93,10 @@ export class Emitted {
   }
 
   /** @param {Target} target */
-  async #readOn(target) {
-    const answer = await this.#node.insist("GET", String(target.page), {
+  async #readPage(target) {
+    const response = await this.#node.requestWithRetry("GET", String(target.page), {
       headers: { Accept: "application/x-ndjson", "ES-ResolveLinkTos": "False" }, signal: this.#signal });
-    const lines = answer.status === 200 ? answer.body.toString().split("\n").filter((line) => line !== "") : [];
+    const lines = response.status === 200 ? response.body.toString().split("\n").filter((line) => line !== "") : [];
     const before = target.count;
     for (const line of lines) {
       const { eventNumber, eventType, metadata } = JSON.parse(line);
@@ -110,19 +110,19 @@ export class Emitted {
     }
     this.#count += target.count - before;
     const isOver = lines.length > 0 && target.count === before;
-    target.page = isOver ? null : nextOf(answer)?.replace(/\/\d+(\?|$)/, `/${PAGE}$1`) ?? null;
+    target.page = isOver ? null : nextOf(response)?.replace(/\/\d+(\?|$)/, `/${PAGE}$1`) ?? null;
   }
 
-  /** Whether it stands there, and has not been met before. @param {string} stream @param {Target} target @param {string} key */
-  async #meet(stream, target, key) {
-    while (!target.found.has(key) && target.page !== null && target.count < MOST_AHEAD) await this.#readOn(target);
+  /** Whether the event exists, and has not been matched before. @param {string} stream @param {Target} target @param {string} key */
+  async #match(stream, target, key) {
+    while (!target.found.has(key) && target.page !== null && target.count < MAX_AHEAD) await this.#readPage(target);
     const numbers = target.found.get(key);
     if (numbers) {
       target.last = Math.max(target.last, /** @type {number} */ (numbers.shift()));
       this.#forget(target, numbers.length === 0 ? key : null, 1);
-      if (target.last >= FAR) this.places[stream] = target.last - SLACK;
+      if (target.last >= MIN_RESUME_NUMBER) this.places[stream] = target.last - SLACK;
     }
-    this.#makeRoom(stream, target);
+    this.#evict(stream, target);
     return numbers !== undefined;
   }
 
@@ -133,9 +133,9 @@ export class Emitted {
     this.#count -= count;
   }
 
-  /** Forget what nothing has come to again. @param {string} stream @param {Target} target */
-  #makeRoom(stream, target) {
-    if (target.count > MOST_AHEAD / 2)
+  /** Forget old events that were never matched. @param {string} stream @param {Target} target */
+  #evict(stream, target) {
+    if (target.count > MAX_AHEAD / 2)
       for (const [key, numbers] of target.found) {
         if (numbers[numbers.length - 1] >= target.last - SLACK) break;
         this.#forget(target, key, numbers.length);
@@ -146,7 +146,7 @@ export class Emitted {
   /** Forget streams that have not been written to for long. @param {string | null} needed */
   #dropUnused(needed) {
     for (const [name, other] of this.#targets) {
-      if (name === needed || (this.#count <= MOST && this.#targets.size <= MOST_TARGETS)) break;
+      if (name === needed || (this.#count <= MAX_CACHED && this.#targets.size <= MAX_TARGETS)) break;
       this.#count -= other.count;
       this.#targets.delete(name);
     }

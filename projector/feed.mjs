@@ -1,14 +1,14 @@
-// A live feed, read as fast as its events are taken.
+// A live feed, read as fast as its events are fetched.
 
 import { Connection } from "./connection.mjs";
 
 export { Unreadable } from "./connection.mjs";
 
-const MOST_TAKEN = 128 << 10; // characters at a time, but for the event that reaches it
-const MOST_WAITING = 2 * MOST_TAKEN; // beyond which it is read no further
+const MAX_FETCHED = 128 << 10; // characters at a time, but for the event that reaches it
+const MAX_BUFFERED = 2 * MAX_FETCHED; // beyond which it is read no further
 
 export class Feed {
-  #takes;
+  #accepts;
   /** @type {import("./connection.mjs").Reader} */
   #reader;
   /** @type {string[]} */
@@ -19,27 +19,27 @@ export class Feed {
   /** @type {Error | null} */
   #error = null;
   #isClosed = false;
-  #hasMoved = false; // since somebody was told
+  #hasAdvanced = false; // since the last fetch
   #wake = () => {};
 
-  /** The newest id that it has told, of an event or of what it passed over. */
+  /** The newest id received, of an event or of what was skipped. */
   last;
-  /** Whether all that there was has come. */
+  /** Whether it has caught up. */
   isLive = false;
   /** Whether its place was behind all events, so that it began again with the first. */
   startsOver = false;
 
   /**
-   * @param {import("./node.mjs").Node} node @param {{ path: string, takes?: (line: string) => boolean, isRaw?: boolean, room?: number }} what
-   *   takes: the events that are wanted; isRaw: links are not followed; room: characters that may wait
+   * @param {import("./node.mjs").Node} node @param {{ path: string, accepts?: (line: string) => boolean, isRaw?: boolean, capacity?: number }} what
+   *   accepts: the events that are wanted; isRaw: links are not followed; capacity: characters that may wait
    * @param {number | "end" | null} after @param {string | null} [as] for whom it is read
    */
-  constructor(node, { path, takes, isRaw = false, room = MOST_WAITING }, after, as) {
-    this.#takes = takes;
+  constructor(node, { path, accepts, isRaw = false, capacity = MAX_BUFFERED }, after, as) {
+    this.#accepts = accepts;
     this.last = after;
     this.#reader = {
       receive: (chunk) => this.#receive(chunk),
-      isFull: () => this.#waiting > room,
+      isFull: () => this.#waiting > capacity,
       interrupt: (error) => {
         this.#error = error;
         this.#wake();
@@ -49,32 +49,32 @@ export class Feed {
   }
 
   /** @param {import("./connection.mjs").Chunk} chunk */
-  #receive({ lines, ids, last, hasMoved, isLive, startsOver }) {
+  #receive({ lines, ids, last, hasAdvanced, isLive, startsOver }) {
     for (let i = 0; i < lines.length; i++)
-      if (this.#takes && !this.#takes(lines[i])) this.#hasMoved = true;
+      if (this.#accepts && !this.#accepts(lines[i])) this.#hasAdvanced = true;
       else {
         this.#lines.push(lines[i]);
         this.#ids.push(ids[i]);
         this.#waiting += lines[i].length;
       }
     this.last = last;
-    this.#hasMoved ||= hasMoved;
+    this.#hasAdvanced ||= hasAdvanced;
     this.isLive ||= isLive;
     this.startsOver ||= startsOver;
     this.#wake();
   }
 
   /**
-   * At most so many events, as they stand in the feed; none, if it has moved on without, to the id last.
-   * @param {number} most @returns {Promise<{ lines: string[], ids: number[], last: Feed["last"] }>} Throws Unreadable.
+   * Up to max events, as lines of the feed; none, if it has only advanced, to the id last.
+   * @param {number} max @returns {Promise<{ lines: string[], ids: number[], last: Feed["last"] }>} Throws Unreadable.
    */
-  async take(most) {
-    if (this.#lines.length === 0 && !this.#hasMoved && !this.#error && !this.#isClosed)
+  async fetch(max) {
+    if (this.#lines.length === 0 && !this.#hasAdvanced && !this.#error && !this.#isClosed)
       await new Promise((resolve) => (this.#wake = () => resolve(undefined)));
     this.#wake = () => {};
-    this.#hasMoved = false;
+    this.#hasAdvanced = false;
     if (this.#error && this.#lines.length === 0) throw this.#error;
-    const count = this.#countNext(most);
+    const count = this.#countNext(max);
     const lines = this.#lines.splice(0, count);
     const ids = this.#ids.splice(0, count);
     for (const line of lines) this.#waiting -= line.length;
@@ -82,15 +82,15 @@ export class Feed {
     return { lines, ids, last: this.last };
   }
 
-  /** @param {number} most */
-  #countNext(most) {
-    const end = Math.min(most, this.#lines.length);
+  /** @param {number} max */
+  #countNext(max) {
+    const end = Math.min(max, this.#lines.length);
     let count = 0;
-    for (let characters = 0; count < end && characters < MOST_TAKEN; count++) characters += this.#lines[count].length;
+    for (let characters = 0; count < end && characters < MAX_FETCHED; count++) characters += this.#lines[count].length;
     return count;
   }
 
-  /** Events that have come and have not been taken. */
+  /** Events received and not yet fetched. */
   get buffered() {
     return this.#lines.length;
   }

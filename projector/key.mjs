@@ -1,12 +1,12 @@
-// The key by which the node's workers know this program.
+// The key by which the node's workers authenticate the projector.
 
 import { randomBytes } from "node:crypto";
 import { closeSync, fsyncSync, linkSync, openSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 
-const WHOLE = /^[0-9a-f]{64}$/;
+const VALID_KEY = /^[0-9a-f]{64}$/;
 
-/** Have the disk keep it. @param {string} path of a file or a folder */
+/** Make it durable. @param {string} path of a file or a folder */
 function flush(path) {
   const fd = openSync(path, "r");
   try {
@@ -37,13 +37,13 @@ function linkNew(draft, path) {
 
 /**
  * Read the key, or make one if there is none, or no whole one: a loss of power can leave an empty file.
- * @param {string} folder the node's data folder @param {(text: string) => void} tell what the operator should know
+ * @param {string} folder the node's data folder @param {(text: string) => void} report what the operator should know
  * @returns {string} Throws when it can be neither read nor written.
  */
-export function readKey(folder, tell) {
+export function readKey(folder, report) {
   const path = join(folder, "projector.key");
   const found = readText(path);
-  if (found !== null && WHOLE.test(found)) return found;
+  if (found !== null && VALID_KEY.test(found)) return found;
   const draft = `${path}.${process.pid}`;
   try {
     writeFileSync(draft, randomBytes(32).toString("hex"), { mode: 0o600 });
@@ -54,6 +54,6 @@ export function readKey(folder, tell) {
   } finally {
     rmSync(draft, { force: true });
   }
-  if (found !== null) tell(`${path} held an incomplete key, possibly after a power failure; created a new one`);
+  if (found !== null) report(`${path} held an incomplete key, possibly after a power failure; created a new one`);
   return readText(path) ?? "";
 }

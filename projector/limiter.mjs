@@ -4,9 +4,9 @@
  * @param {string | null} owner */
 const identityOf = (owner) => owner?.replace(/^\$account;\d+;/, "") ?? "";
 
-export class Turns {
+export class Limiter {
   #limits;
-  /** The identity behind each turn. @type {string[]} */
+  /** The identity behind each running job. @type {string[]} */
   #running = [];
   /** @type {Set<{ identity: string, begin: () => void }>} */
   #waiting = new Set();
@@ -18,14 +18,14 @@ export class Turns {
 
   /** @param {string | null} owner
    * @returns {Promise<(() => void) | null>} to be called when the work is over; null: too many wait, or it took too long */
-  take(owner) {
+  acquire(owner) {
     const identity = identityOf(owner);
     const { maxWaiting, timeoutMs } = this.#limits;
     return new Promise((resolve) => {
       if ([...this.#waiting].filter((other) => other.identity === identity).length === maxWaiting) return resolve(null);
       const begin = () => {
         clearTimeout(timer);
-        resolve(() => this.#leave(identity));
+        resolve(() => this.#release(identity));
       };
       const waiter = { identity, begin };
       const timer = timeoutMs && setTimeout(() => {
@@ -38,7 +38,7 @@ export class Turns {
   }
 
   /** @param {string} identity */
-  #leave(identity) {
+  #release(identity) {
     this.#running.splice(this.#running.indexOf(identity), 1);
     this.#admit();
   }

@@ -2,7 +2,7 @@
 
 import { address } from "./node.mjs";
 
-const MOST_AT_ONCE = 4096;
+const MAX_PAGE = 4096;
 
 /** @typedef {{ stream: string, as: string | null, signal?: AbortSignal }} From as: for whom it is read */
 
@@ -24,16 +24,16 @@ export function membersOf(metadata) {
 }
 
 /**
- * The event that a link event leads to, as a feed that follows links tells it; the link, if it leads nowhere.
+ * The event that a link event leads to, as a feed that follows links shows it; the link, if it leads nowhere.
  * @param {import("./node.mjs").Node} node @param {From} from @param {string} line of the link @returns {Promise<string>}
  */
 async function follow(node, { as, signal }, line) {
   const { data, streamId, eventNumber, position, metadata } = JSON.parse(line);
   const [, number, stream] = /^(\d+)@(.+)$/s.exec(String(data)) ?? [];
   if (stream === undefined) return line;
-  const answer = await node.insist("GET", `${address(stream)}/${number}/forward/1`, {
+  const response = await node.requestWithRetry("GET", `${address(stream)}/${number}/forward/1`, {
     headers: { Accept: "application/x-ndjson", "ES-ResolveLinkTos": "False" }, as, signal });
-  const [event] = answer.status === 200 ? answer.body.toString().split("\n") : [""];
+  const [event] = response.status === 200 ? response.body.toString().split("\n") : [""];
   if (event === "" || JSON.parse(event).eventNumber !== Number(number)) return line;
   const link = { streamId, eventNumber, position, metadata: membersOf(metadata) };
   return `${event.slice(0, -1)},"link":${JSON.stringify(link)}}`;
@@ -49,9 +49,9 @@ export function followLinks(node, from, lines) {
 }
 
 /**
- * Read the entries of an index, if the source wants to know of them: for other links, feeds tell of them.
+ * Read the entries of an index, if the source uses them.  Feeds include all other links.
  * @param {import("./node.mjs").Node} node @param {From} from @param {string} source @param {string[]} lines of a feed
- * @returns {Promise<(string | null)[]>} for each line that of its link; none, if nobody wants to know
+ * @returns {Promise<(string | null)[]>} for each line that of its link; none, if they are not needed
  */
 export async function readLinks(node, { stream, as, signal }, source, lines) {
   if (!stream.startsWith("$") || stream === "$all" || !source.includes("linkMetadata")) return [];
@@ -62,11 +62,11 @@ export async function readLinks(node, { stream, as, signal }, source, lines) {
   for (const number of numbers) {
     if (number === null || found.has(number)) continue;
     found.set(number, null); // it may have gone meanwhile
-    const count = Math.min(MOST_AT_ONCE, last - number + 1);
-    const answer = await node.insist("GET", `${address(stream)}/${number}/forward/${count}`, {
+    const count = Math.min(MAX_PAGE, last - number + 1);
+    const response = await node.requestWithRetry("GET", `${address(stream)}/${number}/forward/${count}`, {
       headers: { Accept: "application/x-ndjson", "ES-ResolveLinkTos": "False" }, as, signal });
-    if (answer.status !== 200) continue;
-    for (const line of answer.body.toString().split("\n")) if (line !== "") found.set(JSON.parse(line).number, line);
+    if (response.status !== 200) continue;
+    for (const line of response.body.toString().split("\n")) if (line !== "") found.set(JSON.parse(line).number, line);
   }
   return numbers.map((number) => (number === null ? null : found.get(number) ?? null));
 }

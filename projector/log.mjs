@@ -1,4 +1,4 @@
-// What the operator reads.
+// The projector's log.
 
 let logsEventData = false;
 
@@ -23,23 +23,23 @@ export class ProjectionLog {
     this.#source = source;
   }
 
-  /** A text that stands in the source is no event's, and neither is the engine's advice about $any.
+  /** A text that occurs in the source is no event's, and neither is the engine's advice about $any.
    * @param {string} text */
   write(text) {
     const isShown = logsEventData || this.#source.includes(text) || text.startsWith("$any is never called: ");
-    if (isShown) say(`${this.#name}: ${text}`);
-    else if (!this.#hasRedacted) say(`${this.#name}: ${redact(text)}; further such lines are left out`);
+    if (isShown) log(`${this.#name}: ${text}`);
+    else if (!this.#hasRedacted) log(`${this.#name}: ${redact(text)}; further such lines are left out`);
     this.#hasRedacted ||= !isShown;
   }
 }
 
 /** @param {string} text */
-export function say(text) {
+export function log(text) {
   process.stderr.write(`rill-projector: ${text.replace(/[\p{Cc}\u2028\u2029]+/gu, " ")}\n`);
 }
 
-/** What a fault of a source says, and where it is. @param {import("./engine/engine.mjs").Fault} fault @returns {string} */
-export function explain({ message, line, handler, event }) {
+/** A fault's message and location. @param {import("./engine/engine.mjs").Fault} fault @returns {string} */
+export function formatFault({ message, line, handler, event }) {
   const where = [line ? `line ${line}` : "", handler ? `in ${handler}` : "", event ? `event ${event}` : ""];
   const text = where.filter((part) => part !== "").join(", ");
   return text === "" ? message : `${text[0].toUpperCase()}${text.slice(1)}: ${message}`;

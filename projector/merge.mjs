@@ -1,71 +1,71 @@
-// Several feeds as one, in the order in which their entries were written.  What stands in several of them comes once.
+// Several feeds as one, in the order in which their entries were written.  An entry of several of them comes once.
 
-import { Part } from "./merge_input.mjs";
+import { MergeInput } from "./merge_input.mjs";
 
-const MOST_WAITING = 1 << 20; // characters in all feeds
+const MAX_BUFFERED = 1 << 20; // characters in all feeds
 const PAUSE_MS = 100;
 
 /**
- * @typedef {{ name: string, after: number, reach: number, places: Record<string, number>, as: string | null, signal: AbortSignal }} From
+ * @typedef {{ name: string, after: number, knownEnd: number, places: Record<string, number>, as: string | null, signal: AbortSignal }} From
  *   name: the projection's
  *   after: up to which position all has been handled; places: for streams, the newest number that was, if it is known
- *   reach: a position that had been written before, so that all up to it has come when the feeds are live
+ *   knownEnd: a position that had been written before, so that all up to it has come when the feeds are live
  */
 
 export class Merge {
-  #parts;
-  #reach;
+  #inputs;
+  #knownEnd;
   /** @type {Error | null} */
   #error = null;
   #isStopped = false;
   #hasChanged = false;
   #wake = () => {};
-  #isTold = false; // that there is no more
+  #hasReportedEnd = false;
 
-  /** The position of the newest entry that was taken; null: none. @type {number | null} */
+  /** The position of the newest entry that was fetched; null: none. @type {number | null} */
   last;
 
   /** @param {import("./node.mjs").Node} node @param {import("./source.mjs").Part[]} sources @param {From} from */
   constructor(node, sources, from) {
     this.last = from.after < 0 ? null : from.after;
-    this.#reach = from.reach;
-    this.#parts = sources.map((source) => new Part(node, source, { ...from, room: MOST_WAITING / sources.length }));
-    for (const part of this.#parts)
-      part.follow(() => this.#tell()).catch((error) => {
+    this.#knownEnd = from.knownEnd;
+    this.#inputs = sources.map((source) => new MergeInput(node, source, { ...from, capacity: MAX_BUFFERED / sources.length }));
+    for (const input of this.#inputs)
+      input.follow(() => this.#notify()).catch((error) => {
         this.#error = error;
-        this.#tell();
+        this.#notify();
       });
   }
 
-  #tell() {
+  #notify() {
     this.#hasChanged = true;
     this.#wake();
   }
 
-  /** Whether all that there was has come. */
+  /** Whether it has caught up. */
   get isLive() {
-    return this.#parts.every((part) => part.isLive);
+    return this.#inputs.every((input) => input.isLive);
   }
 
   get buffered() {
-    return this.#parts.reduce((sum, part) => sum + part.buffered, 0);
+    return this.#inputs.reduce((sum, input) => sum + input.buffered, 0);
   }
 
   /** Whether nothing more has come. */
   get isEmpty() {
-    return this.#parts.every((part) => part.isEmpty);
+    return this.#inputs.every((input) => input.isEmpty);
   }
 
-  /** Entries that are next, as far as no feed can have others before them.  @param {number} most */
-  #next(most) {
+  /** Entries that are next, as far as no feed can have others before them.  @param {number} max */
+  #next(max) {
     /** @type {{ lines: string[], ids: number[] }} */
     const found = { lines: [], ids: [] };
-    while (found.lines.length < most) {
-      const position = Math.min(...this.#parts.map((part) => part.next?.position ?? Infinity));
-      if (position === Infinity || !this.#parts.every((part) => part.next || part.isClosed || part.known >= position)) break;
-      const [first, ...others] = this.#parts.filter((part) => part.next?.position === position);
-      const { line } = first.pass();
-      for (const part of others) part.pass();
+    while (found.lines.length < max) {
+      const position = Math.min(...this.#inputs.map((input) => input.next?.position ?? Infinity));
+      if (position === Infinity || !this.#inputs.every((input) => input.next || input.isClosed || input.known >= position)) break;
+      const [first, ...others] = this.#inputs.filter((input) => input.next?.position === position);
+      const { line } = first.shift();
+      for (const input of others) input.shift();
       if (position <= (this.last ?? -1)) continue;
       found.lines.push(line);
       found.ids.push(position);
@@ -74,23 +74,23 @@ export class Merge {
     return found;
   }
 
-  /** Have those that have nothing next make sure of it, up to what others have. @returns {Promise<boolean>} whether any did */
-  async #look() {
-    const waiting = this.#parts.filter((part) => part.next);
-    const quiet = this.#parts.filter((part) => !part.next && part.isEmpty && part.isLive && !part.isClosed);
+  /** Have the empty inputs confirm that they are, up to what the others hold. @returns {Promise<boolean>} whether any did */
+  async #probe() {
+    const waiting = this.#inputs.filter((input) => input.next);
+    const quiet = this.#inputs.filter((input) => !input.next && input.isEmpty && input.isLive && !input.isClosed);
     if (waiting.length === 0 || quiet.length === 0) return false;
-    const first = Math.min(...waiting.map((part) => part.next.position));
-    const reach = Math.max(...waiting.map((part) => part.reach));
-    const unsure = quiet.filter((part) => part.known < first);
-    await Promise.all(unsure.map((part) => part.look(reach)));
-    return unsure.some((part) => part.known >= first);
+    const first = Math.min(...waiting.map((input) => input.next.position));
+    const newest = Math.max(...waiting.map((input) => input.lastPosition));
+    const unsure = quiet.filter((input) => input.known < first);
+    await Promise.all(unsure.map((input) => input.probe(newest)));
+    return unsure.some((input) => input.known >= first);
   }
 
-  /** Something new has come, or it is time to look again for what has not. */
-  async #change() {
+  /** Something new has come, or it is time to probe again for what has not. */
+  async #awaitChange() {
     if (!this.#hasChanged)
       await new Promise((resolve) => {
-        const timer = this.#parts.some((part) => part.next) ? setTimeout(resolve, PAUSE_MS) : undefined;
+        const timer = this.#inputs.some((input) => input.next) ? setTimeout(resolve, PAUSE_MS) : undefined;
         this.#wake = () => {
           clearTimeout(timer);
           resolve(undefined);
@@ -101,31 +101,31 @@ export class Merge {
   }
 
   /**
-   * As Feed.take(); ids are positions.
-   * @param {number} most @returns {Promise<{ lines: string[], ids: number[], last: number | null }>} Throws Unreadable.
+   * As Feed.fetch(); ids are positions.
+   * @param {number} max @returns {Promise<{ lines: string[], ids: number[], last: number | null }>} Throws Unreadable.
    */
-  async take(most) {
+  async fetch(max) {
     for (;;) {
       if (this.#error) throw this.#error;
-      const found = this.#next(most);
-      const isOver = this.isLive && this.isEmpty && !this.#isTold;
+      const found = this.#next(max);
+      const isOver = this.isLive && this.isEmpty && !this.#hasReportedEnd;
       if (found.lines.length > 0 || isOver || this.#isStopped) {
-        this.#isTold = found.lines.length === 0;
-        if (this.#isTold && isOver && this.#reach > (this.last ?? -1)) this.last = this.#reach;
+        this.#hasReportedEnd = found.lines.length === 0;
+        if (this.#hasReportedEnd && isOver && this.#knownEnd > (this.last ?? -1)) this.last = this.#knownEnd;
         return { ...found, last: this.last };
       }
-      if (!(await this.#look())) await this.#change();
+      if (!(await this.#probe())) await this.#awaitChange();
     }
   }
 
   /** How far each stream or index was when all up to a position had been handled. @param {number} position */
   placesAt(position) {
-    return this.#parts.map((part) => ({ stream: part.stream, place: part.placeAt(position) }));
+    return this.#inputs.map((input) => ({ stream: input.stream, place: input.placeAt(position) }));
   }
 
   close() {
     this.#isStopped = true;
-    for (const part of this.#parts) part.close();
-    this.#tell();
+    for (const input of this.#inputs) input.close();
+    this.#notify();
   }
 }

@@ -5,8 +5,8 @@ import { randomUUID } from "node:crypto";
 
 import { keepSpare } from "./engine/pool.mjs";
 import { Feed } from "./feed.mjs";
-import { Turns } from "./limiter.mjs";
-import { say } from "./log.mjs";
+import { Limiter } from "./limiter.mjs";
+import { log } from "./log.mjs";
 import { History } from "./migrated/history.mjs";
 import { LINES, address, linesOf, pause } from "./node.mjs";
 import { Runner } from "./runner.mjs";
@@ -15,18 +15,18 @@ import { check } from "./worker_requests.mjs";
 
 /**
  * @typedef {import("./runner.mjs").Stored & { maker?: string, sourceFault?: string | null, deleteEmitted?: boolean | string }} Stored
- *   maker: for whom it acts, as the node says it; older definitions have runAs, "login; group, group"; first: the run
+ *   maker: its owner, as the node names them; older definitions have runAs, "login; group, group"; first: the run
  *   that it began with, those before were others' of its name; deleteEmitted: for whom
  */
 
 const PREFIX = "$projection-";
-const TOGETHER = 16; // requests at a time
+const CONCURRENCY = 16; // requests at a time
 const PAUSE_MS = 1000;
 
 export class Projections {
   /** For transient ones, which anybody with an account may make. */
-  #turns = new Turns({ perOwner: 4, total: 8 });
-  #checks = new Turns({ perOwner: 4, total: 8 });
+  #limiter = new Limiter({ perOwner: 4, total: 8 });
+  #checks = new Limiter({ perOwner: 4, total: 8 });
   #node;
   #queryExpiry;
   /** @type {Map<string, { number: number, runner: Runner | null, busy: Promise<void>, expiry?: NodeJS.Timeout }>} */
@@ -35,7 +35,7 @@ export class Projections {
   #feed = null;
   #isStopped = false;
   /** Resolved when all that were there have been read. */
-  begun;
+  started;
 
   /** @param {import("./node.mjs").Node} node
    * @param {number} [queryExpiry] milliseconds after which an unused transient one is deleted; by default never */
@@ -43,17 +43,17 @@ export class Projections {
     this.#queryExpiry = queryExpiry;
     this.#node = node;
     keepSpare();
-    this.begun = this.#begin();
+    this.started = this.#start();
   }
 
-  async #begin() {
+  async #start() {
     // From before they are listed, so that no change is missed in between.
     const feed = new Feed(this.#node, { path: `/streams/%24all?stream=${encodeURIComponent(`${PREFIX}*`)}` }, "end");
     this.#feed = feed;
-    while (!feed.isLive && feed.isEmpty && !this.#isStopped) await feed.take(0);
+    while (!feed.isLive && feed.isEmpty && !this.#isStopped) await feed.fetch(0);
     for await (const stream of this.#node.streams(PREFIX)) {
       const found = await this.#node.newest(stream);
-      if (found) await this.#meet(stream, found.number, found.data);
+      if (found) await this.#restore(stream, found.number, found.data);
     }
     this.#follow(feed);
   }
@@ -62,19 +62,19 @@ export class Projections {
   async #follow(feed) {
     while (!this.#isStopped)
       try {
-        for (const line of (await feed.take(1000)).lines) {
+        for (const line of (await feed.fetch(1000)).lines) {
           const { streamId, eventNumber, data } = JSON.parse(line);
           this.#change(streamId.slice(PREFIX.length), eventNumber, data);
         }
       } catch (error) {
-        say(`definitions cannot be read: ${/** @type {Error} */ (error).message}`);
+        log(`definitions cannot be read: ${/** @type {Error} */ (error).message}`);
         await pause(PAUSE_MS);
       }
   }
 
   /** One that was there before.  A transient one is forgotten then.
    * @param {string} stream @param {number} number @param {Stored} stored */
-  async #meet(stream, number, stored) {
+  async #restore(stream, number, stored) {
     if (stored.mode !== "Transient" || stored.deleted || stored.brought === number) this.#change(stream.slice(PREFIX.length), number, stored);
     else await this.#replace(stream, number, { ...stored, enabled: false, deleted: true });
   }
@@ -83,9 +83,9 @@ export class Projections {
    * @param {object} data @returns {Promise<boolean>} whether it was written */
   async #replace(stream, number, data) {
     const event = { eventId: randomUUID(), eventType: "$ProjectionUpdated", data };
-    const answer = await this.#node.insist("POST", "/streams", { headers: { "Content-Type": "application/json" },
+    const response = await this.#node.requestWithRetry("POST", "/streams", { headers: { "Content-Type": "application/json" },
       body: JSON.stringify({ append: [{ stream, expectedVersion: number, events: [event] }] }) });
-    return answer.status === 201;
+    return response.status === 201;
   }
 
   /** @param {string} name @param {number} number @param {Stored} stored */
@@ -98,7 +98,7 @@ export class Projections {
     known.expiry = this.#queryExpiry && stored.mode === "Transient" && !stored.deleted && stored.brought !== number
       ? setTimeout(() => this.#expire(name, number, stored), this.#queryExpiry) : undefined;
     // One change after the other.
-    known.busy = known.busy.then(() => this.#apply(name, number, stored)).catch((error) => say(`${name}: ${error.message}`));
+    known.busy = known.busy.then(() => this.#apply(name, number, stored)).catch((error) => log(`${name}: ${error.message}`));
   }
 
   /** @param {string} name @param {number} number @param {Stored} stored */
@@ -113,30 +113,30 @@ export class Projections {
     if (stored.deleted) await this.#remove(name, number, stored);
     else if (stored.enabled && !stored.sourceFault && !stored.definition) await this.#define(name, number, stored);
     else if (stored.enabled && !stored.sourceFault) {
-      const runAs = await this.#makerOf(name, stored);
-      if (number === known.number) known.runner = new Runner(this.#node, name, number, { ...stored, runAs }, this.#turns);
+      const runAs = await this.#ownerOf(name, stored);
+      if (number === known.number) known.runner = new Runner(this.#node, name, number, { ...stored, runAs }, this.#limiter);
     }
     if (!stored.deleted) this.#removeFormer(name, stored.former ?? []);
   }
 
   /** A client has read it. @param {string} name */
-  noteUse(name) {
+  recordUse(name) {
     this.#known.get(name)?.expiry?.refresh();
   }
 
   /** @param {string} name @param {number} number @param {Stored} stored */
   async #expire(name, number, stored) {
     if (await this.#replace(PREFIX + name, number, { ...stored, enabled: false, deleted: true }))
-      say(`${name}: deleted, since nobody has used it for ${this.#queryExpiry} ms`);
+      log(`${name}: deleted, since nobody has used it for ${this.#queryExpiry} ms`);
   }
 
   /** Check the source of one that rillctl has enabled. @param {string} name @param {number} number @param {Stored} stored */
   async #define(name, number, stored) {
     while (!this.#isStopped && number === this.#known.get(name)?.number) {
       const as = stored.maker ?? null;
-      const leave = await this.#checks.take(as);
-      const { definition = null, fault = null, mayPass } = await check({ check: stored.query, dialect: stored.dialect, as }).finally(leave);
-      if (mayPass) say(`${name}: ${fault}`);
+      const release = await this.#checks.acquire(as);
+      const { definition = null, fault = null, mayPass } = await check({ check: stored.query, dialect: stored.dialect, as }).finally(release);
+      if (mayPass) log(`${name}: ${fault}`);
       else if (await this.#replace(PREFIX + name, number, { ...stored, definition, sourceFault: fault })) return;
       await pause(PAUSE_MS);
     }
@@ -147,23 +147,23 @@ export class Projections {
     try {
       for (const run of runs) await this.#removeAll(`$projected-${run}`);
     } catch (error) {
-      say(`${name}: ${/** @type {Error} */ (error).message}`);
+      log(`${name}: ${/** @type {Error} */ (error).message}`);
     }
   }
 
   /** Where its definition began, in $all. @param {string} name */
-  async #madeAt(name) {
-    const answer = await this.#node.insist("GET", `${address(`${PREFIX}${name}`)}/0/forward/1`, { headers: LINES });
-    const [line] = linesOf(answer);
+  async #createdAt(name) {
+    const response = await this.#node.requestWithRetry("GET", `${address(`${PREFIX}${name}`)}/0/forward/1`, { headers: LINES });
+    const [line] = linesOf(response);
     return line ? Number(line.position) : 0;
   }
 
-  /** For whom it acts. @param {string} name @param {Stored} stored @returns {Promise<string | null>} null: for anybody */
-  async #makerOf(name, { maker, runAs }) {
+  /** @param {string} name @param {Stored} stored @returns {Promise<string | null>} null: for anybody */
+  async #ownerOf(name, { maker, runAs }) {
     if (maker || !runAs) return maker ?? null;
     const [login, groups = ""] = runAs.split(";");
     const roles = [login, ...groups.split(",")].map((role) => role.trim()).filter((role) => role !== "");
-    return ["$before", await this.#madeAt(name), ...roles.map(encodeURIComponent)].join(";");
+    return ["$before", await this.#createdAt(name), ...roles.map(encodeURIComponent)].join(";");
   }
 
   /** @param {string} name @param {number} number @param {Stored} stored */
@@ -182,11 +182,11 @@ export class Projections {
       await Promise.all(some.map((stream) => this.#node.remove(stream)));
       some = [];
     };
-    for await (const stream of this.#node.streams(prefix)) if (some.push(stream) === TOGETHER) await flush();
+    for await (const stream of this.#node.streams(prefix)) if (some.push(stream) === CONCURRENCY) await flush();
     await flush();
   }
 
-  /** The streams that it has made, if that is wanted, and the list of them. @param {string} name @param {Stored} stored */
+  /** Delete the streams that it has created, if that is wanted, and the list of them. @param {string} name @param {Stored} stored */
   async #removeTracked(name, stored) {
     const list = `$projections-${name}-emittedstreams`;
     const newest = await this.#node.newest(list);
@@ -194,7 +194,7 @@ export class Projections {
     const as = typeof stored.deleteEmitted === "string" ? stored.deleteEmitted : undefined;
     if (stored.deleteEmitted)
       for (const stream of await this.#tracked(name, list, stored))
-        await this.#node.remove(stream, undefined, as).catch((error) => say(`${name}: ${error.message}`));
+        await this.#node.remove(stream, undefined, as).catch((error) => log(`${name}: ${error.message}`));
     await this.#node.remove(list);
   }
 
@@ -204,17 +204,17 @@ export class Projections {
     const runs = [...former, run];
     const begin = Math.max(0, first ? runs.indexOf(first) : 0);
     const own = new Set(runs.slice(begin));
-    const madeAt = begin > 0 ? Infinity : await this.#madeAt(name);
+    const createdAt = begin > 0 ? Infinity : await this.#createdAt(name);
     /** @type {Set<string>} */
     const streams = new Set();
     for (let from = 0; ; ) {
-      const answer = await this.#node.insist("GET", `${address(list)}/${from}/forward/1000`, { headers: LINES });
-      const lines = linesOf(answer);
+      const response = await this.#node.requestWithRetry("GET", `${address(list)}/${from}/forward/1000`, { headers: LINES });
+      const lines = linesOf(response);
       for (const { number, position, metadata } of lines) {
         from = number + 1;
         // Those of older versions do not say of which run they are.
-        if (metadata?.$run ? !own.has(metadata.$run) : position < madeAt) continue;
-        const found = await this.#node.insist("GET", `${address(list)}/${number}`, { headers: { Accept: "application/octet-stream" } });
+        if (metadata?.$run ? !own.has(metadata.$run) : position < createdAt) continue;
+        const found = await this.#node.requestWithRetry("GET", `${address(list)}/${number}`, { headers: { Accept: "application/octet-stream" } });
         if (found.status === 200 && !isReserved(found.body.toString())) streams.add(found.body.toString());
       }
       if (lines.length === 0) return streams;

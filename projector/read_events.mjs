@@ -9,7 +9,7 @@ import { feedOf, namesOf } from "./source.mjs";
 /**
  * @typedef {import("./source.mjs").Part} Part
  * @typedef {Map<string, number>} Places for each stream, or $all, the last that has been read
- * @typedef {{ count: number, as: string | null, signal: AbortSignal }} Reading
+ * @typedef {{ count: number, as: string | null, signal: AbortSignal }} ReadOptions
  * @typedef {{ stream: string, position: number, line: string }} Entry
  */
 
@@ -17,7 +17,7 @@ const DEFAULT_EVENTS = 10;
 const MAX_EVENTS = 1000;
 const MAX_PAGE = 20; // events
 const MAX_STREAMS = 100;
-const MAX_BYTES = 900000; // of the events as they are sent; a node takes answers of 1 MiB
+const MAX_BYTES = 900000; // of the events as they are sent; a node accepts replies of 1 MiB
 const TIMEOUT_MS = 10000;
 const DENIED = 401;
 
@@ -35,9 +35,9 @@ function partsOf(query) {
   const names = namesOf({ ...base, streams: namesIn(query, "streams"), categories: namesIn(query, "categories") });
   if (query?.allStreams ? names.length > 0 : names.length === 0 || names.length > MAX_STREAMS)
     throw new Error(`query must have either allStreams, or 1 to ${MAX_STREAMS} streams and categories`);
-  const takes = (/** @type {string} */ line) => events.length === 0 || events.includes(JSON.parse(line).eventType);
+  const accepts = (/** @type {string} */ line) => events.length === 0 || events.includes(JSON.parse(line).eventType);
   const sources = query.allStreams ? [{ allStreams: true }] : names.map((name) => ({ streams: [name] }));
-  return sources.map((source) => ({ ...feedOf({ ...base, ...source }), takes }));
+  return sources.map((source) => ({ ...feedOf({ ...base, ...source }), accepts }));
 }
 
 /** @param {any} position @param {Part[]} parts @returns {Places} */
@@ -54,27 +54,27 @@ function placesOf(position, parts) {
 const printPlaces = (places) =>
   places.has("$all") ? { $c: places.get("$all"), $p: places.get("$all") } : { $s: Object.fromEntries(places) };
 
-/** As many as an answer can have. @param {import("./node.mjs").Node} node @param {Part} part @param {number} after
- * @param {Reading} reading @returns {Promise<Entry[]>} */
-async function readPart(node, { stream, path: feed, takes }, after, { count, as, signal }) {
+/** As many as fit in a reply. @param {import("./node.mjs").Node} node @param {Part} part @param {number} after
+ * @param {ReadOptions} options @returns {Promise<Entry[]>} */
+async function readPart(node, { stream, path: feed, accepts }, after, { count, as, signal }) {
   const [base, query = ""] = feed.split("?");
   const entries = [];
   let path = /** @type {string | null} */ (`${base}/${after + 1}/forward/${Math.min(count, MAX_PAGE)}?${query}`);
   for (let size = 0; path !== null; ) {
-    const answer = await node.insist("GET", path, { headers: { Accept: "application/x-ndjson" }, as, signal });
-    if (answer.status === 404 || answer.status === GONE) break;
-    if (answer.status !== 200) throw new Unreadable(`${stream}: ${answer.body.toString().trim()}`, answer.status);
-    for (const line of answer.body.toString().split("\n").filter((text) => text !== "" && takes?.(text))) {
+    const response = await node.requestWithRetry("GET", path, { headers: { Accept: "application/x-ndjson" }, as, signal });
+    if (response.status === 404 || response.status === GONE) break;
+    if (response.status !== 200) throw new Unreadable(`${stream}: ${response.body.toString().trim()}`, response.status);
+    for (const line of response.body.toString().split("\n").filter((text) => text !== "" && accepts?.(text))) {
       entries.push({ stream, position: positionOf(line), line });
       size += line.length;
       if (entries.length === count || size > MAX_BYTES) return entries;
     }
-    path = nextOf(answer);
+    path = nextOf(response);
   }
   return entries;
 }
 
-/** Up to the one that fills an answer: behind it, a stream may have others that were not read. @param {Entry[]} entries */
+/** Up to the one that fills a reply: behind it, a stream may have others that were not read. @param {Entry[]} entries */
 function leading(entries) {
   let size = 0;
   const last = entries.find(({ line }) => (size += line.length) > MAX_BYTES);
@@ -88,10 +88,10 @@ function printPage(entries, places, count) {
   let readerPosition = printPlaces(places);
   let bytes = 0;
   for (const [i, { stream, position, line }] of entries.entries()) {
-    const told = JSON.parse(line);
-    const { streamId, eventNumber, eventType, number, metadata = null, link } = told;
-    const { data = Buffer.from(told.dataBase64 ?? "", "base64").toString() } = told;
-    const isJson = told.sentAsJson ?? told.isJson ?? typeof data !== "string";
+    const parsed = JSON.parse(line);
+    const { streamId, eventNumber, eventType, number, metadata = null, link } = parsed;
+    const { data = Buffer.from(parsed.dataBase64 ?? "", "base64").toString() } = parsed;
+    const isJson = parsed.sentAsJson ?? parsed.isJson ?? typeof data !== "string";
     places.set(stream, stream === "$all" ? position : number);
     if (entries[i + 1]?.position === position) continue;
     const event = { eventStreamId: streamId, eventNumber, eventType, data, metadata, linkMetadata: link?.metadata ?? null,
@@ -106,7 +106,7 @@ function printPage(entries, places, count) {
 }
 
 /**
- * @param {import("./node.mjs").Node} node @param {{ read: string, as: string | null }} question read: the request's body
+ * @param {import("./node.mjs").Node} node @param {{ read: string, as: string | null }} request read: the request's body
  * @returns {Promise<{ outcome: string } | { fault: string, denied: boolean }>}
  */
 export async function readEvents(node, { read, as }) {
@@ -116,14 +116,14 @@ export async function readEvents(node, { read, as }) {
     if (!Number.isInteger(wanted) || wanted < 1) throw new Error("maxEvents must be a positive integer");
     const parts = partsOf(query);
     const places = placesOf(position, parts);
-    const reading = { count: Math.min(wanted, MAX_EVENTS), as, signal: AbortSignal.timeout(TIMEOUT_MS) };
+    const options = { count: Math.min(wanted, MAX_EVENTS), as, signal: AbortSignal.timeout(TIMEOUT_MS) };
     /** @type {Entry[]} */
     let entries = [];
     for (const part of parts) {
-      entries.push(...(await readPart(node, part, places.get(part.stream) ?? -1, reading)));
+      entries.push(...(await readPart(node, part, places.get(part.stream) ?? -1, options)));
       entries = leading(entries.sort((a, b) => a.position - b.position));
     }
-    return { outcome: JSON.stringify(printPage(entries, places, reading.count)) };
+    return { outcome: JSON.stringify(printPage(entries, places, options.count)) };
   } catch (error) {
     return { fault: `The events cannot be read: ${/** @type {Error} */ (error).message}`,
       denied: error instanceof Unreadable && error.status === DENIED };

@@ -10,17 +10,17 @@ import { setFlagsFromString } from "node:v8";
 
 import { MAX_LIMIT, defaultLimits, isLimit } from "./engine/limits.mjs";
 import { readKey } from "./key.mjs";
-import { allowEventData, say } from "./log.mjs";
+import { allowEventData, log } from "./log.mjs";
 import { Node, pause } from "./node.mjs";
 import { Projections } from "./projections.mjs";
 import { isRelocated } from "./relocation.mjs";
 import { Trust } from "./trust.mjs";
-import { answerIn } from "./worker_requests.mjs";
+import { serveWorkers } from "./worker_requests.mjs";
 
-const LOOK_MS = 1000;
-const FIRST_LOOK_MS = 200; // until it serves: clients may be waiting for that
+const POLL_MS = 1000;
+const FIRST_POLL_MS = 200; // until it serves: clients may be waiting for that
 // For V8: keep the young generation at its first size, and collect before the heap has multiplied.  These work when set
-// after the start, so it does not matter who starts this program.
+// after the start, so it does not matter who starts the projector.
 const SMALL = ["--semi-space-growth-factor=1", "--heap-growing-percent=30"];
 // Optimize only what is really hot: the compiler's threads would otherwise take a quarter of the CPU time while the first
 // projections start.  Later versions of V8 do not have the flag.
@@ -43,13 +43,13 @@ Limits of a projection:
 
 /** @param {string} why @returns {never} */
 function fail(why) {
-  say(why);
+  log(why);
   process.exit(1);
 }
 
 /** @param {string} option @param {string[]} values */
 function lastOf(option, values = []) {
-  if (new Set(values).size > 1) say(`--${option} is repeated; using ${values.at(-1)}`);
+  if (new Set(values).size > 1) log(`--${option} is repeated; using ${values.at(-1)}`);
   return values.at(-1);
 }
 
@@ -101,20 +101,20 @@ function readConfig(path) {
 /** @param {string} folder @returns {string} */
 function keyIn(folder) {
   try {
-    return readKey(folder, say);
+    return readKey(folder, log);
   } catch (error) {
     return fail(`cannot get the key for authenticating to the node: ${/** @type {Error} */ (error).message}`);
   }
 }
 
-// What a node says with "state_names": "leader".
+// What a node reports with "state_names": "leader".
 const ROLES = new Map([["leader", "master"], ["follower", "slave"], ["readonlyreplica", "slave"]]);
 
 /** @param {Node} node @returns {Promise<string>} master or slave; else nobody knows just now */
 async function roleOf(node) {
-  const answer = await node.ask("GET", "/info").catch(() => null);
-  if (answer?.status !== 200) return "";
-  const { state, projectionsMode } = JSON.parse(answer.body.toString());
+  const response = await node.request("GET", "/info").catch(() => null);
+  if (response?.status !== 200) return "";
+  const { state, projectionsMode } = JSON.parse(response.body.toString());
   // A node of version 0.2 always says None: it would not know for whom this acts, and is about to be replaced.
   return projectionsMode === "None" ? "" : ROLES.get(state) ?? state;
 }
@@ -123,7 +123,7 @@ async function roleOf(node) {
 function notifySystemd() {
   if (!process.env.NOTIFY_SOCKET) return;
   execFile("systemd-notify", ["--ready"], (error) => {
-    if (error) say(`cannot notify systemd: ${error.message}`);
+    if (error) log(`cannot notify systemd: ${error.message}`);
   });
 }
 
@@ -144,20 +144,20 @@ notifySystemd();
 
 /** @type {Projections | null} */
 let projections = null;
-let isAnswering = false;
+let isServing = false;
 for (;;) {
   const role = await roleOf(node);
   if (role === "master" && !projections) {
     projections = new Projections(node, options.queryExpiry);
-    await projections.begun;
+    await projections.started;
   } else if (role === "slave" && projections) {
     await projections.stop();
     projections = null;
   }
-  if ((role === "master" || role === "slave") && !isAnswering) {
-    await answerIn(config.data, node, (name) => projections?.noteUse(name));
-    isAnswering = true;
-    say(`serves ${options.url ?? config.url}`);
+  if ((role === "master" || role === "slave") && !isServing) {
+    await serveWorkers(config.data, node, (name) => projections?.recordUse(name));
+    isServing = true;
+    log(`serves ${options.url ?? config.url}`);
   }
-  await pause(isAnswering ? LOOK_MS : FIRST_LOOK_MS);
+  await pause(isServing ? POLL_MS : FIRST_POLL_MS);
 }

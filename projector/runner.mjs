@@ -8,16 +8,16 @@ import { Emitted } from "./emitted.mjs";
 import { Engine, Exhausted } from "./engine/engine.mjs";
 import { Feed, Unreadable } from "./feed.mjs";
 import { followLinks, readLinks } from "./links.mjs";
-import { ProjectionLog, explain, redact, say } from "./log.mjs";
+import { ProjectionLog, formatFault, redact, log } from "./log.mjs";
 import { Merge } from "./merge.mjs";
 import { GONE, positionOf } from "./merge_input.mjs";
 import { Checkpoint } from "./migrated/checkpoint.mjs";
 import { CannotResume, History } from "./migrated/history.mjs";
-import { MovedOutput } from "./migrated/output.mjs";
-import { MovedStates } from "./migrated/states.mjs";
+import { MigratedOutput } from "./migrated/output.mjs";
+import { MigratedStates } from "./migrated/states.mjs";
 import { pause } from "./node.mjs";
 import { feedOf } from "./source.mjs";
-import { IncompatibleSource, SourceChange, earlierReachOf } from "./source_change.mjs";
+import { IncompatibleSource, SourceChange, earlierPositionOf } from "./source_change.mjs";
 import { Stamp } from "./stamp.mjs";
 import { Refused, Superseded, Writer } from "./writer.mjs";
 
@@ -25,7 +25,7 @@ import { Refused, Superseded, Writer } from "./writer.mjs";
  * @typedef {{ mode: string, query: string, enabled: boolean, run: string, former?: string[], runAs: string | null,
  *   config: Record<string, any>, definition: import("./engine/engine.mjs").Definition, deleted?: boolean,
  *   deleteEmitted?: boolean, dialect?: import("./engine/engine.mjs").Dialect, version?: number, epoch?: number,
- *   first?: string, brought?: number, wasStopped?: boolean, moved?: import("./migrated/history.mjs").Origin }} Stored
+ *   first?: string, brought?: number, wasStopped?: boolean, moved?: import("./migrated/history.mjs").Migration }} Stored
  *   a definition as the store has it
  * @typedef {{ definition: number, stream: string, id: number, last: number, at: Record<string, any>, position: string,
  *   progress: number, handled: number, after?: number, fault?: string, completed?: boolean, printed?: number,
@@ -36,18 +36,18 @@ import { Refused, Superseded, Writer } from "./writer.mjs";
  *   places belong to, if that is an earlier one
  */
 
-const MOST_EVENTS = 4000; // handled at a time, unless the settings say otherwise
-const MOST_KEPT_MS = 3000; // while there are more events, what came of them is written together
-const MOST_APART = 100000; // events after a fault, for which that is not done
-const MOST_PASSED = 5000; // positions that the feed may pass over before that is noted
-const MOST_RESULTS = 2000;
-const LOOK_MS = 5000;
+const MAX_EVENTS = 4000; // handled at a time, unless the settings say otherwise
+const MAX_KEPT_MS = 3000; // while there are more events, their output is written together
+const MAX_UNBUFFERED = 100000; // events after a fault, for which that is not done
+const MAX_SKIPPED = 5000; // positions that the feed may skip before that is recorded
+const MAX_RESULTS = 2000;
+const POLL_MS = 5000;
 const PAUSE_MS = 1000;
 const AGAIN = Symbol("the next attempt goes on from the progress that was written");
 const NOTHING = { states: [], fresh: [], deleted: [], writes: [], results: [] };
 const NONE_KEPT = { handled: 0, id: -1, last: -1 };
 
-/** It cannot go on: somebody has to look at it. */
+/** The projection is faulted, and needs attention. */
 class Failed extends Error {}
 
 /** @param {string} line of a feed @returns {string} */
@@ -71,10 +71,10 @@ export class Runner {
   #feed = null;
   /** @type {Writer | null} */
   #writer = null;
-  /** @type {Emitted | MovedOutput | null} */
+  /** @type {Emitted | MigratedOutput | null} */
   #emitted = null;
-  /** @type {MovedStates | null} */
-  #movedStates = null;
+  /** @type {MigratedStates | null} */
+  #migratedStates = null;
   /** @type {((line: string) => boolean) | null} */
   #isGained = null;
   /** @type {Progress | null} */
@@ -82,19 +82,19 @@ export class Runner {
   /** The same without what is still being written. @type {Progress | null} */
   #committed = null;
   #writing = Promise.resolve();
-  #newest = { id: 0, looked: 0 };
+  #newest = { id: 0, polledAt: 0 };
   #after = -1;
   /** Events that are still to be handled one by one, since one of them is at fault; or, to find out which these are,
    * not together with those before. */
-  #careful = 0;
-  #apart = 0;
+  #singleSteps = 0;
+  #unbuffered = 0;
   /** What the engine keeps: of how many events, up to which id and position. */
   #kept = NONE_KEPT;
   /** Until then, a checkpoint for kept events that have changed nothing waits. @type {Promise<void> | null} */
   #slot = null;
-  #hasCaughtUp = false; // and its status has said so
+  #hasCaughtUp = false; // and its status shows it
   #hasKept = false; // since it was started
-  #written = 0; // when something was, the last time
+  #writtenAt = 0;
   /** @type {number | null} events that had been handled when it was started */
   #handledBefore = null;
   #busyMs = 0; // since then
@@ -103,9 +103,9 @@ export class Runner {
   ended;
 
   /** @param {import("./node.mjs").Node} node @param {string} name @param {number} number of the definition's event
-   * @param {Stored} stored @param {import("./limiter.mjs").Turns} turns of transient ones */
-  constructor(node, name, number, stored, turns) {
-    // Many requests at a time look whether it was stopped.
+   * @param {Stored} stored @param {import("./limiter.mjs").Limiter} limiter of transient ones */
+  constructor(node, name, number, stored, limiter) {
+    // Many concurrent requests listen to this signal.
     setMaxListeners(0, this.#abort.signal);
     this.#node = node;
     this.#name = name;
@@ -114,22 +114,22 @@ export class Runner {
     this.#log = new ProjectionLog(name, stored.query);
     this.#feedOf = feedOf(stored.definition);
     this.#ends = stored.mode !== "Continuous";
-    this.ended = stored.mode === "Transient" ? this.#runInTurn(turns) : this.#run();
+    this.ended = stored.mode === "Transient" ? this.#runLimited(limiter) : this.#run();
   }
 
-  /** @param {import("./limiter.mjs").Turns} turns */
-  async #runInTurn(turns) {
-    const leave = await turns.take(this.#stored.runAs);
-    await this.#run().finally(leave);
+  /** @param {import("./limiter.mjs").Limiter} limiter */
+  async #runLimited(limiter) {
+    const release = await limiter.acquire(this.#stored.runAs);
+    await this.#run().finally(release);
   }
 
   stop() {
     this.#abort.abort();
-    this.#leave();
+    this.#close();
     return this.ended;
   }
 
-  #leave() {
+  #close() {
     this.#engine?.stop();
     this.#feed?.close();
   }
@@ -142,7 +142,7 @@ export class Runner {
         if (this.#abort.signal.aborted) return;
         await this.#recover(/** @type {Error} */ (error));
       } finally {
-        this.#leave();
+        this.#close();
       }
     }
   }
@@ -150,19 +150,19 @@ export class Runner {
   /** @param {Error} error */
   async #recover(error) {
     await this.#writing.catch(() => {});
-    const isEvents = error instanceof Exhausted || error instanceof Refused;
-    if (isEvents && this.#careful === 0) {
-      if (this.#hasKept) this.#apart = MOST_APART;
-      else this.#careful = 2 * this.#most;
+    const isDueToEvents = error instanceof Exhausted || error instanceof Refused;
+    if (isDueToEvents && this.#singleSteps === 0) {
+      if (this.#hasKept) this.#unbuffered = MAX_UNBUFFERED;
+      else this.#singleSteps = 2 * this.#batchSize;
       return;
     }
     // Whoever has changed the definition also has this runner stopped; until then it tries.
-    if (!(error instanceof Superseded)) say(`${this.#name}: ${isEvents || error instanceof SyntaxError ? redact(error.message) : error.message}`);
+    if (!(error instanceof Superseded)) log(`${this.#name}: ${isDueToEvents || error instanceof SyntaxError ? redact(error.message) : error.message}`);
     await pause(PAUSE_MS);
   }
 
-  get #most() {
-    return this.#stored.config.checkpointHandledThreshold || MOST_EVENTS;
+  get #batchSize() {
+    return this.#stored.config.checkpointHandledThreshold || MAX_EVENTS;
   }
 
   /** From what the store knows to the end, or a fault. */
@@ -180,31 +180,31 @@ export class Runner {
     this.#hasKept = false;
     const stamp = definition.dialect === "kurrentdb" ? new Stamp(this.#name, this.#stored) : null;
     this.#writer = new Writer(this.#node, { name: this.#name, number: this.#number, run, definition, as: runAs, stamp,
-      wasMoved: this.#stored.moved !== undefined,
+      wasMigrated: this.#stored.moved !== undefined,
       tracks: config.trackEmittedStreams === true, isTransient: mode === "Transient" }, found?.number ?? -1, this.#abort.signal);
     this.#feed = null;
-    const checkpoint = this.#openMoved(this.#writer);
+    const checkpoint = this.#openMigrated(this.#writer);
     // After a reset, what another server emitted is replaced like all earlier output.
-    if (!checkpoint && mode !== "Transient" && (!stamp?.wasReset || this.#origin))
+    if (!checkpoint && mode !== "Transient" && (!stamp?.wasReset || this.#migration))
       this.#emitted = new Emitted(this.#node, this.#writer, this.#progress?.emitted ?? {}, this.#abort.signal);
     const change = new SourceChange(this.#node, { name: this.#name, number: this.#number, definition }, this.#abort.signal);
     try {
       this.#progress &&= await change.translate(this.#progress, this.#feedOf);
       this.#committed = this.#progress;
-      if (checkpoint && !this.#progress?.moved) return await this.#goOnFrom(await checkpoint.load());
+      if (checkpoint && !this.#progress?.moved) return await this.#resumeFrom(await checkpoint.load());
       await this.#load();
       if (checkpoint?.isReplaying) return await this.#replay(checkpoint);
       if (checkpoint) this.#feedOf = await checkpoint.source(categoryOf);
-      if (checkpoint) this.#isGained = change.gainedSince(this.#origin?.sources, this.#feedOf, categoryOf);
+      if (checkpoint) this.#isGained = change.gainedSince(this.#migration?.sources, this.#feedOf, categoryOf);
       this.#feedOf = await change.withoutPassed(this.#feedOf, this.#progress, categoryOf);
       this.#feed = this.#open(runAs);
       await this.#follow();
     } catch (error) {
       const isFault = [Failed, Unreadable, CannotResume, IncompatibleSource].some((kind) => error instanceof kind);
       if (this.#abort.signal.aborted || !isFault || !(error instanceof Error)) throw error;
-      if (error instanceof Unreadable) await this.#tell();
+      if (error instanceof Unreadable) await this.#flush();
       await this.#writeFault(error);
-      say(`projection ${JSON.stringify(this.#name)} stopped, and its status says why: ${redact(error.message)}`);
+      log(`projection ${JSON.stringify(this.#name)} stopped, and its status says why: ${redact(error.message)}`);
     }
   }
 
@@ -218,26 +218,26 @@ export class Runner {
     await this.#writing;
   }
 
-  /** Where it was moved from, unless it has been reset here. */
-  get #origin() {
+  /** Where it was migrated from, unless it has been reset here. */
+  get #migration() {
     const { moved, run, first } = this.#stored;
     return run === first ? moved : undefined;
   }
 
   /** null: it does not resume the work of another server. @param {Writer} writer */
-  #openMoved(writer) {
+  #openMigrated(writer) {
     const { moved, handled = 0 } = this.#progress ?? {};
-    if (!this.#origin || (!moved && (this.#origin.recomputes || handled > 0))) return null;
-    const history = new History(this.#node, this.#origin, this.#abort.signal);
+    if (!this.#migration || (!moved && (this.#migration.recomputes || handled > 0))) return null;
+    const history = new History(this.#node, this.#migration, this.#abort.signal);
     const checkpoint = new Checkpoint(history, this.#stored, this.#feedOf);
     if (moved) checkpoint.saved = moved;
-    this.#movedStates = new MovedStates(history, checkpoint, this.#stored);
-    this.#emitted = new MovedOutput(history, checkpoint, writer);
+    this.#migratedStates = new MigratedStates(history, checkpoint, this.#stored);
+    this.#emitted = new MigratedOutput(history, checkpoint, writer);
     return checkpoint;
   }
 
   /** @param {Partial<Progress>} progress */
-  async #goOnFrom(progress) {
+  async #resumeFrom(progress) {
     await this.#write(NOTHING, progress);
     await this.#writing;
     return AGAIN;
@@ -246,8 +246,8 @@ export class Runner {
   /** Handle events in the order that another server has recorded. @param {Checkpoint} checkpoint */
   async #replay(checkpoint) {
     for await (const { lines, ids } of checkpoint.replay(this.#progress?.id ?? -1)) await this.#handle(lines, ids);
-    await this.#tell();
-    return this.#goOnFrom(await checkpoint.startOfFeed());
+    await this.#flush();
+    return this.#resumeFrom(await checkpoint.startOfFeed());
   }
 
   async #load() {
@@ -259,7 +259,7 @@ export class Runner {
     const { fault } = await this.#engine.load(this.#stored.query, how).catch((error) => {
       throw error instanceof Exhausted ? new Failed(`The source cannot be run: ${error.message}`) : error;
     });
-    if (fault) throw new Failed(explain(fault));
+    if (fault) throw new Failed(formatFault(fault));
     if (this.#ends && !isNew) await this.#engine.remember(await this.#readAll());
   }
 
@@ -268,8 +268,8 @@ export class Runner {
     const prefix = this.#writer?.stateStream("") ?? "";
     const partitions = new Set();
     for await (const stream of this.#node.streams(prefix)) partitions.add(stream.slice(prefix.length));
-    for await (const partition of this.#movedStates?.partitions() ?? []) partitions.add(partition);
-    return this.#writer?.readStates([...partitions], this.#movedStates) ?? [];
+    for await (const partition of this.#migratedStates?.partitions() ?? []) partitions.add(partition);
+    return this.#writer?.readStates([...partitions], this.#migratedStates) ?? [];
   }
 
   /** @param {string | null} as @returns {Feed | Merge} */
@@ -279,91 +279,91 @@ export class Runner {
     this.#after = after;
     const { parts } = this.#feedOf;
     if (!parts) return new Feed(this.#node, this.#feedOf, start, as);
-    const from = { after: Math.max(id, after), places: this.#progress?.at.$s ?? {}, reach: earlierReachOf(this.#progress) };
+    const from = { after: Math.max(id, after), places: this.#progress?.at.$s ?? {}, knownEnd: earlierPositionOf(this.#progress) };
     return new Merge(this.#node, parts, { ...from, name: this.#name, as, signal: this.#abort.signal });
   }
 
   async #follow() {
     const feed = /** @type {Feed | Merge} */ (this.#feed);
     while (this.#progress?.printed === undefined) {
-      const next = this.#take(feed);
-      if (this.#slot) await this.#tellInSlot(next);
-      const taken = await next;
+      const next = this.#fetch(feed);
+      if (this.#slot) await this.#flushInSlot(next);
+      const fetched = await next;
       this.#abort.signal.throwIfAborted();
-      if (taken === null) break;
-      const { lines, ids, last } = taken;
+      if (fetched === null) break;
+      const { lines, ids, last } = fetched;
       // An imported category lacks the entries of events that had been removed: what was handled comes again.
       if (feed instanceof Feed && feed.startsOver) this.#after = Math.max(this.#after, this.#progress?.last ?? -1);
       if (lines.length > 0) await this.#handle(lines, ids);
       else if (this.#slot && this.#kept.handled > 0) await this.#writing;
-      else await this.#rest(feed, last);
+      else await this.#idle(feed, last);
       if (this.#ends && feed.isLive && feed.isEmpty) break;
-      if (feed.isLive && feed.isEmpty) await this.#noteCaughtUp();
+      if (feed.isLive && feed.isEmpty) await this.#recordCaughtUp();
     }
-    await this.#tell();
+    await this.#flush();
     await this.#writing;
     if (this.#ends) await this.#finish();
   }
 
   /** Write the checkpoint that waits, unless the feed has something first. @param {Promise<unknown>} next */
-  async #tellInSlot(next) {
+  async #flushInSlot(next) {
     if (await Promise.race([this.#slot, next.then(() => true, () => true)])) return;
     this.#slot = null;
-    await this.#tell();
+    await this.#flush();
   }
 
   /** Whether the checkpoint of this outcome waits for a slot. @param {import("./engine/engine.mjs").Outcome} outcome */
   #defer(outcome) {
     this.#hasCaughtUp ||= this.#progress?.progress === 100 && this.#progress.definition === this.#number;
-    if (!this.#hasCaughtUp || this.#careful > 0 || !changesNothing(outcome)) return false;
+    if (!this.#hasCaughtUp || this.#singleSteps > 0 || !changesNothing(outcome)) return false;
     this.#slot ??= checkpointSlot();
     return this.#slot !== null;
   }
 
-  async #noteCaughtUp() {
+  async #recordCaughtUp() {
     const moved = this.#progress?.moved;
     if (!moved || moved.caughtUp) return;
-    await this.#tell();
+    await this.#flush();
     await this.#write(NOTHING, { moved: { ...moved, caughtUp: true } });
   }
 
   /** null: its stream was deleted for good, which in KurrentDB is no fault. @param {Feed | Merge} feed */
-  async #take(feed) {
+  async #fetch(feed) {
     try {
-      return await feed.take(this.#careful > 0 ? 1 : this.#most);
+      return await feed.fetch(this.#singleSteps > 0 ? 1 : this.#batchSize);
     } catch (error) {
       if (error instanceof Unreadable && error.status === GONE && this.#stored.definition.dialect) return null;
       throw error;
     }
   }
 
-  /** @param {string[]} told @param {number[]} ids */
-  async #handle(told, ids) {
+  /** @param {string[]} received @param {number[]} ids */
+  async #handle(received, ids) {
     const from = { stream: this.#feedOf.stream, as: this.#stored.runAs, signal: this.#abort.signal };
-    const lines = this.#feedOf.isRaw && !this.#stored.definition.allStreams ? await followLinks(this.#node, from, told) : told;
+    const lines = this.#feedOf.isRaw && !this.#stored.definition.allStreams ? await followLinks(this.#node, from, received) : received;
     const links = await readLinks(this.#node, from, this.#stored.query, lines);
-    // Ids tell what the server that it was moved from has handled, which is nothing of a source that came later.
-    const movedIds = this.#movedStates ? ids.map((id, i) => (this.#isGained?.(told[i]) ? Number.MAX_SAFE_INTEGER : id)) : [];
+    // Ids show what the old server has handled, which is nothing of a source that came later.
+    const migratedIds = this.#migratedStates ? ids.map((id, i) => (this.#isGained?.(received[i]) ? Number.MAX_SAFE_INTEGER : id)) : [];
     for (let done = 0; done < lines.length; ) {
-      const outcome = await this.#ask(lines.slice(done), links.slice(done), this.#mayKeep, movedIds.slice(done));
+      const outcome = await this.#callEngine(lines.slice(done), links.slice(done), this.#mayKeep, migratedIds.slice(done));
       done += outcome.handled;
       if (outcome.handled > 0) this.#keep(outcome.handled, ids[done - 1], lines[done - 1]);
       if (!outcome.isKept && !this.#defer(outcome)) await this.#writeKept(outcome);
-      if (outcome.fault) throw new Failed(explain(outcome.fault));
-      if (this.#careful > 0) await this.#carefully(lines[0]);
+      if (outcome.fault) throw new Failed(formatFault(outcome.fault));
+      if (this.#singleSteps > 0) await this.#endSingleStep(lines[0]);
     }
   }
 
   /** @param {number} handled @param {number} id @param {string} line the last of these events */
   #keep(handled, id, line) {
     const position = this.#feedOf.stream === "$all" ? id : positionOf(line);
-    this.#apart = Math.max(0, this.#apart - handled);
+    this.#unbuffered = Math.max(0, this.#unbuffered - handled);
     this.#kept = { handled: this.#kept.handled + handled, id, last: Math.max(position, this.#kept.last) };
   }
 
-  /** Have the engine tell what it keeps. */
-  async #tell() {
-    if (this.#kept.handled > 0) await this.#writeKept(await this.#ask([], [], false));
+  /** Write the output that the engine keeps. */
+  async #flush() {
+    if (this.#kept.handled > 0) await this.#writeKept(await this.#callEngine([], [], false));
   }
 
   /** @param {import("./engine/engine.mjs").Outcome} outcome of all events that were kept */
@@ -373,36 +373,36 @@ export class Runner {
     this.#kept = NONE_KEPT;
     this.#cached = outcome.cached ?? 0;
     if (handled > 0) await this.#write(outcome, { id, last: Math.max(last, this.#progress?.last ?? -1) }, handled);
-    this.#written = Date.now();
+    this.#writtenAt = Date.now();
   }
 
-  /** Whether what comes of events may wait for that of the next ones, which are about to come. */
+  /** Whether the output of events may wait for that of the next ones, which are about to come. */
   get #mayKeep() {
     const isLast = this.#feed?.isLive && this.#feed.isEmpty;
-    return !isLast && Date.now() - this.#written < MOST_KEPT_MS && this.#careful === 0 && this.#apart === 0;
+    return !isLast && Date.now() - this.#writtenAt < MAX_KEPT_MS && this.#singleSteps === 0 && this.#unbuffered === 0;
   }
 
   /** @param {string[]} lines @param {(string | null)[]} links @param {boolean} mayKeep @param {number[]} [ids] */
-  async #ask(lines, links, mayKeep, ids) {
+  async #callEngine(lines, links, mayKeep, ids) {
     const engine = /** @type {Engine} */ (this.#engine);
     this.#hasKept ||= mayKeep;
-    const begun = performance.now();
+    const startedAt = performance.now();
     try {
       return await engine.handle(lines, async (partitions) => {
         await this.#writing; // it may have newer ones
-        return this.#writer?.readStates(partitions, this.#movedStates) ?? [];
+        return this.#writer?.readStates(partitions, this.#migratedStates) ?? [];
       }, { after: this.#after, links, ids, mayKeep });
     } catch (error) {
-      if (!(error instanceof Exhausted) || this.#careful === 0 || this.#abort.signal.aborted) throw error;
+      if (!(error instanceof Exhausted) || this.#singleSteps === 0 || this.#abort.signal.aborted) throw error;
       throw new Failed(`Event ${nameOf(lines[0])}: ${error.message}, or it ran out of memory`);
     } finally {
-      this.#busyMs += performance.now() - begun;
+      this.#busyMs += performance.now() - startedAt;
     }
   }
 
-  /** Wait for what came of one event. @param {string} line */
-  async #carefully(line) {
-    this.#careful--;
+  /** Wait for the output of one event. @param {string} line */
+  async #endSingleStep(line) {
+    this.#singleSteps--;
     await this.#awaitOutput(`Event ${nameOf(line)}`);
   }
 
@@ -417,20 +417,20 @@ export class Runner {
     }
   }
 
-  /** Nothing came, or the feed has passed over events up to this id. @param {Feed | Merge} feed @param {Feed["last"]} id */
-  async #rest(feed, id) {
-    await this.#tell();
+  /** Nothing came, or the feed has skipped events up to this id. @param {Feed | Merge} feed @param {Feed["last"]} id */
+  async #idle(feed, id) {
+    await this.#flush();
     await this.#writing;
     const { id: before = -1, progress = 0 } = this.#progress ?? {};
     const isBehind = feed.isLive && progress < 100;
-    // Of a source without events it is told once that all has been read.
+    // For a source without events, record once that it has caught up.
     if (typeof id !== "number") return isBehind ? this.#write(NOTHING, {}) : undefined;
-    const hasRejoined = feed instanceof Merge && id > before && id === earlierReachOf(this.#progress);
-    if (isBehind || hasRejoined || id - before > MOST_PASSED || id < before) await this.#write(NOTHING, { id });
+    const hasRejoined = feed instanceof Merge && id > before && id === earlierPositionOf(this.#progress);
+    if (isBehind || hasRejoined || id - before > MAX_SKIPPED || id < before) await this.#write(NOTHING, { id });
   }
 
   /**
-   * Write what has come of events, behind what is being written: the next ones are handled meanwhile.
+   * Write the output of events, after what is being written: the next ones are handled meanwhile.
    * @param {import("./writer.mjs").Batch} outcome
    * @param {Partial<Progress>} changed @param {number} [handled]
    */
@@ -449,11 +449,11 @@ export class Runner {
     const progress = this.#progress;
     await this.#writing;
     this.#writing = this.#writeNew(outcome, progress);
-    // Whoever waits for it next is told: nobody is to wait for more events before.
+    // The next await gets the error, which must not have to wait for more events.
     this.#writing.catch(() => this.#feed?.close());
   }
 
-  /** Write what was not there before the store was moved. @param {import("./writer.mjs").Batch} batch @param {Progress} progress */
+  /** Write what was not there before the store was migrated. @param {import("./writer.mjs").Batch} batch @param {Progress} progress */
   async #writeNew(batch, progress) {
     const rest = this.#emitted ? await this.#emitted.without(batch, this.#stored.definition) : batch;
     const places = this.#emitted instanceof Emitted ? this.#emitted.places : {};
@@ -466,23 +466,23 @@ export class Runner {
   #placeAt(id) {
     const { stream } = this.#feedOf;
     const places = stream !== "$all" ? [{ stream, place: id }] : this.#feed instanceof Merge ? this.#feed.placesAt(id) : [];
-    const apart = places.filter((one) => one.stream !== "$all").map((one) => /** @type {const} */ ([one.stream, one.place ?? -1]));
-    const isInAll = apart.length === 0 || apart.length < places.length;
+    const separate = places.filter((one) => one.stream !== "$all").map((one) => /** @type {const} */ ([one.stream, one.place ?? -1]));
+    const isInAll = separate.length === 0 || separate.length < places.length;
     return {
-      at: { ...(isInAll ? { $c: id, $p: id } : {}), ...(apart.length > 0 ? { $s: Object.fromEntries(apart) } : {}) },
-      position: [...(isInAll ? [`C:${id}/P:${id}`] : []), ...apart.map((one) => one.join(": "))].join("; "),
+      at: { ...(isInAll ? { $c: id, $p: id } : {}), ...(separate.length > 0 ? { $s: Object.fromEntries(separate) } : {}) },
+      position: [...(isInAll ? [`C:${id}/P:${id}`] : []), ...separate.map((one) => one.join(": "))].join("; "),
     };
   }
 
   /** @param {number} id @returns {Promise<number>} */
   async #percent(id) {
     if (this.#feed?.isLive && this.#feed.isEmpty) return 100;
-    if (Date.now() - this.#newest.looked > LOOK_MS) {
-      const answer = await this.#node.insist("GET", this.#feedOf.path, {
+    if (Date.now() - this.#newest.polledAt > POLL_MS) {
+      const response = await this.#node.requestWithRetry("GET", this.#feedOf.path, {
         headers: { Accept: "application/x-ndjson" }, as: this.#stored.runAs, signal: this.#abort.signal });
-      const line = answer.status === 200 ? answer.body.toString().split("\n")[0] : "";
+      const line = response.status === 200 ? response.body.toString().split("\n")[0] : "";
       const newest = line === "" ? {} : JSON.parse(line);
-      this.#newest = { id: (this.#feedOf.stream === "$all" ? newest.position : newest.number) ?? 0, looked: Date.now() };
+      this.#newest = { id: (this.#feedOf.stream === "$all" ? newest.position : newest.number) ?? 0, polledAt: Date.now() };
     }
     return Math.min(99.9, Math.round((1000 * (id + 1)) / (this.#newest.id + 1)) / 10);
   }
@@ -493,10 +493,10 @@ export class Runner {
     const { dialect, options } = this.#stored.definition;
     const hasResults = this.#stored.mode !== "Transient" && (options.producesResults || dialect === "kurrentdb");
     const { results = [], fault } = hasResults ? await engine.results() : {};
-    if (fault) throw new Failed(explain(fault));
+    if (fault) throw new Failed(formatFault(fault));
     const eof = { stream: "", type: "$Eof", data: "", metadata: { $cp: true } };
     for (let printed = this.#progress?.printed ?? 0; !this.#progress?.completed; ) {
-      const part = results.slice(printed, printed + MOST_RESULTS);
+      const part = results.slice(printed, printed + MAX_RESULTS);
       printed += part.length;
       const completed = printed >= results.length;
       const writes = completed && hasResults ? [{ ...eof, stream: this.#writer?.resultStream ?? "" }] : [];

@@ -5,15 +5,15 @@ import { byFirstDash } from "./category.mjs";
 /** @typedef {import("./category.mjs").CategoryOf} CategoryOf */
 /** @typedef {import("./engine/engine.mjs").Definition} Definition */
 /**
- * @typedef {{ stream: string, path: string, takes?: (line: string) => boolean, isRaw?: boolean, handled?: number }} Part
- *   a feed: places are positions in $all, else numbers in the stream; takes: which lines are wanted; isRaw: links are not
+ * @typedef {{ stream: string, path: string, accepts?: (line: string) => boolean, isRaw?: boolean, handled?: number }} Part
+ *   a feed: places are positions in $all, else numbers in the stream; accepts: which lines are wanted; isRaw: links are not
  *   followed; handled: a number up to which another server has read it
  * @typedef {Part & { parts?: Part[] }} Source parts: it is these together, and places are positions
  */
 
-const MOST_LISTED = 1900; // bytes of a filter
-const MOST_APART = 16; // streams that have a feed each
-const MOST_FEEDS = 100;
+const MAX_FILTER_BYTES = 1900; // bytes of a filter
+const MAX_SEPARATE = 16; // streams that have a feed each
+const MAX_FEEDS = 100;
 const CATEGORY = "$ce-";
 const TYPE = "$et-";
 const INDEX = /^\$(et|bc|category|tag)-|^\$streams$/; // but for categories
@@ -22,7 +22,7 @@ const INDEX = /^\$(et|bc|category|tag)-|^\$streams$/; // but for categories
 function list(names) {
   const isPlain = names.every((name) => !/[,*]/.test(name.replace(/\*$/, "")));
   const text = names.join(",");
-  return isPlain && Buffer.byteLength(text) <= MOST_LISTED ? text : null;
+  return isPlain && Buffer.byteLength(text) <= MAX_FILTER_BYTES ? text : null;
 }
 
 /** @param {Definition} definition @returns {string[]} the streams and indexes that it reads */
@@ -41,11 +41,11 @@ const ORDINARY = /^"(\$\$)?[^$]/; // a stream that is not the system's, or its m
 const HIDES_ALL = /"\$tb"\s*:\s*9223372036854775807/;
 
 /**
- * Choose from $all what stands in streams, categories and types.
+ * Choose from $all what belongs to streams, categories and types.
  * @param {string[]} names @param {CategoryOf} categoryOf
  * @returns {(stream: string, type: string | null) => boolean} type: null for what came by a link
  */
-function chooserOf(names, categoryOf) {
+function matcherOf(names, categoryOf) {
   const begins = (/** @type {string} */ begin) =>
     new Set(names.filter((name) => name.startsWith(begin)).map((name) => name.slice(begin.length)));
   const [streams, categories, types] = [new Set(names), begins(CATEGORY), begins(TYPE)];
@@ -54,8 +54,8 @@ function chooserOf(names, categoryOf) {
 }
 
 /** Many streams in one feed. @param {string[]} names @param {CategoryOf} categoryOf @returns {(line: string) => boolean} */
-function takesOf(names, categoryOf) {
-  const isRead = chooserOf(names, categoryOf);
+function filterOf(names, categoryOf) {
+  const isRead = matcherOf(names, categoryOf);
   return (line) => {
     const [, stream, number, position, type] = HEAD.exec(line) ?? [];
     if (stream === undefined) return false;
@@ -65,15 +65,15 @@ function takesOf(names, categoryOf) {
 }
 
 /**
- * Only $all without a filter tells of all deletions, so what is read of it is chosen here: events of the streams, links
+ * Only $all without a filter shows all deletions, so what is read of it is chosen here: events of the streams, links
  * in them, and metadata by which one of them is deleted.
  * @param {Definition} definition @param {CategoryOf} categoryOf @returns {(line: string) => boolean}
  */
-function takesDeletions(definition, categoryOf) {
+function deletionFilter(definition, categoryOf) {
   const names = namesOf(definition);
   const index = names.find((name) => INDEX.test(name));
   if (index) throw new Error(`$deleted works with streams and categories, not with ${index}`);
-  const isChosen = chooserOf(names, categoryOf);
+  const isChosen = matcherOf(names, categoryOf);
   const isRead = (/** @type {string} */ stream) => definition.allStreams ? !stream.startsWith("$") : isChosen(stream, null);
   return (line) => {
     const [, stream, , , type] = HEAD.exec(line) ?? [];
@@ -88,7 +88,7 @@ function takesDeletions(definition, categoryOf) {
  * what they no longer show.
  * @param {Definition} definition @returns {(line: string) => boolean}
  */
-function takesOrdinary({ options }) {
+function ordinaryFilter({ options }) {
   return (line) => {
     const [, stream, , , type] = HEAD.exec(line) ?? [];
     return stream !== undefined && ORDINARY.test(stream) && (type !== '"$>"' || options.$includeLinks === true);
@@ -103,18 +103,18 @@ function part(stream, ...filters) {
 
 /**
  * Feeds for many streams: one of $all, with links, since its filter names something of the system's; and of each index
- * that cannot be told from a line.
+ * that cannot be recognized from a line.
  * @param {string[]} names @param {CategoryOf} categoryOf @returns {Part[]}
  */
 function manyParts(names, categoryOf) {
-  const apart = names.filter((name) => INDEX.test(name) && !name.startsWith(TYPE));
-  if (apart.length > MOST_FEEDS) throw new Error(`${apart.length} indexes are too many to read together`);
-  const others = names.filter((name) => !apart.includes(name));
+  const separate = names.filter((name) => INDEX.test(name) && !name.startsWith(TYPE));
+  if (separate.length > MAX_FEEDS) throw new Error(`${separate.length} indexes are too many to read together`);
+  const others = names.filter((name) => !separate.includes(name));
   const isListed = others.every((name) => !/[,*]/.test(name) && !name.startsWith(TYPE) &&
     (categoryOf === byFirstDash || !name.startsWith(CATEGORY)));
   const listed = isListed ? list([...others.map(inAll), "$all"]) : null;
   const all = part("$all", ["stream", listed ?? "*,$all"]);
-  return [listed ? all : { ...all, takes: takesOf(others, categoryOf) }, ...apart.map((name) => part(name))];
+  return [listed ? all : { ...all, accepts: filterOf(others, categoryOf) }, ...separate.map((name) => part(name))];
 }
 
 /**
@@ -125,9 +125,9 @@ function manyParts(names, categoryOf) {
  */
 export function feedOf(definition, { isDry = false, isTransient = false, categoryOf = byFirstDash } = {}) {
   if (definition.dialect === "kurrentdb" && definition.allStreams && definition.allEvents && !isDry && !isTransient)
-    return { ...part("$all"), takes: takesOrdinary(definition), isRaw: true };
+    return { ...part("$all"), accepts: ordinaryFilter(definition), isRaw: true };
   if (!isDry && definition.options.handlesDeletedNotifications)
-    return { ...part("$all"), takes: takesDeletions(definition, categoryOf), isRaw: true };
+    return { ...part("$all"), accepts: deletionFilter(definition, categoryOf), isRaw: true };
   const types = definition.events.some((type) => type.endsWith("*")) ? null : list(definition.events);
   // By these rules a feed that has caught up misses no event that $maxCount hides a moment later.
   const rules = definition.dialect === "kurrentdb" ? "kurrentdb" : null;
@@ -137,6 +137,6 @@ export function feedOf(definition, { isDry = false, isTransient = false, categor
   const one = (/** @type {string} */ name) =>
     part(name, ["type", name.startsWith("$category-") ? null : types], ["rules", name.startsWith("$") ? null : rules]);
   if (names.length === 1) return one(names[0]);
-  const parts = names.length > MOST_APART ? manyParts(names, categoryOf) : names.map(one);
+  const parts = names.length > MAX_SEPARATE ? manyParts(names, categoryOf) : names.map(one);
   return parts.length === 1 ? parts[0] : { ...part("$all", ["stream", "*"]), parts };
 }

@@ -1,4 +1,4 @@
-// Where a projection goes on after its source has changed.  Streams and indexes that it read before go on where they
+// Where a projection resumes after its source has changed.  Streams and indexes that it read before resume where they
 // were, and new ones are read from their start.
 //
 // A feed that gains something therefore begins again.  The progress lists the earlier sources and how far each came,
@@ -31,10 +31,10 @@ function kindOf(definition) {
 }
 
 /** Up to which position the feed has been read. @param {Progress} progress */
-const reachOf = ({ stream, id, last, after = -1 }) => Math.max(stream === "$all" ? id : last, after);
+const readPositionOf = ({ stream, id, last, after = -1 }) => Math.max(stream === "$all" ? id : last, after);
 
 /** Up to which position any earlier source was read. @param {Progress | null} progress */
-export const earlierReachOf = (progress) => Math.max(-1, ...(progress?.earlier ?? []).map(({ position }) => position));
+export const earlierPositionOf = (progress) => Math.max(-1, ...(progress?.earlier ?? []).map(({ position }) => position));
 
 /** @param {string[]} some @param {string[]} all */
 const isSubset = (some, all) => new Set([...all, ...some]).size === new Set(all).size;
@@ -82,9 +82,9 @@ export class SourceChange {
   /** @param {number} number @returns {Promise<Definition | null>} null: somebody has removed that version */
   async #read(number) {
     const path = `${address(`$projection-${this.#current.name}`)}/${number}/forward/1`;
-    const answer = await this.#node.insist("GET", path, { headers: LINES, signal: this.#signal });
-    if (answer.status !== 200) throw new Error(`reading ${redact(path)}: ${answer.status} ${answer.body}`);
-    const [event] = linesOf(answer);
+    const response = await this.#node.requestWithRetry("GET", path, { headers: LINES, signal: this.#signal });
+    if (response.status !== 200) throw new Error(`reading ${redact(path)}: ${response.status} ${response.body}`);
+    const [event] = linesOf(response);
     return event?.number === number ? event.data?.definition ?? null : null;
   }
 
@@ -97,7 +97,7 @@ export class SourceChange {
     const from = source ?? progress.definition;
     if (from === number || progress.moved?.order !== undefined) return progress;
     const fromStart = { ...progress, stream, id: -1, last: -1, after: undefined, progress: 0 };
-    const position = reachOf(progress);
+    const position = readPositionOf(progress);
     if (progress.id < 0 && position < 0 && !progress.earlier && progress.handled === 0) return fromStart;
     const before = await this.#read(from);
     if (before === null && progress.stream === stream) return progress;
@@ -111,28 +111,28 @@ export class SourceChange {
     if (isSameFeed && isSameSet(before.events, now.events)) return progress;
     const earlier = [...(progress.earlier ?? []), { definition: from, position }];
     // Of many, the one that came least far matters least.
-    const least = Math.min(...earlier.map((one) => one.position));
-    if (earlier.length > MAX_EARLIER) earlier.splice(earlier.findIndex((one) => one.position === least), 1);
+    const min = Math.min(...earlier.map((one) => one.position));
+    if (earlier.length > MAX_EARLIER) earlier.splice(earlier.findIndex((one) => one.position === min), 1);
     if (isSameFeed) return { ...progress, earlier };
     if (stream !== "$all") return { ...fromStart, earlier, id: progress.at.$s?.[stream] ?? -1 };
     return { ...fromStart, earlier, id: isSubset(reads, read) ? position : -1 };
   }
 
   /**
-   * Tells the lines that come only by what the source has gained since it was moved here; null: it has gained nothing.
-   * @param {Partial<Definition> | undefined} there what it read on the other server
+   * Recognizes the lines that come only by what the source has gained since it was migrated; null: it has gained nothing.
+   * @param {Partial<Definition> | undefined} original what it read on the other server
    * @param {Source} source @param {import("./category.mjs").CategoryOf} categoryOf
    * @returns {((line: string) => boolean) | null}
    */
-  gainedSince(there, source, categoryOf) {
+  gainedSince(original, source, categoryOf) {
     const { definition } = this.#current;
-    const read = namesOf({ ...definition, streams: there?.streams ?? [], categories: there?.categories ?? [] });
+    const read = namesOf({ ...definition, streams: original?.streams ?? [], categories: original?.categories ?? [] });
     const reads = namesOf(definition);
     if (read.length === 0 || isSubset(reads, read)) return null;
-    const isToldByLine = !read.some((name) => /^\$(bc-|category-|streams$)/.test(name));
+    const isKnownFromLine = !read.some((name) => /^\$(bc-|category-|streams$)/.test(name));
     return (line) => {
       const names = namesWith(source, JSON.parse(line), categoryOf);
-      return !names.some((name) => read.includes(name)) && (isToldByLine || names.some((name) => reads.includes(name)));
+      return !names.some((name) => read.includes(name)) && (isKnownFromLine || names.some((name) => reads.includes(name)));
     };
   }
 
@@ -142,8 +142,8 @@ export class SourceChange {
    * @returns {Promise<Source>}
    */
   async withoutPassed(source, progress, categoryOf) {
-    const end = earlierReachOf(progress);
-    if (!progress?.earlier || reachOf(progress) >= end) return source;
+    const end = earlierPositionOf(progress);
+    if (!progress?.earlier || readPositionOf(progress) >= end) return source;
     const earlier = await Promise.all(progress.earlier.map(async ({ definition, position }) => {
       const found = await this.#read(definition);
       return { names: new Set(found ? namesOf(found) : []), types: found?.events ?? [], position };
@@ -158,7 +158,7 @@ export class SourceChange {
         const passed = earlier.filter((one) => one.position >= position);
         return isBeyond || unread(namesWith(part, entry, categoryOf), entry.eventType, passed).some((name) => reads.has(name));
       };
-      return { ...part, takes: (/** @type {string} */ line) => (part.takes?.(line) ?? true) && (isBeyond || isNew(line)) };
+      return { ...part, accepts: (/** @type {string} */ line) => (part.accepts?.(line) ?? true) && (isBeyond || isNew(line)) };
     };
     return { ...narrow(source), parts: source.parts?.map(narrow) };
   }

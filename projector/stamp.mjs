@@ -9,7 +9,7 @@ export class Stamp {
   #id;
   #epoch;
   #wasImported;
-  #origin;
+  #migration;
   /** $v is id:epoch:version:format, as in KurrentDB. */
   members;
 
@@ -19,7 +19,7 @@ export class Stamp {
     this.#id = Number.parseInt(first.slice(0, 7), 16);
     this.#epoch = epoch;
     this.#wasImported = brought !== undefined;
-    this.#origin = run === first ? moved : undefined;
+    this.#migration = run === first ? moved : undefined;
     this.members = { $v: `${this.#id}:${epoch}:${version}:${FORMAT}`, $projection: name };
   }
 
@@ -34,7 +34,7 @@ export class Stamp {
   writerOf(metadata) {
     const { $v, $projection } = membersOf(metadata);
     if (typeof $v !== "string") return "other";
-    if (this.#origin && isFrom(this.#origin, metadata)) return "this";
+    if (this.#migration && isFrom(this.#migration, metadata)) return "this";
     // The server that it was imported from lets only one projection write to a stream.
     if ($projection === undefined) return this.#wasImported ? "earlier" : "other";
     const [id, epoch] = $v.split(":").map(Number);

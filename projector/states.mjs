@@ -6,18 +6,18 @@ import { LINES, address, linesOf } from "./node.mjs";
 import { isName } from "./targets.mjs";
 
 /** @typedef {import("./engine/engine.mjs").StoredState} StoredState */
-/** @typedef {(streams: string[]) => Promise<Map<string, number> | undefined>} AskVersions */
+/** @typedef {(streams: string[]) => Promise<Map<string, number> | undefined>} ReadVersions */
 
 /** Metadata of what the node shows by itself; whatever $settings say of the system's streams. */
-export const KEPT = { $maxCount: 1, $acl: { $r: "$admins", $w: "$admins", $d: "$admins", $mr: "$admins", $mw: "$admins" } };
+export const STATE_METADATA = { $maxCount: 1, $acl: { $r: "$admins", $w: "$admins", $d: "$admins", $mr: "$admins", $mw: "$admins" } };
 
-const KEPT_TEXT = JSON.stringify(KEPT);
+const STATE_METADATA_TEXT = JSON.stringify(STATE_METADATA);
 const PIECE = 32 << 10; // characters
-const TOGETHER = 16; // reads at a time: more would queue before those of other projections
+const CONCURRENCY = 16; // reads at a time: more would queue before those of other projections
 const FEW = 8; // states, which are read one by one
-const MOST_ASKED = 1000;
-const MOST_PAGE = 1 << 20; // characters, if all states are as large as the first
-const LEAST_SHARE = 0.1; // of the wanted states that a page must bring for another to be tried
+const MAX_BATCH = 1000;
+const MAX_PAGE = 1 << 20; // characters, if all states are as large as the first
+const MIN_HIT_RATE = 0.1; // of the wanted states that a page must bring for another to be tried
 
 /** @param {string} stream @param {string} type @param {string} members from the data on */
 const printAppend = (stream, type, members) =>
@@ -46,7 +46,7 @@ export function printStates(prefix, { states, fresh, deleted }) {
     const data = JSON.stringify(values);
     largest = Math.max(largest, data.length - "[]".length);
     text += printAppend(stream, "$ProjectionState", data + metadata);
-    if (isFresh.has(partition)) text += printAppend(`$$${stream}`, "$metadata", KEPT_TEXT);
+    if (isFresh.has(partition)) text += printAppend(`$$${stream}`, "$metadata", STATE_METADATA_TEXT);
     if (text.length < PIECE) continue;
     pieces.push(Buffer.from(text));
     text = "";
@@ -74,19 +74,19 @@ export class StateReader {
 
   /**
    * The states of partitions as they are stored, in any order; null: there is none.
-   * @param {string[]} partitions @param {AskVersions} askVersions
-   * @param {import("./migrated/states.mjs").MovedStates | null} [moved] has those that were never written here
+   * @param {string[]} partitions @param {ReadVersions} readVersions
+   * @param {import("./migrated/states.mjs").MigratedStates | null} [migrated] has those that were never written here
    */
-  async read(partitions, askVersions, moved) {
+  async read(partitions, readVersions, migrated) {
     /** @type {StoredState[]} */
     const states = [];
-    for (let at = 0; at < partitions.length; at += MOST_ASKED) {
-      const some = partitions.slice(at, at + MOST_ASKED);
-      const versions = some.length < FEW ? undefined : await askVersions(some.map((name) => this.#prefix + name).filter(isName));
+    for (let at = 0; at < partitions.length; at += MAX_BATCH) {
+      const some = partitions.slice(at, at + MAX_BATCH);
+      const versions = some.length < FEW ? undefined : await readVersions(some.map((name) => this.#prefix + name).filter(isName));
       const found = await (versions ? this.#readMany(some, versions) : this.#readEach(some));
       const unwritten = found.filter(isUnwritten).map(([partition]) => partition);
-      if (!moved || unwritten.length === 0) states.push(...found);
-      else states.push(...found.filter((state) => !isUnwritten(state)), ...(await moved.read(unwritten, askVersions)));
+      if (!migrated || unwritten.length === 0) states.push(...found);
+      else states.push(...found.filter((state) => !isUnwritten(state)), ...(await migrated.read(unwritten, readVersions)));
     }
     return states;
   }
@@ -104,7 +104,7 @@ export class StateReader {
         const partition = event.streamId.slice(this.#prefix.length);
         if (event.eventNumber === versions.get(event.streamId) && unread.delete(partition)) states.push(stateOf(partition, event));
       }
-      if (before - unread.size < before * LEAST_SHARE) break;
+      if (before - unread.size < before * MIN_HIT_RATE) break;
     }
     return states.concat(await this.#readEach([...unread]));
   }
@@ -114,13 +114,13 @@ export class StateReader {
     const stream = this.#prefix + partition;
     const [newest] = isName(stream) ? await this.#page(`${address(stream)}/head/backward/1`) : [];
     if (!newest) return [];
-    const most = Math.min(count, Math.ceil(MOST_PAGE / JSON.stringify(newest).length));
-    return this.#page(`${address("$all")}/${newest.position}/forward/${most}?stream=${encodeURIComponent(`${this.#prefix}*`)}`);
+    const max = Math.min(count, Math.ceil(MAX_PAGE / JSON.stringify(newest).length));
+    return this.#page(`${address("$all")}/${newest.position}/forward/${max}?stream=${encodeURIComponent(`${this.#prefix}*`)}`);
   }
 
   /** @param {string} path */
   async #page(path) {
-    return linesOf(await this.#node.insist("GET", path, { headers: LINES, signal: this.#signal }));
+    return linesOf(await this.#node.requestWithRetry("GET", path, { headers: LINES, signal: this.#signal }));
   }
 
   /** @param {string[]} partitions */
@@ -128,13 +128,13 @@ export class StateReader {
     /** @type {StoredState[]} */
     const states = [];
     const unread = partitions.values();
-    const readOn = async () => {
+    const drain = async () => {
       for (const partition of unread) {
         const stream = this.#prefix + partition;
         states.push(stateOf(partition, isName(stream) ? await this.#node.newest(stream, this.#signal) : null));
       }
     };
-    await Promise.all(Array.from({ length: TOGETHER }, readOn));
+    await Promise.all(Array.from({ length: CONCURRENCY }, drain));
     return states;
   }
 }

@@ -1,7 +1,7 @@
-// Where a projection's writes may go.  The node judges the same once more, and by the rights of the projection's maker:
+// Where a projection's writes may go.  The node checks the same once more, and by the rights of the projection's owner:
 // see multi_append.h.
 
-const LONGEST_NAME = 1000; // bytes
+const MAX_NAME = 1000; // bytes
 
 // As in name_is_reserved() of store/events/name.c.
 const RESERVED_NAMES = ["$all", "$authorization-policy-settings", "$case-sensitive", "$epoch-information",
@@ -20,14 +20,14 @@ export const baseOf = (stream) => (stream.startsWith("$$") ? stream.slice(2) : n
 /** @param {unknown} stream @returns {boolean} whether a stream can be called so */
 export function isName(stream) {
   return typeof stream === "string" && stream !== "" && stream !== "." && stream !== ".." &&
-    Buffer.byteLength(stream) <= LONGEST_NAME && !/[\p{Cc}\p{Cs}]/u.test(stream);
+    Buffer.byteLength(stream) <= MAX_NAME && !/[\p{Cc}\p{Cs}]/u.test(stream);
 }
 
 /**
  * Streams' names often come from events, which anybody may have written.
  * @param {string} projection its name @param {unknown} stream @returns {string | null} why it does not write there
  */
-export function faultOf(projection, stream) {
+export function targetError(projection, stream) {
   const name = typeof stream === "string" ? baseOf(stream) ?? stream : stream;
   if (!isName(name)) return "not a valid stream name";
   const own = `$projections-${projection}-`; // "a" has what begins like that of "a-b", but for what that one made

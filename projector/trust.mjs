@@ -1,8 +1,8 @@
-// Recognizes this program's own node by the tls section of rill.json.
+// Recognizes the projector's own node by the tls section of rill.json.
 //
 // Its certificate need not name the address at which it is reached.  So a server is trusted if it has the key of the
 // certificate in that section.  Otherwise, as when that file cannot be read, it needs a chain to ca_file (without one,
-// to the usual roots), and the name of the host that was asked or of the node's url.
+// to the default roots), and the name of the host that was asked or of the node's url.
 
 import { execFileSync } from "node:child_process";
 import { X509Certificate } from "node:crypto";

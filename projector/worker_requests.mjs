@@ -1,27 +1,26 @@
-// What the node's workers ask: whether a source can be run, what it reads, and what
-// would come of it.
+// Serves requests of the node's workers: check a source, read its events, or do a dry run.
 
 import { chmodSync, constants, openSync, renameSync, rmSync } from "node:fs";
 import net from "node:net";
 
 import { runDry } from "./dry_run.mjs";
 import { Ended, Engine } from "./engine/engine.mjs";
-import { Turns } from "./limiter.mjs";
-import { explain } from "./log.mjs";
+import { Limiter } from "./limiter.mjs";
+import { formatFault } from "./log.mjs";
 import { readEvents } from "./read_events.mjs";
 import { feedOf } from "./source.mjs";
 
 /** @typedef {import("./engine/engine.mjs").Definition} Definition */
 /** @typedef {import("./engine/engine.mjs").Dialect} Dialect */
 
-const checks = new Turns({ perOwner: 4, total: 8, maxWaiting: 28, timeoutMs: 20000 });
+const checks = new Limiter({ perOwner: 4, total: 8, maxWaiting: 28, timeoutMs: 20000 });
 // They take longer, and somebody may want to make a projection.
-const tries = new Turns({ perOwner: 2, total: 4, maxWaiting: 4, timeoutMs: 10000 });
-const BEAT_MS = 5000; // a node waits for 15 s, from the last byte on
-const MOST_BYTES = 8 << 20;
+const dryRuns = new Limiter({ perOwner: 2, total: 4, maxWaiting: 4, timeoutMs: 10000 });
+const KEEPALIVE_MS = 5000; // a node waits for 15 s, from the last byte on
+const MAX_BYTES = 8 << 20;
 
 /**
- * Load a source, and answer with what follows.
+ * Load a source, and reply with what next() returns.
  * @param {string} source @param {{ emits: boolean, dialect?: Dialect, owner?: string | null }} how owner: see Engine
  * @param {(engine: Engine, definition: Definition) => object | Promise<object>} next @returns {Promise<object>}
  */
@@ -29,7 +28,7 @@ async function load(source, { emits, dialect, owner }, next) {
   const engine = new Engine(owner);
   try {
     const { definition, fault } = await engine.load(source, { emits, dialect, isNew: true, ends: true });
-    if (!definition) return { fault: fault ? explain(fault) : "The source cannot be run." };
+    if (!definition) return { fault: fault ? formatFault(fault) : "The source cannot be run." };
     return await next(engine, definition);
   } catch (error) {
     return { fault: `The source cannot be run: ${/** @type {Error} */ (error).message}.`, mayPass: error instanceof Ended };
@@ -38,21 +37,21 @@ async function load(source, { emits, dialect, owner }, next) {
   }
 }
 
-/** @param {{ check: string, dialect?: Dialect, as?: string | null }} question
+/** @param {{ check: string, dialect?: Dialect, as?: string | null }} request
  * @returns {Promise<{ definition?: Definition, fault?: string, mayPass?: boolean }>} mayPass: the source is not to blame */
-export function check(question) {
-  return load(String(question.check), { emits: true, dialect: question.dialect, owner: question.as }, (_, definition) => {
+export function check(request) {
+  return load(String(request.check), { emits: true, dialect: request.dialect, owner: request.as }, (_, definition) => {
     feedOf(definition);
     return { definition };
   });
 }
 
-/** @param {import("./node.mjs").Node} node @param {{ try: string, emits: boolean, dialect?: Dialect, as: string | null }} question */
-function tryOut(node, question) {
+/** @param {import("./node.mjs").Node} node @param {{ try: string, emits: boolean, dialect?: Dialect, as: string | null }} request */
+function dryRun(node, request) {
   // Code that is being tried out gets a process of its own.
-  return load(question.try, question, async (engine, definition) => {
+  return load(request.try, request, async (engine, definition) => {
     // A text in the text: the node passes it on, with numbers as large as they may be.
-    return { outcome: JSON.stringify(await runDry(node, engine, question.try, definition, question.as)) };
+    return { outcome: JSON.stringify(await runDry(node, engine, request.try, definition, request.as)) };
   });
 }
 
@@ -62,56 +61,56 @@ async function readLine(socket) {
   socket.setEncoding("utf8");
   for await (const part of socket.iterator({ destroyOnReturn: false })) {
     text += part;
-    if (text.includes("\n") || text.length > MOST_BYTES) break;
+    if (text.includes("\n") || text.length > MAX_BYTES) break;
   }
   return text;
 }
 
-/** Answer in the asker's turn; with {} if too many wait for theirs, or it takes too long.
- * @param {Turns} turns @param {string | null} owner @param {() => Promise<object>} answer */
-async function inTurn(turns, owner, answer) {
-  const leave = await turns.take(owner);
-  return leave ? answer().finally(leave) : {};
+/** Do the work within the owner's limit.  The reply is {} if too many wait, or the wait times out.
+ * @param {Limiter} limiter @param {string | null} owner @param {() => Promise<object>} work */
+async function limited(limiter, owner, work) {
+  const release = await limiter.acquire(owner);
+  return release ? work().finally(release) : {};
 }
 
-/** @param {import("./node.mjs").Node} node @param {any} question see projector.h */
-function answerTo(node, question) {
-  const owner = question.as ?? null;
-  if ("try" in question) return inTurn(tries, owner, () => tryOut(node, question));
-  if ("read" in question) return inTurn(tries, owner, () => readEvents(node, question));
-  return inTurn(checks, owner, () => check(question));
+/** @param {import("./node.mjs").Node} node @param {any} request see projector.h */
+function replyTo(node, request) {
+  const owner = request.as ?? null;
+  if ("try" in request) return limited(dryRuns, owner, () => dryRun(node, request));
+  if ("read" in request) return limited(dryRuns, owner, () => readEvents(node, request));
+  return limited(checks, owner, () => check(request));
 }
 
 /** @param {import("./node.mjs").Node} node @param {net.Socket} socket @param {(name: string) => void} onUse */
 async function serve(node, socket, onUse) {
   socket.on("error", () => socket.destroy());
   /** @type {NodeJS.Timeout | undefined} */
-  let beat;
+  let keepalive;
   try {
     const text = await readLine(socket);
-    if (text === "") return; // somebody looks whether anybody is here
-    beat = setInterval(() => socket.write(" "), BEAT_MS);
-    const question = JSON.parse(text);
-    if ("used" in question) {
-      onUse(question.used);
+    if (text === "") return; // a check that the projector runs
+    keepalive = setInterval(() => socket.write(" "), KEEPALIVE_MS);
+    const request = JSON.parse(text);
+    if ("used" in request) {
+      onUse(request.used);
       socket.destroy();
       return;
     }
-    socket.end(JSON.stringify(await answerTo(node, question)));
+    socket.end(JSON.stringify(await replyTo(node, request)));
   } catch {
     socket.destroy();
   } finally {
-    clearInterval(beat);
+    clearInterval(keepalive);
   }
 }
 
-/** Answer at a socket that only the node's user can open.
+/** Listen on a socket that only the node's user can open.
  * @param {string} folder @param {import("./node.mjs").Node} node
- * @param {(name: string) => void} onUse told when a client reads a transient projection @returns {Promise<net.Server>} */
-export function answerIn(folder, node, onUse) {
+ * @param {(name: string) => void} onUse called when a client reads a transient projection @returns {Promise<net.Server>} */
+export function serveWorkers(folder, node, onUse) {
   // A socket's address has at most 107 bytes, however long the folder's is.
   const path = `/proc/self/fd/${openSync(folder, constants.O_RDONLY | constants.O_DIRECTORY)}/projector.socket`;
-  // The last one's stays until then: where there is none, a node says that this program is missing.
+  // The last one's stays until then: where there is none, a node reports that the projector is missing.
   const draft = `${path}.new`;
   rmSync(draft, { force: true });
   const server = net.createServer({ allowHalfOpen: true }, (socket) => serve(node, socket, onUse));

@@ -1,4 +1,4 @@
-// What a projection's events have come to, written at once: how far it is, states,
+// Writes a projection's output atomically: its progress, states,
 // results and new events are one request, which happens whole or not at all.  Its
 // condition is that the definition and the newest progress are those that are known
 // here: so no kill, reset or second process doubles or loses anything.
@@ -9,8 +9,8 @@ import { isDeepStrictEqual } from "node:util";
 import { redact } from "./log.mjs";
 import { address } from "./node.mjs";
 import { hideEarlierRuns } from "./reset.mjs";
-import { KEPT, StateReader, printStates } from "./states.mjs";
-import { baseOf, faultOf, isReserved } from "./targets.mjs";
+import { STATE_METADATA, StateReader, printStates } from "./states.mjs";
+import { baseOf, targetError, isReserved } from "./targets.mjs";
 
 /**
  * @typedef {import("./engine/engine.mjs").Outcome} Outcome
@@ -19,20 +19,20 @@ import { baseOf, faultOf, isReserved } from "./targets.mjs";
  * @typedef {{ stream: string, expectedVersion?: number, events?: Event[] }} Append
  * @typedef {import("./engine/engine.mjs").Written} Written
  * @typedef {{ name: string, number: number, run: string, tracks: boolean, isTransient: boolean, as?: string | null,
- *   definition: import("./engine/engine.mjs").Definition, stamp?: import("./stamp.mjs").Stamp | null, wasMoved?: boolean }} About
+ *   definition: import("./engine/engine.mjs").Definition, stamp?: import("./stamp.mjs").Stamp | null, wasMigrated?: boolean }} Projection
  *   number: of the definition's event; as: with whose rights it writes; stamp: none in Event Store 4's dialect
  */
 
 const NO_VERSION = Number.MAX_SAFE_INTEGER; // that no stream can have
-const MOST_KNOWN = 100000;
-const MOST_TRIES = 20; // while others write to the same streams
+const MAX_KNOWN = 100000;
+const MAX_TRIES = 20; // while others write to the same streams
 /** As the reference writes it.  The node narrows it to those who may read the state: see result_access.h. */
 const RESULTS_ACL = { $acl: { $r: "$all", $mr: "$all" } };
 
 /** The definition has changed, or another process runs the projection. */
 export class Superseded extends Error {}
 
-/** The node does not take what was written for some events: these are to be handled one by one, to find the one at fault. */
+/** The node rejects the output of some events: these are to be handled one by one, to find the one at fault. */
 export class Refused extends Error {}
 
 /** @param {unknown} stream @param {string} why */
@@ -54,7 +54,7 @@ export const resultType = (data) => (data === null ? "ResultRemoved" : "Result")
 
 export class Writer {
   #node;
-  #about;
+  #projection;
   #progress;
   #version;
   #as;
@@ -65,15 +65,15 @@ export class Writer {
   #signal;
 
   /**
-   * @param {import("./node.mjs").Node} node @param {About} about
-   * @param {number} version of the stream that says how far it is @param {AbortSignal} signal
+   * @param {import("./node.mjs").Node} node @param {Projection} projection
+   * @param {number} version of the progress stream @param {AbortSignal} signal
    */
-  constructor(node, about, version, signal) {
+  constructor(node, projection, version, signal) {
     this.#node = node;
-    this.#about = about;
-    this.#progress = `$projected-${about.run}`;
+    this.#projection = projection;
+    this.#progress = `$projected-${projection.run}`;
     this.#version = version;
-    this.#as = about.as;
+    this.#as = projection.as;
     this.#signal = signal;
   }
 
@@ -89,12 +89,12 @@ export class Writer {
 
   /**
    * The states of partitions as they are stored; null: there is none.
-   * @param {string[]} partitions @param {import("./migrated/states.mjs").MovedStates | null} moved has those never written here
+   * @param {string[]} partitions @param {import("./migrated/states.mjs").MigratedStates | null} migrated has those never written here
    * @returns {Promise<import("./engine/engine.mjs").StoredState[]>}
    */
-  readStates(partitions, moved) {
+  readStates(partitions, migrated) {
     const reader = new StateReader(this.#node, this.stateStream(""), this.#signal);
-    return reader.read(partitions, async (streams) => (await this.#askVersions(streams)).versions, moved);
+    return reader.read(partitions, async (streams) => (await this.#readVersions(streams)).versions, migrated);
   }
 
   /**
@@ -102,51 +102,51 @@ export class Writer {
    * @param {Batch} batch @param {object} progress
    */
   async write(batch, progress) {
-    const outcome = this.#about.isTransient ? { ...batch, writes: [], results: [] } : batch;
+    const outcome = this.#projection.isTransient ? { ...batch, writes: [], results: [] } : batch;
     const step = { outcome, copies: await this.#readCopies(outcome.writes), progress };
     for (let tries = 0; ; tries++) {
       const { appends, states } = await this.#print(step);
       const isForeign = appends.some(({ stream }) => !isReserved(baseOf(stream) ?? stream));
-      // The answer lists each stream, megabytes of them; only the versions of those that are known here matter.
+      // The response lists each stream, megabytes of them; only the versions of those that are known here matter.
       const isListWanted = appends.some(({ stream }) => this.#known.has(stream));
-      const answer = await this.#send(appends, { as: isForeign ? this.#as : undefined, drops: isListWanted ? undefined : 201 }, states);
-      if (answer.status === 201) {
+      const response = await this.#send(appends, { as: isForeign ? this.#as : undefined, discardOn: isListWanted ? undefined : 201 }, states);
+      if (response.status === 201) {
         this.#version++;
-        return this.#note(isListWanted ? JSON.parse(answer.body.toString()).streams : []);
+        return this.#recordVersions(isListWanted ? JSON.parse(response.body.toString()).streams : []);
       }
-      if (answer.status === 409) this.#learn(JSON.parse(answer.body.toString()).failed, tries === MOST_TRIES);
-      else if (answer.status === 400 || answer.status === 413)
-        throw new Refused(`the node rejected the projection's output: ${answer.body.toString().trim()}`);
-      else throw new Error(`cannot write: ${answer.body.toString().trim()}`);
+      if (response.status === 409) this.#handleConflict(JSON.parse(response.body.toString()).failed, tries === MAX_TRIES);
+      else if (response.status === 400 || response.status === 413)
+        throw new Refused(`the node rejected the projection's output: ${response.body.toString().trim()}`);
+      else throw new Error(`cannot write: ${response.body.toString().trim()}`);
     }
   }
 
-  /** @param {Append[]} appends @param {{ as?: string | null, drops?: number }} [how]
+  /** @param {Append[]} appends @param {{ as?: string | null, discardOn?: number }} [options]
    * @param {Buffer[]} [more] appends that are printed already */
-  #send(appends, how = {}, more = []) {
+  #send(appends, options = {}, more = []) {
     const body = [Buffer.from(`{"append":${JSON.stringify(appends).slice(0, -1)}`), ...more, Buffer.from("]}")];
-    return this.#node.insist("POST", "/streams", { ...how, headers: { "Content-Type": "application/json" }, body, signal: this.#signal });
+    return this.#node.requestWithRetry("POST", "/streams", { ...options, headers: { "Content-Type": "application/json" }, body, signal: this.#signal });
   }
 
   /** @param {{ stream: string, currentVersion: number }[]} streams */
-  #note(streams) {
+  #recordVersions(streams) {
     for (const { stream, currentVersion } of streams)
       if (this.#known.has(stream)) this.#known.set(stream, { last: currentVersion, isNew: false });
-    if (this.#known.size > MOST_KNOWN) this.#known.clear();
+    if (this.#known.size > MAX_KNOWN) this.#known.clear();
   }
 
-  /** Why it was not written.
+  /** Throws, unless the write can be retried.
    * @param {{ stream: string, reason: string, refused?: boolean }[]} failed @param {boolean} isLast */
-  #learn(failed, isLast) {
+  #handleConflict(failed, isLast) {
     for (const { stream, reason, refused } of failed) {
-      if (stream === this.#progress || stream === `$projection-${this.#about.name}`)
-        throw new Superseded(`${this.#about.name} was changed, or is running elsewhere`);
+      if (stream === this.#progress || stream === `$projection-${this.#projection.name}`)
+        throw new Superseded(`${this.#projection.name} was changed, or is running elsewhere`);
       if (refused) throw cannotWrite(stream, reason);
       if (!this.#known.delete(baseOf(stream) ?? stream) || isLast) throw new Error(`cannot write to ${redact(`${stream}: ${reason}`)}`);
     }
   }
 
-  /** The bytes of events that are no JSON, where their text does not tell all.
+  /** The bytes of events that are no JSON, where their text is not exact.
    * @param {Outcome["writes"]} writes @returns {Promise<Map<object, Buffer>>} */
   async #readCopies(writes) {
     const found = new Map();
@@ -155,32 +155,32 @@ export class Writer {
       found.set(written, Buffer.from(String(written.data)));
       if (!written.copy || !String(written.data).includes("\ufffd")) continue;
       const { streamId, number } = written.copy;
-      const answer = await this.#node.insist("GET", `${address(streamId)}/${number}`, {
+      const response = await this.#node.requestWithRetry("GET", `${address(streamId)}/${number}`, {
         headers: { Accept: "application/octet-stream", "ES-ResolveLinkTos": "False" }, as: this.#as, signal: this.#signal });
-      if (answer.status === 200) found.set(written, answer.body);
+      if (response.status === 200) found.set(written, response.body);
     }
     return found;
   }
 
   /** With one request that can write nothing.
    * @param {string[]} streams @returns {Promise<{ versions?: Map<string, number>, why?: string }>} why: it was refused */
-  async #askVersions(streams) {
+  async #readVersions(streams) {
     const conditions = streams.map((stream) => ({ stream, expectedVersion: NO_VERSION }));
     const never = { stream: this.#progress, expectedVersion: NO_VERSION, events: [event("$Never", "")] };
-    const answer = await this.#send([...conditions, never]);
-    if (answer.status !== 409) return { why: answer.body.toString().trim() };
+    const response = await this.#send([...conditions, never]);
+    if (response.status !== 409) return { why: response.body.toString().trim() };
     const versions = new Map();
-    for (const { stream, currentVersion } of JSON.parse(answer.body.toString()).failed) versions.set(stream, currentVersion);
+    for (const { stream, currentVersion } of JSON.parse(response.body.toString()).failed) versions.set(stream, currentVersion);
     return { versions };
   }
 
-  /** Learn the versions of streams, and whether they have metadata. @param {string[]} streams */
-  async #look(streams) {
+  /** Read the versions of streams, and whether they have metadata. @param {string[]} streams */
+  async #loadVersions(streams) {
     const unknown = streams.filter((stream) => !this.#known.has(stream));
     if (unknown.length === 0) return;
-    const { versions: found, why } = await this.#askVersions(unknown.flatMap((stream) => [stream, `$$${stream}`]));
+    const { versions: found, why } = await this.#readVersions(unknown.flatMap((stream) => [stream, `$$${stream}`]));
     if (!found) throw new Refused(`the node rejected the projection's output: ${why}`);
-    const { stamp } = this.#about;
+    const { stamp } = this.#projection;
     const written = stamp?.wasReset ? unknown.filter((stream) => (found.get(stream) ?? -1) >= 0) : [];
     if (stamp) await hideEarlierRuns(this.#node, written, { stamp, as: this.#as, signal: this.#signal });
     for (const stream of unknown) {
@@ -193,14 +193,14 @@ export class Writer {
   /** The newest number of each of these streams; -1: it is not there, or this projection does not write to it.
    * @param {string[]} streams @returns {Promise<Map<string, number>>} */
   async lastOf(streams) {
-    const known = streams.filter((stream) => baseOf(stream) === null && faultOf(this.#about.name, stream) === null);
-    await this.#look(known);
+    const known = streams.filter((stream) => baseOf(stream) === null && targetError(this.#projection.name, stream) === null);
+    await this.#loadVersions(known);
     return new Map(streams.map((stream) => [stream, this.#known.get(stream)?.last ?? -1]));
   }
 
   /** @param {string} partition @returns {[string, string | null]} the stream of results, and that of links to them */
   resultStreams(partition) {
-    const { name, definition } = this.#about;
+    const { name, definition } = this.#projection;
     const { resultStreamName, partitionResultStreamNamePattern } = definition.options;
     const all = resultStreamName ?? `$projections-${name}-result`;
     if (partition === "") return [all, null];
@@ -209,20 +209,20 @@ export class Writer {
   }
 
   /** The metadata of an event, with who wrote it. @param {string} type @param {object} [metadata] */
-  #mark(type, metadata) {
-    const { name, stamp, wasMoved } = this.#about;
-    return { ...metadata, ...(stamp?.members ?? (type === "$>" || wasMoved ? { $projection: name } : {})) };
+  #stamp(type, metadata) {
+    const { name, stamp, wasMigrated } = this.#projection;
+    return { ...metadata, ...(stamp?.members ?? (type === "$>" || wasMigrated ? { $projection: name } : {})) };
   }
 
   /** @param {Written} written @param {Map<object, Buffer>} copies @returns {Event} */
   #printOne(written, copies) {
     const { type, data, metadata } = written;
-    const marked = this.#mark(type, metadata);
+    const stamped = this.#stamp(type, metadata);
     const bytes = copies.get(written);
-    return bytes ? plain(type, bytes, marked) : event(type, data, marked);
+    return bytes ? plain(type, bytes, stamped) : event(type, data, stamped);
   }
 
-  /** Learn of the streams that are written to.  Throws Refused. @param {Batch} batch */
+  /** Check the streams that are written to.  Throws Refused. @param {Batch} batch */
   async #checkTargets({ writes, results }) {
     const targets = new Set(writes.map(({ stream }) => stream));
     for (const { partition } of results)
@@ -230,10 +230,10 @@ export class Writer {
         if (stream !== null && baseOf(stream) !== null) throw cannotWrite(stream, "results cannot be written to a metadata stream");
         else if (stream !== null) targets.add(stream);
     for (const stream of targets) {
-      const fault = faultOf(this.#about.name, stream);
-      if (fault) throw cannotWrite(stream, fault);
+      const error = targetError(this.#projection.name, stream);
+      if (error) throw cannotWrite(stream, error);
     }
-    await this.#look([...new Set([...targets].map((stream) => baseOf(stream) ?? stream))]);
+    await this.#loadVersions([...new Set([...targets].map((stream) => baseOf(stream) ?? stream))]);
   }
 
   /** The writes without metadata that is in force already, as after a reset.  Throws Refused for a change of it.
@@ -253,8 +253,8 @@ export class Writer {
         continue;
       }
       if (!inForce.has(base)) inForce.set(base, (await this.#node.newest(written.stream, this.#signal))?.data);
-      const there = Object(inForce.get(base));
-      if (!isDeepStrictEqual({ ...there, ...Object(written.data) }, there))
+      const existing = Object(inForce.get(base));
+      if (!isDeepStrictEqual({ ...existing, ...Object(written.data) }, existing))
         throw cannotWrite(written.stream, "only the event that creates a stream can set its metadata");
     }
     return rest;
@@ -267,15 +267,15 @@ export class Writer {
     /** @type {Map<string, Event[]>} */
     const events = new Map();
     const add = (/** @type {string} */ stream, /** @type {Event} */ one) => {
-      const there = events.get(stream);
-      if (there) there.push(one);
+      const existing = events.get(stream);
+      if (existing) existing.push(one);
       else events.set(stream, [one]);
     };
     for (const { partition, data, metadata, number: written } of results) {
       const [stream, all] = this.resultStreams(partition);
       const number = written ?? (this.#known.get(stream)?.last ?? -1) + (events.get(stream)?.length ?? 0) + 1;
-      if (written === undefined) add(stream, event(resultType(data), data, this.#mark("Result", metadata)));
-      if (all) add(all, plain("$>", `${number}@${stream}`, this.#mark("$>", metadata)));
+      if (written === undefined) add(stream, event(resultType(data), data, this.#stamp("Result", metadata)));
+      if (all) add(all, plain("$>", `${number}@${stream}`, this.#stamp("$>", metadata)));
     }
     for (const written of await this.#withoutRepeatedMetadata(writes)) add(written.stream, this.#printOne(written, copies));
     return events;
@@ -302,7 +302,7 @@ export class Writer {
 
   /** The whole request. @param {Step} step */
   async #print(step) {
-    const { name, number, run, tracks } = this.#about;
+    const { name, number, run, tracks } = this.#projection;
     const events = await this.#printEvents(step);
     const targets = this.#printTargets(events, step);
     const { pieces: states, unnamed, largest } = printStates(this.stateStream(""), step.outcome);
@@ -315,11 +315,11 @@ export class Writer {
       { stream: this.#progress, expectedVersion: this.#version, events: [event("$ProjectionProgress", progress)] },
       ...targets,
     ];
-    if (this.#version < 0) appends.push({ stream: `$$${this.#progress}`, events: [event("$metadata", KEPT)] });
-    const made = tracks ? targets.filter(({ stream }) => !isReserved(stream) && this.#known.get(stream)?.isNew) : [];
-    if (made.length > 0)
+    if (this.#version < 0) appends.push({ stream: `$$${this.#progress}`, events: [event("$metadata", STATE_METADATA)] });
+    const created = tracks ? targets.filter(({ stream }) => !isReserved(stream) && this.#known.get(stream)?.isNew) : [];
+    if (created.length > 0)
       appends.push({ stream: `$projections-${name}-emittedstreams`,
-        events: made.map(({ stream }) => event("$StreamTracked", stream, { $run: run })) });
+        events: created.map(({ stream }) => event("$StreamTracked", stream, { $run: run })) });
     return { appends, states };
   }
 }

@@ -14,12 +14,12 @@ export { Ended, Exhausted };
  *   id: of the line that caused it
  * @typedef {{ partition: string, data: unknown, metadata?: object, id?: number, number?: number }} Result data: null if
  *   the result was removed; number: it is written already, but the link to it is not
- * @typedef {[partition: string, state: unknown, isDeleted?: boolean, result?: unknown, movedAt?: number]} StoredState
- *   movedAt: it comes from another server, and includes the lines up to this id
+ * @typedef {[partition: string, state: unknown, isDeleted?: boolean, result?: unknown, migratedAt?: number]} StoredState
+ *   migratedAt: it comes from another server, and includes the lines up to this id
  * @typedef {{ handled: number, fault: Fault | null, logs: string[], states: [string, unknown, unknown?][],
  *   fresh: string[], deleted: string[], writes: Written[], results: Result[], isKept?: boolean, cached?: number }} Outcome
- *   fresh, deleted: partitions, of those with states, that had none before, and whose stream is deleted; isKept: what
- *   came of the events will be told with the next ones; cached: how many states it remembers
+ *   fresh, deleted: partitions, of those with states, that had none before, and whose stream is deleted; isKept: the
+ *   output will be returned with that of the next events; cached: how many states it remembers
  * @typedef {{ allStreams?: boolean, allEvents?: boolean, categories: string[], streams: string[], events: string[],
  *   byStreams?: boolean, byCustomPartitions?: boolean, options: Record<string, any>, dialect?: "kurrentdb" }} Definition
  */
@@ -76,31 +76,31 @@ export class Engine {
   stop(why = new Ended("the engine was stopped")) {
     if (this.#stopped) return;
     this.#stopped = why;
-    this.#leave(why);
+    this.#close(why);
   }
 
   /** @param {Error} why */
-  #leave(why) {
+  #close(why) {
     this.#sandbox.close(this.#realm, why);
     release(this.#sandbox);
   }
 
-  /** @param {{ do: string } & Record<string, unknown>} question @param {string[]} [lines] @returns {Promise<any>} */
-  async #ask(question, lines = []) {
+  /** @param {{ do: string } & Record<string, unknown>} request @param {string[]} [lines] @returns {Promise<any>} */
+  async #request(request, lines = []) {
     if (this.#stopped) throw this.#stopped;
     const { compilationTimeout, executionTimeout, maxStateSize } = this.#limits;
-    const [action, timeout] = question.do === "load" ? ["compile", compilationTimeout] : ["execute", executionTimeout];
+    const [action, timeout] = request.do === "load" ? ["compile", compilationTimeout] : ["execute", executionTimeout];
     const tooLong = `it took too long to ${action}: more than ${timeout / 1000} s of CPU time`;
-    const body = Buffer.from([JSON.stringify(question), ...lines].join("\n"));
+    const body = Buffer.from([JSON.stringify(request), ...lines].join("\n"));
     try {
-      const { text, waitedMs } = await this.#sandbox.ask(this.#realm, body, {
+      const { text, waitedMs } = await this.#sandbox.request(this.#realm, body, {
         cpuMs: Math.max(MIN_REQUEST_MS, timeout + REQUEST_EXTRA_MS), timedOut: () => new Exhausted(tooLong),
         isUrgent: this.#requests++ < URGENT_REQUESTS,
-        bytes: question.do === "results" ? Infinity : Math.max(MAX_REPLY_BYTES, 4 * maxStateSize) });
+        bytes: request.do === "results" ? Infinity : Math.max(MAX_REPLY_BYTES, 4 * maxStateSize) });
       this.#exchanged += body.length + text.length;
-      const { longestCallMs = 0, ...answer } = JSON.parse(text);
+      const { longestCallMs = 0, ...reply } = JSON.parse(text);
       if (longestCallMs - waitedMs > timeout) throw new Overran(tooLong);
-      return answer;
+      return reply;
     } catch (error) {
       this.#isSuspect ||= error instanceof Exhausted || (this.#sandbox.hasEnded && this.#exchanged > LARGE_BYTES);
       // Another source may have taken the memory.
@@ -109,8 +109,8 @@ export class Engine {
   }
 
   /**
-   * Run a source, which says what it wants.  isNew: nothing has been computed before.  ends: results are asked for in
-   * the end, and not told with each event.  name: whose links are left out.  feed: the stream that is read.
+   * Run a source, to get its definition.  isNew: nothing has been computed before.  ends: results are asked for in
+   * the end, and not returned with each event.  name: whose links are left out.  feed: the stream that is read.
    * executionTimeout: see limitsOf().
    * @param {string} source
    * @param {{ name?: string, dialect?: Dialect | null, feed?: string, emits: boolean, isNew: boolean, ends: boolean,
@@ -120,17 +120,17 @@ export class Engine {
   async load(source, how) {
     const dialect = dialectOf(source, how.dialect);
     this.#limits = limitsOf(dialect, how.executionTimeout);
-    const question = { do: "load", source, how: { ...how, dialect, maxStateSize: this.#limits.maxStateSize } };
+    const request = { do: "load", source, how: { ...how, dialect, maxStateSize: this.#limits.maxStateSize } };
     try {
-      return await this.#ask(question);
+      return await this.#request(request);
     } catch (error) {
       // The others in its process may be to blame, if only by the time that it took to collect their garbage.
       if (this.#stopped || this.#owner === null || !(error instanceof Ended || error instanceof Overran)) throw error;
-      this.#leave(error);
+      this.#close(error);
       if (this.#isSuspect) this.#owner = null;
       this.#sandbox = acquire(this.#owner);
       this.#realm = this.#sandbox.open();
-      return this.#ask(question);
+      return this.#request(request);
     }
   }
 
@@ -143,20 +143,20 @@ export class Engine {
    * @returns {Promise<Outcome>}
    */
   async handle(lines, read, { after = -1, links = [], ids = [], mayKeep = false } = {}) {
-    let answer = await this.#ask({ do: "handle", after, links, ids, mayKeep }, lines);
-    while (answer.need) answer = await this.#ask({ do: "states", states: await read(answer.need) });
-    if (answer.isKept) return { ...KEPT, handled: answer.handled };
-    if (!Array.isArray(answer.states)) throw new Exhausted(answer.fault?.message ?? "the engine is not responding");
-    return answer;
+    let reply = await this.#request({ do: "handle", after, links, ids, mayKeep }, lines);
+    while (reply.need) reply = await this.#request({ do: "states", states: await read(reply.need) });
+    if (reply.isKept) return { ...KEPT, handled: reply.handled };
+    if (!Array.isArray(reply.states)) throw new Exhausted(reply.fault?.message ?? "the engine is not responding");
+    return reply;
   }
 
-  /** Tell it states. @param {StoredState[]} states */
+  /** Give it states. @param {StoredState[]} states */
   async remember(states) {
-    await this.#ask({ do: "states", states });
+    await this.#request({ do: "states", states });
   }
 
   /** The result of each partition, in the order of their names. @returns {Promise<{ results?: Result[], fault?: Fault }>} */
   results() {
-    return this.#ask({ do: "results" });
+    return this.#request({ do: "results" });
   }
 }

@@ -27,14 +27,14 @@
     return text.length;
   }
 
-  /** A member's text as it stands there: the first of this name from a place on, where only strings are in between, in
+  /** A member's text verbatim: the first of this name from an offset on, where only strings are in between, in
    * which quotes are escaped. */
   function rawMember(text, member, from = 0) {
     const start = text.indexOf(`,"${member}":`, from) + member.length + 4;
     return text.slice(start, endOfValue(text, start));
   }
 
-  /** What stands behind the data in a line. */
+  /** What follows the data in a line. */
   function behindData(line, told) {
     const member = told.dataBase64 === undefined ? "data" : "dataBase64";
     return line.slice(endOfValue(line, line.indexOf(`,"${member}":`) + member.length + 4));

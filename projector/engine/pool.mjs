@@ -34,7 +34,7 @@ function unusedProcess() {
 export function acquire(owner) {
   replacing?.refresh();
   for (const [sandbox, use] of shared)
-    if (use.owner === owner && sandbox.hasRoom) {
+    if (use.owner === owner && sandbox.hasCapacity) {
       clearTimeout(use.idle);
       return sandbox;
     }
@@ -51,6 +51,6 @@ export function release(sandbox) {
     shared.delete(sandbox);
     sandbox.kill();
   };
-  if (use && sandbox.hasRoom && !sandbox.isBusy) use.idle = setTimeout(discard, IDLE_MS).unref();
+  if (use && sandbox.hasCapacity && !sandbox.isBusy) use.idle = setTimeout(discard, IDLE_MS).unref();
   else discard();
 }

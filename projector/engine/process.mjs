@@ -23,13 +23,13 @@ const INTERRUPT_MS = 1000; // of CPU time, after which a process that has ignore
 const MAX_SLOWDOWN = 20; // of the clock's time to CPU time
 const MAX_REALMS = 256;
 const MEMORY_MB = 256; // for objects
-const MOST_DATA = (MEMORY_MB + 256) << 20; // bytes that node itself, and buffers, take as well
+const MAX_DATA = (MEMORY_MB + 256) << 20; // bytes that node itself, and buffers, take as well
 const TICKS = 100; // of /proc/PID/stat, a second
 // For V8: a small young generation, and no threads that would each have memory of their own.
 const SMALL = ["--max-semi-space-size=1", "--single-threaded", "--expose-gc"];
-/** It collects its garbage when it has had no question for so long, after so many bytes of them. */
-const REST_MS = 1000;
-const REST_BYTES = 256 << 10;
+/** It collects its garbage when it has had no request for so long, after so many bytes of them. */
+const GC_IDLE_MS = 1000;
+const GC_BYTES = 256 << 10;
 const REALM_BYTES = 64 << 10; // what a closed realm counts towards them
 
 const PROGRAM = fileURLToPath(new URL("sandbox.mjs", import.meta.url));
@@ -57,14 +57,14 @@ function permissions() {
  * @param {number} pid @returns {Promise<void>}
  */
 function confine(pid) {
-  const limits = ["--nofile=0", "--nproc=0", "--fsize=0", "--core=0", `--data=${MOST_DATA}`];
+  const limits = ["--nofile=0", "--nproc=0", "--fsize=0", "--core=0", `--data=${MAX_DATA}`];
   return new Promise((resolve, reject) => {
     execFile("prlimit", ["--pid", String(pid), ...limits], (error) => (error ? reject(error) : resolve()));
   });
 }
 
 /** @param {number} pid @returns {Promise<number>} seconds of the processor's time so far */
-async function workOf(pid) {
+async function cpuTimeOf(pid) {
   const text = await readFile(`/proc/${pid}/stat`, "utf8").catch(() => "");
   const fields = text.slice(text.lastIndexOf(")") + 2).split(" ");
   return (Number(fields[11]) + Number(fields[12])) / TICKS || 0;
@@ -87,9 +87,9 @@ export class SandboxProcess {
   /** @type {Error | null} */
   #ended = null;
   #usedMb = 0;
-  #garbage = 0; // bytes since it has rested
+  #garbage = 0; // bytes since the last collection
   /** @type {NodeJS.Timeout | undefined} */
-  #resting;
+  #gcTimer;
   /** @type {NodeJS.Timeout | undefined} */
   #watchdog;
 
@@ -98,11 +98,11 @@ export class SandboxProcess {
       "--no-flush-bytecode", `--max-old-space-size=${MEMORY_MB}`, ...SMALL, PROGRAM];
     this.#child = spawn("setpriv", ["--no-new-privs", "--pdeathsig", "KILL", process.execPath, ...node],
       { cwd: "/", env: {}, stdio: ["pipe", "pipe", "ignore"] });
-    // Only the watchdog keeps this program alive, while a reply is due.
+    // Only the watchdog keeps the projector alive, while a reply is due.
     for (const handle of /** @type {any[]} */ ([this.#child, this.#child.stdin, this.#child.stdout])) handle?.unref();
     const fail = (/** @type {Error} */ error) => this.kill(new Ended(`the engine cannot be started: ${error.message}`));
     this.#child.stdout?.on("data", (part) => this.#receive(part));
-    this.#child.stdin?.on("error", () => {}); // it has ended: that is told below
+    this.#child.stdin?.on("error", () => {}); // it has ended: that is handled below
     this.#child.on("error", fail);
     this.#child.on("close", (status, signal) => {
       const how = `the engine exited (${signal ?? status})`;
@@ -133,7 +133,7 @@ export class SandboxProcess {
   }
 
   /** Whether another realm would find memory, and would not wait behind a slow one. */
-  get hasRoom() {
+  get hasCapacity() {
     const isHeldUp = this.#isConfined && this.#running?.isSlow;
     return !this.hasEnded && !isHeldUp && this.#realms.size < MAX_REALMS && this.#usedMb < MEMORY_MB / 2;
   }
@@ -155,7 +155,7 @@ export class SandboxProcess {
 
   /** After a failure the realm can only be closed.
    * @param {number} realm @param {Buffer} body @param {Budget} budget @returns {Promise<Reply>} */
-  ask(realm, body, budget) {
+  request(realm, body, budget) {
     return new Promise((resolve, reject) => {
       if (this.#ended) return reject(this.#ended);
       this.#queue.push({ realm, body, budget, resolve, reject });
@@ -190,16 +190,16 @@ export class SandboxProcess {
 
   #sendNext() {
     if (this.#running || !this.#isConfined) return;
-    clearTimeout(this.#resting);
+    clearTimeout(this.#gcTimer);
     const [request] = this.#queue.splice(Math.max(0, this.#queue.findIndex(({ budget }) => budget.isUrgent)), 1);
     if (request) {
       this.#garbage += request.body.length;
       this.#watch(request);
       this.#send(request.realm, request.body);
-    } else if (this.#garbage > REST_BYTES) this.#resting = setTimeout(() => this.#rest(), REST_MS).unref();
+    } else if (this.#garbage > GC_BYTES) this.#gcTimer = setTimeout(() => this.#collectGarbage(), GC_IDLE_MS).unref();
   }
 
-  #rest() {
+  #collectGarbage() {
     this.#garbage = 0;
     this.#send(NO_REALM, EMPTY);
   }
@@ -211,7 +211,7 @@ export class SandboxProcess {
     let before = -1;
     this.#running = request;
     this.#watchdog = setInterval(async () => {
-      const used = 1000 * (await workOf(this.#child.pid ?? 0));
+      const used = 1000 * (await cpuTimeOf(this.#child.pid ?? 0));
       if (this.#running !== request) return;
       if (before < 0) before = used;
       else request.isSlow = true;

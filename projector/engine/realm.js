@@ -12,20 +12,20 @@
   "use strict";
 
   const { deletedBy, deletion, forEventStore4, forKurrentDB, isBroken } = events;
-  // Each look at a global name is dear in such a realm.
+  // Each lookup of a global name is slow in such a realm.
   const { Array, Error, Map, Number, Object, Set, String } = globalThis;
   const { parse, stringify } = JSON;
   const { now } = Date;
 
-  // One answer ends early rather than grow beyond these.
-  const MOST_MS = 200;
-  const MOST_EVENTS = 19000; // to be written, of the 20000 that the node takes
-  const MOST_CHARACTERS = 3 << 20;
+  // A reply ends early rather than grow beyond these.
+  const MAX_MS = 200;
+  const MAX_EVENTS = 19000; // to be written, of the 20000 that the node takes
+  const MAX_CHARACTERS = 3 << 20;
   // States that are remembered, in characters; beyond it all are asked for again.
-  const MOST_REMEMBERED = 64 << 20;
+  const MAX_REMEMBERED = 64 << 20;
   const ENTRY = 40; // what a partition counts beside its name and state
-  const MOST_LOGGED = 100;
-  const MOST_NAME = 950; // bytes of a partition's
+  const MAX_LOGGED = 100;
+  const MAX_NAME = 950; // bytes of a partition's
 
   const OPTIONS = ["resultStreamName", "$includeLinks", "includeLinks", "processingLag", "reorderEvents", "biState",
     "disableParallelism"];
@@ -54,20 +54,20 @@
   let remembered = 0; // characters in it
   let results = new Map(); // what transforms made of them, as JSON
   let deleted = new Set(); // partitions of these whose stream is deleted
-  let moved = new Map(); // those whose state comes from another server: the id of the last line that it includes
+  let migrated = new Map(); // those whose state comes from another server: the id of the last line that it includes
   let knowsAll = false; // what is not in it, is not there
   let shared = null; // state of all partitions, as JSON
   /** What the last handler left, before it became JSON: KurrentDB passes it on while the partition stays the same. */
   let live = { partition: null, state: null };
 
-  /** What has come of events and has not been told: touched has partitions' states and results, fresh those of them
+  /** Output that has not been returned yet: touched has partitions' states and results, fresh those of them
    * that are not stored yet. */
   const nothing = () => ({ writes: [], results: [], logs: [], characters: 0, touched: new Map(), fresh: new Set() });
   let out = nothing();
   let isSharedStored = false;
   let current = null; // the item in hand: see makeItem()
   let working = ""; // which function of the source is at work
-  let longestCallMs = 0; // of these, for the question in hand
+  let longestCallMs = 0; // of these, for the current request
 
   /* What the source calls. */
 
@@ -158,7 +158,7 @@
   function write(stream, event) {
     if (!emits) throw new Error("'emit' is not allowed by the projection/configuration/mode");
     if (current === null) throw new Error("events can only be written from inside a handler");
-    // Names often come from events, which anybody may have written: who writes judges them.
+    // Names often come from events, which anybody may have written: the writer checks them.
     addWrite({ stream: nameFrom(stream), ...event, metadata: withCauses(event.metadata) });
   }
 
@@ -225,7 +225,7 @@
       write(stream, { type: "$@", data: String(name), isBytes: true, metadata });
     },
     log(...given) {
-      if (out.logs.length < MOST_LOGGED) out.logs.push(given.map(toLogged).join(" ").slice(0, 1000));
+      if (out.logs.length < MAX_LOGGED) out.logs.push(given.map(toLogged).join(" ").slice(0, 1000));
     },
   };
 
@@ -279,7 +279,7 @@
     return isBroken(told) || (deletedBy(told) !== null && !(sources.allStreams && types.length === 0));
   }
 
-  /** Whether it is the entry by which a category tells of a deletion. */
+  /** Whether it is the entry by which a category reports a deletion. */
   function isIndexedDeletion(told) {
     return deletedBy(told) !== null && !told.link && !sources.allStreams && !sources.streams.includes(told.streamId);
   }
@@ -329,19 +329,19 @@
     results.set(partition, result ?? null);
   }
 
-  /** Only when all has been told, for what is forgotten is asked for again. */
+  /** Only when all output has been returned, for what is forgotten is asked for again. */
   function forgetSome() {
     if (!remembersTooMuch()) return;
     states = new Map();
     results = new Map();
     deleted = new Set();
-    moved = new Map();
+    migrated = new Map();
     remembered = 0;
     knowsAll = false;
   }
 
   function remembersTooMuch() {
-    return remembered > MOST_REMEMBERED && !ends;
+    return remembered > MAX_REMEMBERED && !ends;
   }
 
   /** JSON, with a BigInt as a string. */
@@ -493,7 +493,7 @@
   /** Have a state written.  Call it before the new one is remembered. */
   function touch(partition, state, result) {
     const before = out.touched.get(partition);
-    if (moved.delete(partition) || (before === undefined && !hasState(partition))) out.fresh.add(partition);
+    if (migrated.delete(partition) || (before === undefined && !hasState(partition))) out.fresh.add(partition);
     out.characters += (state?.length ?? 0) - (before === undefined ? -partition.length : before[0]?.length ?? 0);
     out.touched.set(partition, [state, result]);
   }
@@ -501,8 +501,8 @@
   /** Handle one item. */
   function apply(item) {
     const { partition, isDeletion } = item;
-    if (item.id <= moved.get(partition)) {
-      if (item.id === moved.get(partition)) touchUnchanged(partition);
+    if (item.id <= migrated.get(partition)) {
+      if (item.id === migrated.get(partition)) touchUnchanged(partition);
       return;
     }
     if (!isDeletion && deleted.has(partition)) revive(partition);
@@ -517,15 +517,15 @@
     }
     if (all !== null) shared = all;
     if (!isEventStore4) live = { partition, state };
-    const isSame = !isEventStore4 && !isDeletion && !moved.has(partition) && text === states.get(partition);
+    const isSame = !isEventStore4 && !isDeletion && !migrated.has(partition) && text === states.get(partition);
     if (!isSame) touch(partition, text, result);
     remember(partition, text, result);
     if (isDeletion) deleted.add(partition);
   }
 
-  /* What the program around asks. */
+  /* Requests of the projector. */
 
-  /** The line of the source that an error comes from, if it tells. */
+  /** The line of the source that an error comes from, if known. */
   function lineOf(error) {
     const found = /projection\.js:(\d+)/.exec(String(error?.stack ?? ""));
     return found ? Number(found[1]) : null;
@@ -543,7 +543,7 @@
       message = String(error).slice(0, 2000);
       line = lineOf(error);
     } catch {
-      // It says nothing of itself.
+      // The defaults apply.
     }
     return { message, line, handler: working };
   }
@@ -590,15 +590,15 @@
     };
   }
 
-  /** The lines in hand; items: those that had to be looked at before their turn. */
+  /** The lines in hand; items: those that had to be parsed before their turn. */
   let pending = { lines: [], links: [], ids: [], after: -1, mayKeep: false, items: [] };
 
   /** Whether a state cannot be stored under that name. */
   function isTooLong(partition) {
-    if (3 * partition.length <= MOST_NAME) return false;
+    if (3 * partition.length <= MAX_NAME) return false;
     let bytes = 0;
     for (const c of partition) bytes += c < "\x80" ? 1 : c < "\u0800" ? 2 : c.length + 2;
-    return bytes > MOST_NAME;
+    return bytes > MAX_NAME;
   }
 
   /** The item of a line, with its partition; null: it does not count. */
@@ -609,10 +609,10 @@
     if (partitionOf !== null && item.event !== null) item.event.partition = item.partition = choosePartition(item.event);
     if (item.partition === null || (item.partition === "" && isByStream)) return null;
     if (!isTooLong(item.partition)) return item;
-    throw new Error(`the name of its partition is longer than ${MOST_NAME} bytes`);
+    throw new Error(`the name of its partition is longer than ${MAX_NAME} bytes`);
   }
 
-  /** Partitions of these events whose state has to be asked for.  A fault is told when it is the event's turn. */
+  /** Partitions of these events whose state has to be asked for.  A fault is reported when it is the event's turn. */
   function missing() {
     if (knowsAll) return [];
     const found = new Set();
@@ -632,14 +632,14 @@
   /** An event to a new stream takes two more: the stream's metadata, and a note of its name or a link. */
   function isFull() {
     const events = out.touched.size + out.fresh.size + 3 * (out.writes.length + out.results.length);
-    return events > MOST_EVENTS || out.characters > MOST_CHARACTERS;
+    return events > MAX_EVENTS || out.characters > MAX_CHARACTERS;
   }
 
   function work() {
     const started = now();
     let fault = null;
     let handled = 0;
-    while (handled < pending.lines.length && (handled === 0 || !(isFull() || now() - started > MOST_MS))) {
+    while (handled < pending.lines.length && (handled === 0 || !(isFull() || now() - started > MAX_MS))) {
       const before = [out.writes.length, out.results.length];
       try {
         current = pending.items[handled] === undefined ? makePending(handled) : pending.items[handled];
@@ -657,7 +657,7 @@
     return print(handled, fault);
   }
 
-  /** Tell all that has come of events since it was told. */
+  /** Return all output since the last call. */
   function print(handled, fault) {
     const { touched, fresh, logs, writes, results } = out;
     const parts = [];
@@ -680,39 +680,39 @@
   }
 
   const commands = {
-    prepare(question) {
-      ownName = question.name ?? "";
-      isEventStore4 = question.dialect === "eventstore4";
-      notJson = question.dialect === "auto" ? null : undefined;
-      feed = question.feed ?? null;
-      emits = question.emits;
-      ends = question.ends;
-      knowsAll = question.isNew;
-      maxStateSize = question.maxStateSize;
+    prepare(request) {
+      ownName = request.name ?? "";
+      isEventStore4 = request.dialect === "eventstore4";
+      notJson = request.dialect === "auto" ? null : undefined;
+      feed = request.feed ?? null;
+      emits = request.emits;
+      ends = request.ends;
+      knowsAll = request.isNew;
+      maxStateSize = request.maxStateSize;
       if (isEventStore4) delete globalThis.SharedArrayBuffer;
       return "{}";
     },
     define: ({ tookMs }) => stringify({ definition: define(), logs: out.logs, longestCallMs: tookMs }),
-    handle(question, lines) {
+    handle(request, lines) {
       if (out.touched.size === 0) forgetSome();
-      pending = { lines, links: question.links, ids: question.ids, after: question.after, mayKeep: question.mayKeep, items: [] };
+      pending = { lines, links: request.links, ids: request.ids, after: request.after, mayKeep: request.mayKeep, items: [] };
       return goOn();
     },
     // The states that were asked for, with null for those that are not there.
-    states(question) {
-      for (const [partition, state, isDeleted, result, movedAt] of question.states) {
+    states(request) {
+      for (const [partition, state, isDeleted, result, migratedAt] of request.states) {
         const text = state === null ? null : stringify(state);
         if (partition === "" && sources.options.biState) {
           shared = text;
-          isSharedStored = text !== null && movedAt === undefined;
+          isSharedStored = text !== null && migratedAt === undefined;
         }
         remember(partition, text, result === undefined || result === null ? null : stringify(result));
         if (isDeleted) deleted.add(partition);
-        if (movedAt !== undefined) moved.set(partition, movedAt);
+        if (migratedAt !== undefined) migrated.set(partition, migratedAt);
       }
       return goOn();
     },
-    // What a projection that ends has come to.
+    // The final results of a projection that ends.
     results() {
       const found = [...states.keys()].filter((name) => states.get(name) !== null).sort();
       const printed = [];
@@ -733,14 +733,14 @@
   Object.defineProperty(Error, "prepareStackTrace", { value: undefined, writable: false, configurable: false });
   Object.defineProperty(globalThis, "Error", { value: Error, writable: false, configurable: false });
 
-  /** A line that says what is wanted, and events behind it. */
+  /** A line with the request, followed by events. */
   return function answer(text, error) {
     if (text === "describe") return stringify({ fault: describe(error) });
     const [first, ...lines] = text.split("\n");
-    const question = parse(first);
+    const request = parse(first);
     longestCallMs = 0;
     try {
-      return commands[question.do](question, lines);
+      return commands[request.do](request, lines);
     } catch (thrown) {
       return stringify({ fault: describe(thrown) });
     }

@@ -18,7 +18,7 @@ import { readFileSync, readSync, writeSync } from "node:fs";
 import { getHeapStatistics, setFlagsFromString } from "node:v8";
 import vm from "node:vm";
 
-const MOST_BYTES = 256 << 20;
+const MAX_BYTES = 256 << 20;
 
 /** @param {Buffer} buffer @returns {boolean} false: the other side has gone */
 function fill(buffer) {
@@ -33,7 +33,7 @@ function fill(buffer) {
 /** @returns {{ realm: number, text: string } | null} */
 function read() {
   const head = Buffer.alloc(8);
-  if (!fill(head) || head.readUInt32LE() > MOST_BYTES) return null;
+  if (!fill(head) || head.readUInt32LE() > MAX_BYTES) return null;
   const body = Buffer.allocUnsafe(head.readUInt32LE());
   return fill(body) ? { realm: head.readUInt32LE(4), text: body.toString() } : null;
 }
@@ -72,27 +72,27 @@ const realms = new Map();
 function createRealm(hasBuiltins) {
   const context = vm.createContext(Object.create(null), { codeGeneration: { strings: false, wasm: false } });
   if (hasBuiltins) BUILTINS.runInContext(context);
-  return { context, answer: REALM.runInContext(context)(EVENTS.runInContext(context)) };
+  return { context, dispatch: REALM.runInContext(context)(EVENTS.runInContext(context)) };
 }
 
 /** Created after a reply, while the other side is busy with that. @type {ReturnType<typeof createRealm> | null} */
 let spare = null;
 
-/** @param {number} realm @param {{ source: string, how: { dialect: string } }} question @returns {string} */
+/** @param {number} realm @param {{ source: string, how: { dialect: string } }} request @returns {string} */
 function load(realm, { source, how }) {
-  const { context, answer } = how.dialect === "eventstore4" ? createRealm(false) : spare ?? createRealm(true);
+  const { context, dispatch } = how.dialect === "eventstore4" ? createRealm(false) : spare ?? createRealm(true);
   if (context === spare?.context) spare = null;
-  realms.set(realm, answer);
-  answer(JSON.stringify({ do: "prepare", ...how }));
-  const begun = Date.now();
+  realms.set(realm, dispatch);
+  dispatch(JSON.stringify({ do: "prepare", ...how }));
+  const startedAt = Date.now();
   const { script, fault } = compile(source);
   if (!script) return JSON.stringify({ fault });
   try {
     script.runInContext(context);
   } catch (error) {
-    return answer("describe", error);
+    return dispatch("describe", error);
   }
-  return answer(JSON.stringify({ do: "define", tookMs: Date.now() - begun }));
+  return dispatch(JSON.stringify({ do: "define", tookMs: Date.now() - startedAt }));
 }
 
 /** It waits without an event loop, so V8 never does this by itself.  The second time frees what the first has emptied. */
@@ -125,19 +125,19 @@ function waitClock() {
 
 /** @param {number} realm @param {string} text */
 function reply(realm, text) {
-  const answer = realms.get(realm);
+  const dispatch = realms.get(realm);
   const before = waitClock();
-  write(interruptibly(() => String(answer ? answer(text) : load(realm, JSON.parse(text)))), waitClock() - before);
+  write(interruptibly(() => String(dispatch ? dispatch(text) : load(realm, JSON.parse(text)))), waitClock() - before);
   spare ??= createRealm(true);
 }
 
 /** V8 compiles a function when it is first called: the first projection does not have to wait for that. */
 function warmUp() {
   const how = { dialect: "kurrentdb", emits: true, isNew: true, maxStateSize: 2 };
-  const question = { do: "handle", after: -1, links: [], ids: [] };
+  const request = { do: "handle", after: -1, links: [], ids: [] };
   const event = { streamId: "a", eventNumber: 0, position: 0, eventType: "a", updated: "", data: {} };
   interruptibly(() => load(0, { source: "fromAll().when({$any: (_, event) => linkTo('b', event)})", how }));
-  realms.get(0)?.(`${JSON.stringify(question)}\n${JSON.stringify(event)}`);
+  realms.get(0)?.(`${JSON.stringify(request)}\n${JSON.stringify(event)}`);
   realms.delete(0);
   spare = createRealm(true);
 }

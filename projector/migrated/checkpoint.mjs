@@ -1,6 +1,6 @@
-// Where a moved projection resumes: its checkpoint on the old server, as a place in its feed here.
+// Where a migrated projection resumes: its checkpoint on the old server, as a place in its feed here.
 //
-// A projection that reads several streams and emits has recorded in which order it took the events after its
+// A projection that reads several streams and emits has recorded in which order it handled the events after its
 // checkpoint.  These are replayed first, in that order; its feed then begins behind them.
 
 import { positionOf } from "../merge_input.mjs";
@@ -16,9 +16,9 @@ import { CannotResume, isAfter, mapLimited, tagOf } from "./history.mjs";
  */
 
 const INDEX = /^\$(ce|et|bc|category)-|^\$streams$/;
-const MOST_REPLAYED = 200; // events at a time
+const MAX_REPLAYED = 200; // events at a time
 
-/** It rises with each event that is taken from any of the streams. @param {Tag} tag */
+/** It rises with each event that is read from any of the streams. @param {Tag} tag */
 const sumOf = ({ $s = {} }) => Object.values($s).reduce((sum, number) => sum + number + 1, 0);
 
 /** @param {Tag} tag @returns {Tag} with nothing but its place */
@@ -44,8 +44,8 @@ export class Checkpoint {
     this.#history = history;
     this.#stored = stored;
     this.#source = source;
-    this.isExact = !history.origin.renumbered ||
-      !(history.origin.engine === 2 || definition.allStreams || namesOf(definition).some((name) => INDEX.test(name)));
+    this.isExact = !history.migration.renumbered ||
+      !(history.migration.engine === 2 || definition.allStreams || namesOf(definition).some((name) => INDEX.test(name)));
   }
 
   get isReplaying() {
@@ -57,8 +57,8 @@ export class Checkpoint {
     const history = this.#history;
     if (await this.#isCompleted()) return { moved: this.saved, completed: true, progress: 100, position: "Phase: 1 (completed)" };
     const event = await history.newest(history.stream("checkpoint"));
-    if (event && history.origin.engine === 2) this.#take(event, { $c: event.data?.commitPosition, $p: event.data?.preparePosition });
-    else if (event?.eventType === "$ProjectionCheckpoint" && history.wrote(event)) this.#take(event, tagOf(event));
+    if (event && history.migration.engine === 2) this.#adopt(event, { $c: event.data?.commitPosition, $p: event.data?.preparePosition });
+    else if (event?.eventType === "$ProjectionCheckpoint" && history.wrote(event)) this.#adopt(event, tagOf(event));
     if (this.isExact && namesOf(this.#stored.definition).length > 1) await this.#findOrder();
     return this.isReplaying ? { moved: this.saved } : this.startOfFeed();
   }
@@ -70,8 +70,8 @@ export class Checkpoint {
   }
 
   /** @param {{ number: number }} event @param {Tag} given */
-  #take(event, given) {
-    const { translated } = this.#history.origin;
+  #adopt(event, given) {
+    const { translated } = this.#history.migration;
     const tag = placeOf(given);
     const start = translated?.number === event.number ? translated.tag : this.isExact ? tag : null;
     if (start === null)
@@ -125,7 +125,7 @@ export class Checkpoint {
    * @returns {Promise<(path: string) => string>} what makes a feed's path show them */
   async #revealer() {
     if (this.saved.caughtUp || this.#stored.wasStopped) return (path) => path;
-    const { name, number } = this.#history.origin;
+    const { name, number } = this.#history.migration;
     const started = Math.max(0, await this.#history.positionAt(`$projection-${name}`, number));
     return (path) => `${path}${path.includes("?") ? "&" : "?"}hiddenSince=${started}`;
   }
@@ -147,7 +147,7 @@ export class Checkpoint {
     };
     /** @param {import("../source.mjs").Part} part */
     const adapt = (part) => ({ ...part, path: part.isRaw ? part.path : reveal(part.path), handled: start?.$s?.[part.stream],
-      ...(isMixed && part.stream === "$all" && { takes: (/** @type {string} */ line) => (part.takes?.(line) ?? true) && isNew(line) }) });
+      ...(isMixed && part.stream === "$all" && { accepts: (/** @type {string} */ line) => (part.accepts?.(line) ?? true) && isNew(line) }) });
     return { ...adapt(this.#source), parts: this.#source.parts?.map(adapt) };
   }
 
@@ -162,7 +162,7 @@ export class Checkpoint {
     const entries = [];
     for await (const entry of this.#history.forward(this.#history.stream("order"), this.saved.order ?? 0)) {
       const id = sumOf(tagOf(entry));
-      if (id > after && id <= end && entries.push(entry) === MOST_REPLAYED) yield read(entries.splice(0));
+      if (id > after && id <= end && entries.push(entry) === MAX_REPLAYED) yield read(entries.splice(0));
     }
     yield read(entries);
   }
@@ -171,9 +171,9 @@ export class Checkpoint {
   async #readRecorded(link, reveal) {
     const [, number, stream] = /^(\d+)@(.+)$/s.exec(link) ?? [];
     if (stream === undefined) return "";
-    const answer = await this.#history.get(reveal(`${address(stream)}/${number}/forward/1`),
+    const response = await this.#history.get(reveal(`${address(stream)}/${number}/forward/1`),
       { headers: { ...LINES, "ES-ResolveLinkTos": "True" }, as: this.#stored.runAs });
-    const [line] = answer.status === 200 ? answer.body.toString().split("\n") : [""];
+    const [line] = response.status === 200 ? response.body.toString().split("\n") : [""];
     return line !== "" && JSON.parse(line).number === Number(number) ? line : "";
   }
 }

@@ -1,4 +1,4 @@
-// What a projection wrote on the server that it was moved from.  store/projections/migrated.h describes these streams.
+// What a projection wrote on the server that it was migrated from.  store/projections/migrated.h describes these streams.
 
 import { membersOf } from "../links.mjs";
 import { redact } from "../log.mjs";
@@ -10,14 +10,14 @@ import { LINES, address, linesOf } from "../node.mjs";
  *   the projection's input, in KurrentDB's terms: a position in $all, or a number for each stream
  * @typedef {{ name: string, id?: number, epoch: number, number: number, engine?: number, renumbered?: boolean,
  *   recomputes?: boolean, resultIsState?: boolean, translated?: { number: number, tag: Tag },
- *   sources?: { streams?: string[], categories?: string[] } }} Origin
+ *   sources?: { streams?: string[], categories?: string[] } }} Migration
  */
 
 const FIRST_PAGE = 4;
 const PAGE = 500;
-const TOGETHER = 16; // reads at a time
+const CONCURRENCY = 16; // reads at a time
 
-/** What was copied does not tell where the projection is to resume. */
+/** What was copied does not show where the projection is to resume. */
 export class CannotResume extends Error {}
 
 /** Whether a tag lies beyond another; null is the beginning. @param {Tag} tag @param {Tag | null} other */
@@ -28,12 +28,12 @@ export function isAfter(tag, other) {
 }
 
 /** Whether the projection wrote an event on its old server, since its last reset there.
- * @param {Origin} origin @param {unknown} metadata as a line has it */
-export function isFrom(origin, metadata) {
+ * @param {Migration} migration @param {unknown} metadata as a line has it */
+export function isFrom(migration, metadata) {
   const { $v, $projection } = membersOf(metadata);
   if (typeof $v !== "string" || $projection !== undefined) return false;
   const [id, , version] = $v.split(":").map(Number);
-  return id === (origin.id ?? id) && version >= origin.epoch;
+  return id === (migration.id ?? id) && version >= migration.epoch;
 }
 
 /** @param {{ metadata?: unknown }} event @returns {Tag} */
@@ -45,48 +45,48 @@ export async function mapLimited(items, work) {
   /** @type {R[]} */
   const results = [];
   const rest = items.entries();
-  const goOn = async () => {
+  const drain = async () => {
     for (const [i, item] of rest) results[i] = await work(item);
   };
-  await Promise.all(Array.from({ length: TOGETHER }, goOn));
+  await Promise.all(Array.from({ length: CONCURRENCY }, drain));
   return results;
 }
 
 export class History {
   #node;
   #signal;
-  origin;
+  migration;
 
-  /** @param {import("../node.mjs").Node} node @param {Origin} origin @param {AbortSignal} [signal] */
-  constructor(node, origin, signal) {
+  /** @param {import("../node.mjs").Node} node @param {Migration} migration @param {AbortSignal} [signal] */
+  constructor(node, migration, signal) {
     this.#node = node;
-    this.origin = origin;
+    this.migration = migration;
     this.#signal = signal;
   }
 
   /** @param {string} kind such as "checkpoint" @param {string} [partition] */
   stream(kind, partition = "") {
-    return `$projections-${this.origin.name}-${partition === "" ? "" : `${partition}-`}${kind}`;
+    return `$projections-${this.migration.name}-${partition === "" ? "" : `${partition}-`}${kind}`;
   }
 
   /** @param {{ metadata?: unknown }} event */
   wrote(event) {
-    return isFrom(this.origin, event.metadata);
+    return isFrom(this.migration, event.metadata);
   }
 
   /** @param {string} path @param {{ headers?: Record<string, string>, as?: string | null }} [how] */
   async get(path, how = {}) {
-    const answer = await this.#node.insist("GET", path, { headers: LINES, signal: this.#signal, ...how });
-    if (![200, 401, 404, 410].includes(answer.status)) throw new Error(`reading ${redact(path)}: ${answer.status} ${answer.body}`);
-    return answer;
+    const response = await this.#node.requestWithRetry("GET", path, { headers: LINES, signal: this.#signal, ...how });
+    if (![200, 401, 404, 410].includes(response.status)) throw new Error(`reading ${redact(path)}: ${response.status} ${response.body}`);
+    return response;
   }
 
   /** The events from a page on. @param {string | null} path @returns {AsyncGenerator<any>} */
   async *#read(path) {
     while (path !== null) {
-      const answer = await this.get(path);
-      yield* linesOf(answer);
-      path = answer.status === 200 ? nextOf(answer)?.replace(/\/\d+(\?|$)/, `/${PAGE}$1`) ?? null : null;
+      const response = await this.get(path);
+      yield* linesOf(response);
+      path = response.status === 200 ? nextOf(response)?.replace(/\/\d+(\?|$)/, `/${PAGE}$1`) ?? null : null;
     }
   }
 
@@ -136,9 +136,9 @@ export class History {
   async remove() {
     const removeOwn = async (/** @type {string} */ stream) => {
       const event = await this.newest(stream);
-      if (event && isFrom({ ...this.origin, epoch: -1 }, event.metadata)) await this.#node.remove(stream);
+      if (event && isFrom({ ...this.migration, epoch: -1 }, event.metadata)) await this.#node.remove(stream);
     };
-    if (this.origin.id === undefined) return;
+    if (this.migration.id === undefined) return;
     /** @type {string[]} */
     const streams = [this.stream("order")];
     for await (const partition of this.partitions("checkpoint"))

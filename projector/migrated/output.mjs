@@ -1,4 +1,4 @@
-// A moved projection's checkpoint lags behind what it wrote on its old server.  The last event that it wrote to a stream
+// A migrated projection's checkpoint lags behind what it wrote on its old server.  The last event that it wrote to a stream
 // tells how far it had come there, and output up to that place is dropped.  Where the move has renumbered the input,
 // events are recognized by their causes instead.
 
@@ -11,14 +11,14 @@ import { isAfter, mapLimited, tagOf } from "./history.mjs";
  *   ones so many events, by their keys
  */
 
-const MOST_TARGETS = 100000;
+const MAX_TARGETS = 100000;
 /** @type {Target} */
 const EMPTY = { id: -1, counts: new Map() };
 
 /** Entries in the list of partitions name no cause. @param {Output} event */
 const causeOf = (event) => tagOf(event).$causedBy?.toLowerCase?.() ?? JSON.stringify(event.data);
 
-export class MovedOutput {
+export class MigratedOutput {
   #history;
   #checkpoint;
   #writer;
@@ -65,11 +65,11 @@ export class MovedOutput {
 
   /** @param {unknown[]} streams */
   async #open(streams) {
-    if (this.#targets.size > MOST_TARGETS) this.#targets.clear();
+    if (this.#targets.size > MAX_TARGETS) this.#targets.clear();
     const unknown = [...new Set(streams)].flatMap((stream) => (typeof stream === "string" && !this.#targets.has(stream) ? [stream] : []));
     const last = await this.#writer.lastOf(unknown);
     await mapLimited(unknown, async (stream) => {
-      if (last.get(stream) === -1 || this.#history.origin.engine === 2) this.#targets.set(stream, EMPTY);
+      if (last.get(stream) === -1 || this.#history.migration.engine === 2) this.#targets.set(stream, EMPTY);
       else this.#targets.set(stream, await (this.#checkpoint.isExact ? this.#readLast(stream) : this.#readCauses(stream)));
     });
   }

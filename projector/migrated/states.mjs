@@ -1,4 +1,4 @@
-// The states that a moved projection had on its old server.  Each is read from the copied streams when its partition
+// The states that a migrated projection had on its old server.  Each is read from the copied streams when its partition
 // is first needed, and counts until a state is written here.
 
 import { isName } from "../targets.mjs";
@@ -16,7 +16,7 @@ function parseData({ data, isJson, eventNumber, streamId }) {
   }
 }
 
-export class MovedStates {
+export class MigratedStates {
   #history;
   #checkpoint;
   #kind;
@@ -28,7 +28,7 @@ export class MovedStates {
   constructor(history, checkpoint, { config, definition: { options, streams, categories } }) {
     this.#history = history;
     this.#checkpoint = checkpoint;
-    this.#kind = history.origin.engine === 2 ? "state" : "checkpoint";
+    this.#kind = history.migration.engine === 2 ? "state" : "checkpoint";
     this.#hasResults = options.producesResults === true;
     // The events that a state includes need not be handled again, unless they have other effects.
     this.#maySkip = checkpoint.isExact && !config.emitEnabled && !options.biState && streams.length + categories.length <= 1;
@@ -38,12 +38,12 @@ export class MovedStates {
     return this.#history.partitions(this.#kind);
   }
 
-  /** @param {string[]} partitions @param {import("../states.mjs").AskVersions} askVersions
+  /** @param {string[]} partitions @param {import("../states.mjs").ReadVersions} readVersions
    * @returns {Promise<StoredState[]>} Throws CannotResume. */
-  async read(partitions, askVersions) {
+  async read(partitions, readVersions) {
     const history = this.#history;
-    const kinds = this.#maySkip && history.origin.resultIsState ? [this.#kind, "result"] : [this.#kind];
-    const versions = await askVersions(partitions.flatMap((name) => kinds.map((kind) => history.stream(kind, name))).filter(isName));
+    const kinds = this.#maySkip && history.migration.resultIsState ? [this.#kind, "result"] : [this.#kind];
+    const versions = await readVersions(partitions.flatMap((name) => kinds.map((kind) => history.stream(kind, name))).filter(isName));
     const newest = (/** @type {string} */ stream) => (isName(stream) && versions?.get(stream) !== -1 ? history.newest(stream) : null);
     return mapLimited(partitions, async (partition) => {
       const [saved, result] = await Promise.all(kinds.map((kind) => newest(history.stream(kind, partition))));

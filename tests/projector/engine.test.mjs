@@ -14,8 +14,8 @@ after(() => started.forEach((engine) => engine.stop()));
 async function load(source, how = {}) {
   const engine = new Engine();
   started.push(engine);
-  const answer = await engine.load(source, { emits: true, isNew: true, ends: false, ...how });
-  return { engine, ...answer };
+  const response = await engine.load(source, { emits: true, isNew: true, ends: false, ...how });
+  return { engine, ...response };
 }
 
 const noStates = async (/** @type {string[]} */ names) => names.map((name) => /** @type {[string, null]} */ ([name, null]));

@@ -13,7 +13,7 @@ after(() => servers.forEach((server) => server.closeAllConnections()));
 
 /** @param {string} text what it says of every stream @returns {Promise<Node>} */
 async function nodeThatSays(text) {
-  const server = http.createServer((_, answer) => answer.write(text));
+  const server = http.createServer((_, response) => response.write(text));
   servers.push(server);
   await new Promise((resolve) => server.listen(0, "127.0.0.1", () => resolve(undefined)));
   server.unref();
@@ -23,19 +23,19 @@ async function nodeThatSays(text) {
 test("an id without an event tells how far the feed is", async () => {
   const node = await nodeThatSays('retry: 1500\n\nid: 7\n\nid: 9\ndata: {"n":1}\n\n');
   const feed = new Feed(node, { path: "/streams/a" }, null);
-  let taken = await feed.take(10);
-  while (taken.lines.length === 0) taken = await feed.take(10);
+  let fetched = await feed.fetch(10);
+  while (fetched.lines.length === 0) fetched = await feed.fetch(10);
   feed.close();
-  assert.deepEqual(taken, { lines: ['{"n":1}'], ids: [9], last: 9 });
+  assert.deepEqual(fetched, { lines: ['{"n":1}'], ids: [9], last: 9 });
 });
 
 test("large events are taken a few at a time, and none is lost", { timeout: 60000 }, async () => {
   const all = Array.from({ length: 40 }, (_, id) => id);
   const node = await nodeThatSays(all.map((id) => `id: ${id}\ndata: "${"x".repeat(50000)}"\n\n`).join(""));
-  const feed = new Feed(node, { path: "/streams/a", room: Infinity }, null);
+  const feed = new Feed(node, { path: "/streams/a", capacity: Infinity }, null);
   while (feed.last !== 39) await pause(5);
   const batches = [];
-  while (!feed.isEmpty) batches.push((await feed.take(4000)).ids);
+  while (!feed.isEmpty) batches.push((await feed.fetch(4000)).ids);
   feed.close();
   assert.deepEqual(batches.flat(), all);
   assert.equal(Math.max(...batches.map((ids) => ids.length)), 3);
@@ -48,16 +48,16 @@ async function nodeWithAll() {
   /** @type {Set<http.ServerResponse>} */
   const open = new Set();
   const node = await nodeThatSays("");
-  servers.at(-1)?.on("request", (request, answer) => {
-    answer.write(`${messages.slice(Number(request.headers["last-event-id"] ?? -1) + 1).join("")}event: caught-up\n\n`);
-    open.add(answer.on("close", () => open.delete(answer)));
+  servers.at(-1)?.on("request", (request, response) => {
+    response.write(`${messages.slice(Number(request.headers["last-event-id"] ?? -1) + 1).join("")}event: caught-up\n\n`);
+    open.add(response.on("close", () => open.delete(response)));
   });
   const append = () => {
     messages.push(`id: ${messages.length}\ndata: {}\n\n`);
-    for (const answer of open) answer.write(messages.at(-1));
+    for (const response of open) response.write(messages.at(-1));
   };
-  const follow = async (/** @type {string} */ owner, room = Infinity) => {
-    const feed = new Feed(node, { path: "/streams/%24all", isRaw: true, room }, null, owner);
+  const follow = async (/** @type {string} */ owner, capacity = Infinity) => {
+    const feed = new Feed(node, { path: "/streams/%24all", isRaw: true, capacity }, null, owner);
     while (!feed.isLive) await pause(1);
     return feed;
   };
@@ -67,7 +67,7 @@ async function nodeWithAll() {
 /** @param {Feed} feed @param {number} count */
 async function takeIds(feed, count) {
   const ids = [];
-  while (ids.length < count) ids.push(...(await feed.take(100)).ids);
+  while (ids.length < count) ids.push(...(await feed.fetch(100)).ids);
   return ids;
 }
 

@@ -16,7 +16,7 @@ async function readThroughProxy(statusOf) {
   const feed = new Feed(new Node(`http://127.0.0.1:${port}`, "key"), { path: "/streams/a" }, null);
   try {
     for (;;) {
-      const { lines } = await feed.take(1);
+      const { lines } = await feed.fetch(1);
       if (lines.length > 0) return lines;
     }
   } finally {
