@@ -5,13 +5,13 @@
  * @param {Record<string, string | number | null | undefined>} [query] what is empty is left out
  */
 export function address(parts, query = {}) {
-  const asked = Object.entries(query).filter(([, value]) => value !== "" && value !== null && value !== undefined);
-  const text = new URLSearchParams(asked.map(([name, value]) => [name, String(value)])).toString();
+  const parameters = Object.entries(query).filter(([, value]) => value !== "" && value !== null && value !== undefined);
+  const text = new URLSearchParams(parameters.map(([name, value]) => [name, String(value)])).toString();
   return `#/${parts.map(encodeURIComponent).join("/")}${text === "" ? "" : `?${text}`}`;
 }
 
 /** The page that is shown. */
-export function place() {
+export function currentPage() {
   const [path, ...rest] = location.hash.replace(/^#\/?/, "").split("?");
   return { path: path.replace(/\/$/, ""), query: new URLSearchParams(rest.join("?")) };
 }

@@ -1,7 +1,7 @@
 // From the address behind # to a view.  A view gets where it is to stand and a
 // signal that ends its requests when somebody goes elsewhere.
 
-import { address, place } from "./address.js";
+import { address, currentPage } from "./address.js";
 import { ApiError, BASE, detectInsecure, isIn, isInsecure, user } from "./api.js";
 import { fill, h } from "./dom.js";
 import { appendView } from "./streams/append.js";
@@ -53,7 +53,7 @@ let current = new AbortController();
 let shownHash = "", isAsking = false;
 
 function find() {
-  const { path: asked, query } = place();
+  const { path: asked, query } = currentPage();
   // Bookmarks have the list of streams at the root, with its filter.
   const path = asked === "" && query.toString() !== "" ? "streams" : asked;
   for (const [pattern, name, view] of routes) {

@@ -2,17 +2,17 @@
 // tab asks those that are open.  So nothing is ever written to the disk, and it is
 // gone with the last tab.
 
-const KEEP = "rill.session";
-const PATIENCE_MS = 120;
+const STORAGE_KEY = "rill.session";
+const TIMEOUT_MS = 120;
 
 /**
  * @typedef {{ login: string, name: string, groups: string[] }} User
  * @typedef {{ authorization: string, user: User }} Session
- * @typedef {{ is: "question" } | { is: "answer" | "change", session: Session } | { is: "end", login: string }} Word
+ * @typedef {{ is: "question" } | { is: "answer" | "change", session: Session } | { is: "end", login: string }} Message
  */
 
 /** @type {Session | null} */
-let session = JSON.parse(sessionStorage.getItem(KEEP) ?? "null");
+let session = JSON.parse(sessionStorage.getItem(STORAGE_KEY) ?? "null");
 /** @type {BroadcastChannel | null} */
 let others = null;
 let hasChanged = () => {};
@@ -22,34 +22,34 @@ export const current = () => session;
 /** In this tab. @param {Session | null} value */
 export function keep(value) {
   session = value;
-  if (value === null) sessionStorage.removeItem(KEEP);
-  else sessionStorage.setItem(KEEP, JSON.stringify(value));
+  if (value === null) sessionStorage.removeItem(STORAGE_KEY);
+  else sessionStorage.setItem(STORAGE_KEY, JSON.stringify(value));
 }
 
-/** @param {Word} word */
-function tell(word) {
-  others?.postMessage(word);
+/** @param {Message} message */
+function broadcast(message) {
+  others?.postMessage(message);
 }
 
 /** The same account with other credentials: its other tabs go on as well. @param {string} authorization */
 export function change(authorization) {
   if (session === null) return;
   keep({ ...session, authorization });
-  tell({ is: "change", session });
+  broadcast({ is: "change", session });
 }
 
 /** In all tabs of the account. */
 export function end() {
-  if (session !== null) tell({ is: "end", login: session.user.login });
+  if (session !== null) broadcast({ is: "end", login: session.user.login });
   keep(null);
 }
 
-/** @param {Word} word */
-function hear(word) {
+/** @param {Message} message */
+function receive(message) {
   const login = session?.user.login;
-  if (word.is === "question" && session !== null) tell({ is: "answer", session });
-  if (word.is === "change" && login === word.session.user.login) keep(word.session);
-  if (word.is === "end" && login === word.login) {
+  if (message.is === "question" && session !== null) broadcast({ is: "answer", session });
+  if (message.is === "change" && login === message.session.user.login) keep(message.session);
+  if (message.is === "end" && login === message.login) {
     keep(null);
     hasChanged();
   }
@@ -62,10 +62,10 @@ function hear(word) {
  */
 export async function share(base, changed) {
   if (base !== "" || !("BroadcastChannel" in window)) return;
-  const channel = new BroadcastChannel(KEEP);
+  const channel = new BroadcastChannel(STORAGE_KEY);
   others = channel;
   hasChanged = changed;
-  channel.addEventListener("message", ({ data }) => hear(data));
+  channel.addEventListener("message", ({ data }) => receive(data));
   if (session !== null) return;
   await new Promise((resolve) => {
     channel.addEventListener("message", ({ data }) => {
@@ -73,7 +73,7 @@ export async function share(base, changed) {
       keep(data.session);
       resolve(undefined);
     });
-    tell({ is: "question" });
-    setTimeout(resolve, PATIENCE_MS);
+    broadcast({ is: "question" });
+    setTimeout(resolve, TIMEOUT_MS);
   });
 }

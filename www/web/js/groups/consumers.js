@@ -99,7 +99,7 @@ export function inFlightCard(stream, group, signal) {
   return {
     element,
     /** @param {number} total how many there are @param {Message} [oldest] */
-    async look(total, oldest) {
+    async refresh(total, oldest) {
       // The card never shrinks, or the buttons below it would jump as messages come and go.
       element.style.minHeight = `${element.offsetHeight}px`;
       const why = total > 0 ? await pages.read().then(() => "", reason) : "";

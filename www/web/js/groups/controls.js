@@ -10,20 +10,20 @@ import { groupPath, reason } from "./groups.js";
  * @typedef {object} Target where a group can be moved to
  * @property {string} title
  * @property {(text: string) => Record<string, string>} query for .../seek
- * @property {(text: string) => string} say
+ * @property {(text: string) => string} format
  * @property {{ label: string, hint: string, attributes: object }} [input]
  */
 
 /** @type {Record<string, Target>} */
 const TARGETS = {
-  number: { title: "An event number", query: (number) => ({ number }), say: (text) => `event ${text}`,
+  number: { title: "An event number", query: (number) => ({ number }), format: (text) => `event ${text}`,
     input: { label: "Event number", hint: "This event is delivered next.", attributes: { inputmode: "numeric" } } },
-  position: { title: "A position in $all", query: (position) => ({ position }), say: (text) => `position ${text}`,
+  position: { title: "A position in $all", query: (position) => ({ position }), format: (text) => `position ${text}`,
     input: { label: "Position", hint: "A number, or C:n/P:n as gRPC clients print it.", attributes: { spellcheck: "false" } } },
-  time: { title: "A time", query: (text) => ({ time: new Date(text).toISOString() }), say: (text) => new Date(text).toLocaleString(),
+  time: { title: "A time", query: (text) => ({ time: new Date(text).toISOString() }), format: (text) => new Date(text).toLocaleString(),
     input: { label: "Time", hint: "In your time zone. Events written since then are delivered.", attributes: { type: "datetime-local", step: "1", max: "9999-12-30T00:00" } } },
-  start: { title: "The start", query: () => ({ to: "start" }), say: () => "the start" },
-  end: { title: "The end", query: () => ({ to: "end" }), say: () => "the end" },
+  start: { title: "The start", query: () => ({ to: "start" }), format: () => "the start" },
+  end: { title: "The end", query: () => ({ to: "end" }), format: () => "the end" },
 };
 
 const WARNING = "Events before that point are skipped. All from there on are delivered, even if they were acknowledged before. " +
@@ -70,10 +70,10 @@ export function seekCard(stream, group, changed) {
   async function seek(event) {
     event.preventDefault();
     fill(fault);
-    const { query, say } = TARGETS[kind.value], text = slot.querySelector("input")?.value.trim() ?? "";
-    if (!(await confirmed(`Move ${group} to ${say(text)}?`, WARNING, "Move the group"))) return;
+    const { query, format } = TARGETS[kind.value], text = slot.querySelector("input")?.value.trim() ?? "";
+    if (!(await confirmed(`Move ${group} to ${format(text)}?`, WARNING, "Move the group"))) return;
     await command("POST", `${groupPath(stream, group, "seek")}?${new URLSearchParams(query(text))}`)
-      .then(() => notify(`Moved ${group} to ${say(text)}.`), (error) => fill(fault, reason(error)));
+      .then(() => notify(`Moved ${group} to ${format(text)}.`), (error) => fill(fault, reason(error)));
     await changed().catch(() => {});
   }
 }

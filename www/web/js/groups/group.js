@@ -4,7 +4,7 @@ import { address } from "../address.js";
 import { command, isIn, json } from "../api.js";
 import { consumersCard, inFlightCard } from "./consumers.js";
 import { confirmed, field, fill, h, namesIn, notify, snippet, streamLink } from "../dom.js";
-import { groupPath, keepLooking, reason } from "./groups.js";
+import { groupPath, poll, reason } from "./groups.js";
 import { parkedCard } from "./parked.js";
 import { pauseButton, seekCard } from "./controls.js";
 import { backlog, causes, isPaused } from "./stuck.js";
@@ -59,7 +59,7 @@ function settingsFields(config) {
       return { ...result, acl: roles.length === 0 ? null : roles };
     },
     /** At the field that it names. @param {string} message @param {Element} otherwise */
-    complain(message, otherwise) {
+    showError(message, otherwise) {
       const wrong = numbers.find(({ key }) => message.includes(key));
       for (const { fault } of numbers) fill(fault);
       fill(wrong?.fault ?? otherwise, message);
@@ -75,19 +75,19 @@ export function newGroupView({ main, query }) {
   const name = h("input", { required: true, placeholder: "billing", spellcheck: "false" });
   const settings = settingsFields({});
   const fault = h("p", { class: "fault", role: "alert" });
-  fill(main, h("form", { class: "card", onsubmit: make }, h("h1", null, "New group"),
+  fill(main, h("form", { class: "card", onsubmit: create }, h("h1", null, "New group"),
     h("div", { class: "columns thirds" }, field("Stream", stream, "A stream, $all, or an index such as $ce-order (a category) or $et-order-placed (a type)."), field("Name", name)),
     settings.element, fault, h("div", { class: "actions" }, h("button", { class: "primary" }, "Create"))));
 
   /** @param {Event} event */
-  async function make(event) {
+  async function create(event) {
     event.preventDefault();
     fill(fault);
     try {
       await command("PUT", groupPath(stream.value, name.value), settings.value());
       location.hash = address(["groups", stream.value, name.value]);
     } catch (error) {
-      settings.complain(reason(error), fault);
+      settings.showError(reason(error), fault);
     }
   }
 }
@@ -123,7 +123,7 @@ function settingsCard(stream, group, config) {
   async function save(event) {
     event.preventDefault();
     fill(fault);
-    await command("POST", groupPath(stream, group), settings.value()).then(() => notify("Saved. Consumers must reconnect, and messages that were in flight will be redelivered."), (error) => settings.complain(reason(error), fault));
+    await command("POST", groupPath(stream, group), settings.value()).then(() => notify("Saved. Consumers must reconnect, and messages that were in flight will be redelivered."), (error) => settings.showError(reason(error), fault));
   }
 }
 
@@ -165,12 +165,12 @@ export async function groupView({ main, signal, args }) {
   const [stream, name] = args;
   document.title = `${name} · Rill`;
   const state = h("dl", { class: "facts counts" }), isAdmin = isIn("$admins");
-  const paused = h("span", { class: "tag idle" }, "Paused"), pause = isAdmin ? pauseButton(stream, name, look) : null;
+  const paused = h("span", { class: "tag idle" }, "Paused"), pause = isAdmin ? pauseButton(stream, name, refresh) : null;
   const trend = trendCard(stream, name, signal), consumers = consumersCard(), inFlight = inFlightCard(stream, name, signal);
-  const parked = isAdmin ? parkedCard(stream, name, { signal, changed: look }) : null;
+  const parked = isAdmin ? parkedCard(stream, name, { signal, changed: refresh }) : null;
   const why = causeList({ consumers: consumers.element, inFlight: inFlight.element, parked: parked?.element });
 
-  async function look() {
+  async function refresh() {
     /** @type {Group} */
     const group = await json(groupPath(stream, name, "info"), { signal });
     fill(state, facts(group));
@@ -178,16 +178,16 @@ export async function groupView({ main, signal, args }) {
     paused.hidden = !isPaused(group);
     pause?.show(isPaused(group));
     consumers.show(group.connections);
-    await Promise.all([trend.look(backlog(group)), inFlight.look(group.totalInFlightMessages, group.oldestInFlight), parked?.look(group.parkedMessageCount)]);
+    await Promise.all([trend.refresh(backlog(group)), inFlight.refresh(group.totalInFlightMessages, group.oldestInFlight), parked?.refresh(group.parkedMessageCount)]);
     return group;
   }
 
-  const { config } = await look();
+  const { config } = await refresh();
   fill(main, h("div", { class: "title" }, h("h1", null, h("span", { class: "dim" }, "Group "), name, " ", h("span", { class: "dim of" }, "on ", streamLink(stream))),
     paused, pause?.element, h("a", { class: "button", href: "#/groups" }, "All groups")), why.element,
   h("div", { class: "node" }, h("section", { class: "card" }, h("h2", null, "Progress"), state), trend.element),
-  consumers.element, inFlight.element, parked?.element, isAdmin && [seekCard(stream, name, look), settingsCard(stream, name, config)], consumeCard(stream, name));
-  keepLooking(signal, async () => {
-    await look();
+  consumers.element, inFlight.element, parked?.element, isAdmin && [seekCard(stream, name, refresh), settingsCard(stream, name, config)], consumeCard(stream, name));
+  poll(signal, async () => {
+    await refresh();
   });
 }

@@ -6,8 +6,8 @@ import { fill, h, snippet, streamLink } from "../dom.js";
 import { backlog, causes } from "./stuck.js";
 import { table } from "../widgets/table.js";
 
-const EVERY_MS = 2000;
-const MOST_ASKED = 8; // groups, for their oldest message
+const INTERVAL_MS = 2000;
+const MAX_DETAILED = 8; // groups, for their oldest message
 
 /**
  * @typedef {object} Group as /subscriptions has it
@@ -49,21 +49,21 @@ export function reason(error) {
 export async function readGroups(read) {
   /** @type {Group[]} */
   const groups = await read("/subscriptions");
-  const asked = groups.filter((g) => g.totalInFlightMessages > 0).sort((a, b) => a.averageItemsPerSecond - b.averageItemsPerSecond).slice(0, MOST_ASKED);
+  const slowest = groups.filter((g) => g.totalInFlightMessages > 0).sort((a, b) => a.averageItemsPerSecond - b.averageItemsPerSecond).slice(0, MAX_DETAILED);
   const details = (/** @type {Group} */ g) => read(groupPath(g.eventStreamId, g.groupName, "info")).then((info) => ({ ...g, ...info }), () => g);
-  return Promise.all(groups.map((g) => (asked.includes(g) ? details(g) : g)));
+  return Promise.all(groups.map((g) => (slowest.includes(g) ? details(g) : g)));
 }
 
 /** @param {string} title @param {(group: Group) => number} of @param {(group: Group, text: string) => any} [show] */
 const count = (title, of, show = (_, text) => text) => ({ title, kind: "right number", by: of, cell: (/** @type {Group} */ g) => show(g, of(g).toLocaleString()) });
 
 /** Parked messages have a column of their own. @param {Group} group */
-const marks = (group) => causes(group).filter(({ part }) => part !== "parked")
+const badges = (group) => causes(group).filter(({ part }) => part !== "parked")
   .map(({ word, isUrgent }) => [" ", h("span", { class: isUrgent ? "tag warn" : "tag idle" }, word)]);
 
 /** @type {import("../widgets/table.js").Column<Group>[]} */
 const COLUMNS = [
-  { title: "Group", by: (g) => g.groupName, cell: (g) => [h("a", { href: address(["groups", g.eventStreamId, g.groupName]) }, g.groupName), marks(g)] },
+  { title: "Group", by: (g) => g.groupName, cell: (g) => [h("a", { href: address(["groups", g.eventStreamId, g.groupName]) }, g.groupName), badges(g)] },
   { title: "Stream", by: (g) => g.eventStreamId, cell: (g) => streamLink(g.eventStreamId) },
   count("Consumers", (g) => g.connectionCount ?? 0),
   count("Backlog", backlog),
@@ -80,12 +80,12 @@ function first() {
   -H 'Content-Type: application/json' -d '{}'`));
 }
 
-/** Call it again and again, as long as the page is there. @param {AbortSignal} signal @param {() => Promise<void>} look */
-export async function keepLooking(signal, look) {
+/** Call it again and again, as long as the page is there. @param {AbortSignal} signal @param {() => Promise<void>} refresh */
+export async function poll(signal, refresh) {
   while (!signal.aborted) {
-    await new Promise((resolve) => setTimeout(resolve, EVERY_MS));
+    await new Promise((resolve) => setTimeout(resolve, INTERVAL_MS));
     // A node that does not answer now may do so the next time.
-    if (!signal.aborted && !document.hidden) await look().catch(() => {});
+    if (!signal.aborted && !document.hidden) await refresh().catch(() => {});
   }
 }
 
@@ -96,7 +96,7 @@ export async function groupsView({ main, signal }) {
   const none = h("div");
   let before = "";
 
-  async function look() {
+  async function refresh() {
     const groups = await readGroups((path) => json(path, { signal }));
     const text = JSON.stringify([groups, groups.map((g) => causes(g).map((cause) => [cause.word, cause.isUrgent]))]);
     // What is the same need not take the focus away from a link.
@@ -109,6 +109,6 @@ export async function groupsView({ main, signal }) {
 
   fill(main, h("div", { class: "title" }, h("h1", null, "Consumer groups"), isIn("$admins") ? h("a", { class: "button primary", href: "#/groups/new" }, "New group") : null),
     h("section", { class: "card" }, shown.element, none));
-  await look();
-  keepLooking(signal, look);
+  await refresh();
+  poll(signal, refresh);
 }

@@ -9,7 +9,7 @@ const PAGE = 20;
 /**
  * The buttons; read() brings the current page up to date.
  * @param {string} path takes from and count, and answers with next
- * @param {string} member of the answer that holds the messages
+ * @param {string} member of the response that holds the messages
  * @param {{ signal: AbortSignal, heading: HTMLElement, show: (messages: any[]) => void }} list its heading gets the focus when the page turns
  */
 export function pager(path, member, { signal, heading, show }) {

@@ -7,9 +7,9 @@ import { groupPath, reason } from "./groups.js";
 import { pager } from "./pager.js";
 import { opener } from "../streams/rows.js";
 import { when } from "../widgets/time.js";
-import { glance } from "../widgets/viewer.js";
+import { excerpt } from "../widgets/viewer.js";
 
-const MOST_REASON = 300; // characters
+const MAX_REASON = 300; // characters
 
 /**
  * @typedef {object} Parked as .../parked has it
@@ -43,7 +43,7 @@ function row(message, act) {
   return h("tr", null,
     h("td", { class: "type" }, eventType === undefined ? h("span", { class: "dim" }, "deleted event") : opener(eventType, () => contents(message))),
     h("td", { class: "name" }, eventType === undefined ? name : eventLink(streamId, eventNumber)),
-    h("td", { class: "why" }, glance(message.reason, MOST_REASON)), h("td", { class: "right" }, when(message.added)),
+    h("td", { class: "why" }, excerpt(message.reason, MAX_REASON)), h("td", { class: "right" }, when(message.added)),
     h("td", { class: "right acts" },
       h("button", { type: "button", "aria-label": `Replay ${name}`, onclick: () => act("POST", ["parked", number, "replay"], `Replayed ${name}.`) }, "Replay"), " ",
       h("button", { type: "button", class: "danger", "aria-label": `Discard ${name}`, onclick: discard }, "Discard…")));
@@ -73,7 +73,7 @@ function list(act) {
 
 /**
  * @param {string} stream @param {string} group
- * @param {{ signal: AbortSignal, changed: () => Promise<unknown> }} page changed() reads the group again, and calls look()
+ * @param {{ signal: AbortSignal, changed: () => Promise<unknown> }} page changed() reads the group again, and calls refresh()
  */
 export function parkedCard(stream, group, { signal, changed }) {
   const messages = list(act), count = h("span", { class: "dim" });
@@ -100,7 +100,7 @@ export function parkedCard(stream, group, { signal, changed }) {
   return {
     element,
     /** @param {number} parked how many there are */
-    async look(parked) {
+    async refresh(parked) {
       if (parked > 0) await pages.read();
       total = parked;
       fill(count, parked.toLocaleString());

@@ -1,4 +1,4 @@
-// Why a consumer group does not get on, as far as its figures tell.
+// Why a consumer group makes no progress, as far as its figures show.
 
 import { eventLink, several } from "../dom.js";
 import { when } from "../widgets/time.js";
@@ -27,7 +27,7 @@ export const isPaused = (group) => group.status === "Paused";
 const waiting = (group) => backlog(group) - group.totalInFlightMessages;
 
 /** Messages wait, but none was delivered in the last 5 to 10 seconds. @param {Group} group */
-const standsStill = (group) => group.averageItemsPerSecond === 0 && waiting(group) > 0;
+const isStalled = (group) => group.averageItemsPerSecond === 0 && waiting(group) > 0;
 
 /** @param {number} count */
 const messagesAre = (count) => `${several(count, "message")} ${count === 1 ? "is" : "are"}`;
@@ -36,7 +36,7 @@ const messagesAre = (count) => `${several(count, "message")} ${count === 1 ? "is
 function held(group) {
   const oldest = group.oldestInFlight, isRetried = oldest !== undefined && oldest.retryCount >= MANY_RETRIES;
   const isOld = oldest?.since !== undefined && Date.now() - Date.parse(oldest.since) > LONG_HELD_MS;
-  if (group.totalInFlightMessages === 0 || !(isOld || isRetried || standsStill(group))) return null;
+  if (group.totalInFlightMessages === 0 || !(isOld || isRetried || isStalled(group))) return null;
   const { connectionName, from } = oldest?.consumer ?? {};
   const which = oldest?.streamId === undefined ? "a message" : eventLink(oldest.streamId, oldest.eventNumber ?? 0);
   const timeout = group.config?.messageTimeoutMilliseconds === 0 ? " The message timeout is 0, so it is never redelivered." : "";
@@ -49,7 +49,7 @@ function held(group) {
 
 /** @param {Group} group @returns {Cause | null} */
 function idle(group) {
-  if (!standsStill(group) || group.totalInFlightMessages > 0) return null;
+  if (!isStalled(group) || group.totalInFlightMessages > 0) return null;
   const isAlone = (group.connectionCount ?? group.connections?.length) === 0;
   if (isAlone && waiting(group) > group.retryBufferCount) {
     return { word: "No consumer", isUrgent: true, part: "", what: [`${messagesAre(waiting(group))} waiting, but no consumer is connected or fetching.`],

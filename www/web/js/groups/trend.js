@@ -22,7 +22,7 @@ export function trendCard(stream, group, signal) {
   return {
     element: h("section", { class: "card trend" }, h("div", { class: "title small" }, h("h2", null, "Last hour"), note), h("div", { class: "graphs" }, graphs.map((g) => g.element))),
     /** Never fails: the rest of the page works without a history. @param {number} backlog right now */
-    look: (backlog) => past(groupPath(stream, group, "history"), signal).then((samples) => {
+    refresh: (backlog) => past(groupPath(stream, group, "history"), signal).then((samples) => {
       fill(note, samples.length < 2 && "No history yet. The node takes a sample every 10 seconds.");
       if (samples.length > 1) draw(samples, backlog);
     }, (error) => fill(note, reason(error))),

@@ -28,7 +28,7 @@ function thin(samples, step) {
 }
 
 export function activity() {
-  const graphs = GRAPHS.map(([title, unit, say, of]) => ({ of, ...graph(title, say, unit) }));
+  const graphs = GRAPHS.map(([title, unit, format, of]) => ({ of, ...graph(title, format, unit) }));
   const refused = h("p", { class: "dim", hidden: true }, "Only members of $ops and $admins can see this node's statistics.");
   const range = h("select", { "aria-label": "Time range", onchange: () => remember() }, RANGES.map(([value, name]) => h("option", { value, selected: value === "3600" }, `Last ${name}`)));
   const box = h("div", { class: "graphs" }, graphs.map((g) => g.element));
@@ -61,7 +61,7 @@ export function activity() {
      * What /metrics says; undefined: it is not for everybody.
      * @param {number | null} behind events that the master has and this node lacks; null: the node is alone
      */
-    async look(behind) {
+    async refresh(behind) {
       graphs[GRAPHS.length - 2].element.hidden = behind !== null;
       graphs[GRAPHS.length - 1].element.hidden = behind === null;
       const now = await present().catch((error) => {

@@ -56,7 +56,7 @@ const COLUMNS = [
   { title: "First seen", kind: "right", by: (c) => Date.parse(c.since), cell: (c) => when(c.since) },
 ];
 
-/** The panel; look() brings it up to date. */
+/** The panel; refresh() brings it up to date. */
 export function clientList() {
   const shown = table("gRPC and TCP clients", COLUMNS, 0);
   const none = h("div", null, h("p", { class: "dim" }, "No gRPC or TCP client has called this node in the last 10 minutes. To connect one, use this connection string:"),
@@ -66,7 +66,7 @@ export function clientList() {
 
   return {
     element,
-    async look() {
+    async refresh() {
       const text = JSON.stringify(await json("/clients"));
       // What is the same need not take the focus away from a link.
       if (text === before) return;

@@ -77,5 +77,5 @@ export function maintenance() {
     show(await json("/admin/backup"));
   }
 
-  return { element, look: () => Promise.all([look(), purge.look()]) };
+  return { element, look: () => Promise.all([look(), purge.refresh()]) };
 }

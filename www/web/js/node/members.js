@@ -4,7 +4,7 @@ import { BASE } from "../api.js";
 import { chart } from "../widgets/chart.js";
 import { fill, h } from "../dom.js";
 
-const MOST_POINTS = 150;
+const MAX_POINTS = 150;
 
 /**
  * @typedef {{ externalHttpIp: string, externalHttpPort: number, isAlive: boolean, state: string, lastCommitPosition: number, skippedPositions?: number }} Member
@@ -55,7 +55,7 @@ function row(name, isOwn) {
       // What an unreachable member has by now is not known.
       fill(position, member.isAlive ? Number(member.lastCommitPosition).toLocaleString() : "—");
       fill(lag, member.isAlive ? behind.toLocaleString() : "—");
-      points = [...points, { time: Date.now() / 1000, value: member.isAlive ? behind : null }].slice(-MOST_POINTS);
+      points = [...points, { time: Date.now() / 1000, value: member.isAlive ? behind : null }].slice(-MAX_POINTS);
       history.show(points, points[0].time);
     },
   };

@@ -2,7 +2,7 @@
 
 import { activity } from "./activity.js";
 import { isIn, json } from "../api.js";
-import { concernList, concerns } from "./warnings.js";
+import { warningList, warnings } from "./warnings.js";
 import { clientList } from "./clients.js";
 import { fill, h } from "../dom.js";
 import { maintenance } from "./maintenance.js";
@@ -38,13 +38,13 @@ export async function nodeView({ main, signal }) {
     clients?.element, upkeep?.element);
 
   async function attend() {
-    const found = await concerns();
-    fill(attention, found.length > 0 ? concernList(found) : null);
+    const found = await warnings();
+    fill(attention, found.length > 0 ? warningList(found) : null);
   }
 
   async function look() {
-    const [info, gossip] = await Promise.all([json("/info"), json("/gossip"), clients?.look(), upkeep?.look(), looks++ % CONCERNS_EVERY === 0 ? attend() : null]);
-    fill(facts, factList(info, await figures.look(gossip.members.length === 1 ? null : lagOf(gossip))));
+    const [info, gossip] = await Promise.all([json("/info"), json("/gossip"), clients?.refresh(), upkeep?.look(), looks++ % CONCERNS_EVERY === 0 ? attend() : null]);
+    fill(facts, factList(info, await figures.refresh(gossip.members.length === 1 ? null : lagOf(gossip))));
     members.show(gossip);
   }
 

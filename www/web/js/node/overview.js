@@ -1,14 +1,14 @@
 // The first page: whether all is well, and where to look if it is not.
 
 import { isIn, json, user } from "../api.js";
-import { concernList, housekeeping } from "./warnings.js";
+import { warningList, housekeeping } from "./warnings.js";
 import { fill, h, onChange } from "../dom.js";
-import { keepLooking } from "../groups/groups.js";
+import { poll } from "../groups/groups.js";
 import { activityPanel, diskPanel, groupsPanel, membersPanel, projectionsPanel, streamsPanel } from "./panels.js";
 import { present } from "./samples.js";
 
-const HOUSEKEEPING_EVERY = 10; // looks
-const PATIENCE_MS = 8000;
+const HOUSEKEEPING_EVERY = 10; // refreshes
+const TIMEOUT_MS = 8000;
 
 /**
  * @typedef {import("./panels.js").Panel} Panel
@@ -19,7 +19,7 @@ const PATIENCE_MS = 8000;
 const TAGS = { well: ["OK", "tag"], watch: ["Watch", "tag idle"], urgent: ["Attention", "tag warn"], unknown: ["Unknown", "tag warn"] };
 
 /** One that cannot be read says so, and never shows what was true before. @param {Panel} panel */
-function card({ title, href, look, body }) {
+function card({ title, href, refresh, body }) {
   const tag = h("span"), fault = h("p", { class: "dim note" });
   const element = h("section", { class: "card", "aria-label": title }, h("div", { class: "title small" }, h("h2", null, h("a", { href }, title)), tag), body, fault);
 
@@ -33,8 +33,8 @@ function card({ title, href, look, body }) {
     title,
     element,
     /** @param {import("./panels.js").Sources} sources */
-    async look(sources) {
-      const outcome = await look(sources).catch(explain), [word, kind] = TAGS[outcome] ?? ["", ""];
+    async refresh(sources) {
+      const outcome = await refresh(sources).catch(explain), [word, kind] = TAGS[outcome] ?? ["", ""];
       body.hidden = outcome === "refused" || outcome === "unknown";
       fault.hidden = !body.hidden;
       element.classList.toggle("urgent", outcome === "urgent");
@@ -45,14 +45,14 @@ function card({ title, href, look, body }) {
   };
 }
 
-/** @param {{ title: string, outcome: Outcome }[]} found @param {boolean} hasConcerns @returns {[string, string]} a sentence and its class */
-function verdict(found, hasConcerns) {
+/** @param {{ title: string, outcome: Outcome }[]} found @param {boolean} hasWarnings @returns {[string, string]} a sentence and its class */
+function summary(found, hasWarnings) {
   const named = (/** @type {Outcome} */ wanted) => found.filter(({ outcome }) => outcome === wanted).map(({ title }) => title.toLowerCase()).join(", ");
   if (found.every(({ outcome }) => outcome === "unknown")) return ["The node does not answer.", "urgent"];
   if (named("urgent") !== "") return [`Needs attention: ${named("urgent")}.`, "urgent"];
   if (named("unknown") !== "") return [`Could not be checked: ${named("unknown")}.`, "urgent"];
   if (named("watch") !== "") return [`Worth watching: ${named("watch")}.`, "watch"];
-  if (hasConcerns) return ["Running normally, but see below.", "watch"];
+  if (hasWarnings) return ["Running normally, but see below.", "watch"];
   return [named("refused") === "" && isIn("$admins") ? "All is well." : "All is well in what you can see.", "well"];
 }
 
@@ -60,36 +60,36 @@ function verdict(found, hasConcerns) {
 export async function overviewView({ main, signal }) {
   document.title = "Overview · Rill";
   const upper = [activityPanel(), membersPanel(), diskPanel()].map(card), lower = [groupsPanel(), projectionsPanel(), streamsPanel()].map(card);
-  const said = h("p", { role: "status" }), chores = h("div");
-  const say = onChange((/** @type {[string, string]} */ [sentence, kind]) => {
-    said.className = `verdict ${kind}`;
-    fill(said, sentence);
+  const statusText = h("p", { role: "status" }), chores = h("div");
+  const showSummary = onChange((/** @type {[string, string]} */ [sentence, kind]) => {
+    statusText.className = `verdict ${kind}`;
+    fill(statusText, sentence);
   });
-  let looks = 0;
+  let refreshes = 0;
 
   /** @param {AbortSignal} limit */
-  async function tidy(limit) {
+  async function showChores(limit) {
     const found = await housekeeping(limit);
-    fill(chores, found.length > 0 ? concernList(found) : null);
+    fill(chores, found.length > 0 ? warningList(found) : null);
   }
 
-  async function look() {
+  async function refresh() {
     // A node that hangs must not go on looking well.
-    const limit = AbortSignal.any([signal, AbortSignal.timeout(PATIENCE_MS)]);
+    const limit = AbortSignal.any([signal, AbortSignal.timeout(TIMEOUT_MS)]);
     const read = (/** @type {string} */ path) => json(path, { signal: limit });
     const sources = { read, gossip: read("/gossip"), now: present(limit) };
-    const [found] = await Promise.all([Promise.all([...upper, ...lower].map(async (each) => ({ title: each.title, outcome: await each.look(sources) }))),
-      looks++ % HOUSEKEEPING_EVERY === 0 && tidy(limit)]);
-    say(verdict(found, chores.hasChildNodes()));
+    const [found] = await Promise.all([Promise.all([...upper, ...lower].map(async (each) => ({ title: each.title, outcome: await each.refresh(sources) }))),
+      refreshes++ % HOUSEKEEPING_EVERY === 0 && showChores(limit)]);
+    showSummary(summary(found, chores.hasChildNodes()));
     return found;
   }
 
-  fill(main, h("div", { class: "title" }, h("h1", null, "Overview"), said), chores,
+  fill(main, h("div", { class: "title" }, h("h1", null, "Overview"), statusText), chores,
     h("div", { class: "overview" }, upper.map((each) => each.element), lower.map((each) => each.element)),
     user() ? null : h("p", { class: "dim center" }, "Only what is public is shown. ", h("a", { href: "#/sign-in" }, "Sign in"), " to see the rest."));
   // Where sign-in is required, even the streams are refused, and the refusal is the page.
-  if ((await look()).at(-1)?.outcome === "refused") await json("/streams?count=1", { signal });
-  keepLooking(signal, async () => {
-    await look();
+  if ((await refresh()).at(-1)?.outcome === "refused") await json("/streams?count=1", { signal });
+  poll(signal, async () => {
+    await refresh();
   });
 }

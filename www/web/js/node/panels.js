@@ -1,4 +1,4 @@
-// The parts of the first page.  Each reads what it needs, shows it, and says how it stands.
+// The parts of the first page.  Each reads what it needs, shows it, and returns its status.
 
 import { address } from "../address.js";
 import { isIn } from "../api.js";
@@ -13,31 +13,31 @@ import { bytes } from "../widgets/size.js";
 import { firstStream } from "../streams/streams.js";
 import { backlog, causes } from "../groups/stuck.js";
 import { when } from "../widgets/time.js";
-import { glance } from "../widgets/viewer.js";
+import { excerpt } from "../widgets/viewer.js";
 
 const SECONDS = 600; // in the chart
-const MOST_LAG = 10000; // events, as in monitoring/alerts.yml
-const MOST_LISTED = 6;
+const MAX_LAG = 10000; // events, as in monitoring/alerts.yml
+const MAX_LISTED = 6;
 
 /**
  * @typedef {"well" | "watch" | "urgent" | "neutral"} Health
  * @typedef {import("../groups/groups.js").Group} Group
  * @typedef {import("./members.js").Gossip} Gossip
  *
- * @typedef {object} Sources of one look; what several panels need is read once
+ * @typedef {object} Sources of one refresh; what several panels need is read once
  * @property {(path: string) => Promise<any>} read
  * @property {Promise<Gossip>} gossip
  * @property {ReturnType<typeof import("./samples.js").present>} now
  *
- * @typedef {{ title: string, href: string, body: HTMLElement, look: (sources: Sources) => Promise<Health> }} Panel
+ * @typedef {{ title: string, href: string, body: HTMLElement, refresh: (sources: Sources) => Promise<Health> }} Panel
  */
 
 /** @param {...any} text */
 const note = (...text) => h("p", { class: "dim note" }, text);
 
 /** The first few. @param {HTMLElement[]} items @param {string} href where all are */
-const list = (items, href) => items.length > 0 && h("ul", { class: "brief" }, items.slice(0, MOST_LISTED),
-  items.length > MOST_LISTED && h("li", null, h("a", { href }, `${(items.length - MOST_LISTED).toLocaleString()} more`)));
+const list = (items, href) => items.length > 0 && h("ul", { class: "brief" }, items.slice(0, MAX_LISTED),
+  items.length > MAX_LISTED && h("li", null, h("a", { href }, `${(items.length - MAX_LISTED).toLocaleString()} more`)));
 
 /** @param {any} name @param {any} figure @param {any} [below] */
 const item = (name, figure, below) => h("li", null, h("span", { class: "name" }, name), h("span", { class: "figure" }, figure), below && h("small", null, below));
@@ -65,9 +65,9 @@ function meter(title, counter) {
 /** Only the master counts appends.  Elsewhere, and without the statistics, its position tells how many events come. @returns {Panel} */
 export function activityPanel() {
   const appends = meter("Appends", "appends"), events = meter("Events written", "events"), hint = h("div");
-  const sayWhere = onChange((/** @type {string | null} */ href) => fill(hint, href && note("Appends are counted on ", h("a", { href }, "the master"), ".")));
+  const showHint = onChange((/** @type {string | null} */ href) => fill(hint, href && note("Appends are counted on ", h("a", { href }, "the master"), ".")));
   let isFirst = true;
-  return { title: "Activity", href: "#/node", body: h("div", null, appends.element, events.element, hint), async look({ gossip, now }) {
+  return { title: "Activity", href: "#/node", body: h("div", null, appends.element, events.element, hint), async refresh({ gossip, now }) {
     const [cluster, counted] = await Promise.all([gossip, now.catch(() => null)]);
     const master = cluster.members.find((m) => m.isAlive && roleOf(m.state) === "master"), isOwn = master === own(cluster);
     if (isFirst && counted) appends.add(...await past(`/stats/history?seconds=${SECONDS}`, AbortSignal.timeout(2000)).catch(() => []));
@@ -76,7 +76,7 @@ export function activityPanel() {
     events.add({ time: Date.now() / 1000, events: Math.max(...cluster.members.map(eventsOf)) });
     events.element.hidden = isOwn && counted !== null;
     appends.element.hidden = !events.element.hidden;
-    sayWhere(master && !isOwn ? memberPage(addressOf(master), "#/") : null);
+    showHint(master && !isOwn ? memberPage(addressOf(master), "#/") : null);
     return "neutral";
   } };
 }
@@ -87,7 +87,7 @@ export function activityPanel() {
 function memberItem({ name, isOwn, role, lag }) {
   const kind = role === "master" ? "good" : lag === null || role === "unknown" ? "warn" : "";
   return item([h("a", { href: isOwn || lag === null ? "#/node" : memberPage(name, "#/node") }, name), " ", h("span", { class: `tag ${kind}` }, role)],
-    lag !== null && role !== "master" && h("span", { class: lag > MOST_LAG ? "fault" : "dim" }, `lag ${lag.toLocaleString()}`));
+    lag !== null && role !== "master" && h("span", { class: lag > MAX_LAG ? "fault" : "dim" }, `lag ${lag.toLocaleString()}`));
 }
 
 /** @param {Standing[]} members */
@@ -101,19 +101,19 @@ function membersNote(members) {
 export function membersPanel() {
   const body = h("div");
   const show = onChange((/** @type {Standing[]} */ members) => fill(body, h("ul", { class: "brief" }, members.map(memberItem)), membersNote(members)));
-  return { title: "Members", href: "#/node", body, async look({ gossip }) {
+  return { title: "Members", href: "#/node", body, async refresh({ gossip }) {
     const cluster = await gossip;
     const members = cluster.members.map((m) => ({ name: addressOf(m), isOwn: m === own(cluster), role: m.isAlive ? roleOf(m.state) : "unreachable", lag: m.isAlive ? lagOf(cluster, m) : null }));
     show(members);
     if (members.some((m) => m.lag === null) || !members.some((m) => m.role === "master")) return "urgent";
-    return members.some((m) => Number(m.lag) > MOST_LAG || m.role === "unknown") ? "watch" : "well";
+    return members.some((m) => Number(m.lag) > MAX_LAG || m.role === "unknown") ? "watch" : "well";
   } };
 }
 
 /** @returns {Panel} */
 export function diskPanel() {
   const body = h("div");
-  return { title: "Disk", href: "#/node", body, async look({ now }) {
+  return { title: "Disk", href: "#/node", body, async refresh({ now }) {
     const { get } = await now, free = get("disk_free_bytes"), all = get("disk_bytes"), isFull = isNearlyFull(free, all);
     fill(body, h("p", { class: "big" }, h("strong", null, bytes(free)), h("span", { class: "dim" }, ` free of ${bytes(all)}`)),
       h("progress", { max: all, value: all - free, "aria-label": "Disk space in use" }),
@@ -143,24 +143,24 @@ function renew(body, ...children) {
 /** @returns {Panel} */
 export function groupsPanel() {
   const body = h("div");
-  return { title: "Consumer groups", href: "#/groups", body, async look({ read }) {
-    const groups = await readGroups(read), ailing = groups.filter((g) => causes(g).length > 0), fine = groups.length - ailing.length;
-    ailing.sort((a, b) => Number(isUrgent(b)) - Number(isUrgent(a)));
-    renew(body, list(ailing.map(groupItem), "#/groups"),
-      groups.length === 0 ? note(isIn("$admins") ? "No groups." : "No groups that you can see.") : fine > 0 && note(`${several(fine, ailing.length > 0 ? "other group" : "group")} ${fine === 1 ? "is" : "are"} keeping up.`));
-    return ailing.some(isUrgent) ? "urgent" : ailing.length > 0 ? "watch" : groups.length > 0 ? "well" : "neutral";
+  return { title: "Consumer groups", href: "#/groups", body, async refresh({ read }) {
+    const groups = await readGroups(read), unhealthy = groups.filter((g) => causes(g).length > 0), healthy = groups.length - unhealthy.length;
+    unhealthy.sort((a, b) => Number(isUrgent(b)) - Number(isUrgent(a)));
+    renew(body, list(unhealthy.map(groupItem), "#/groups"),
+      groups.length === 0 ? note(isIn("$admins") ? "No groups." : "No groups that you can see.") : healthy > 0 && note(`${several(healthy, unhealthy.length > 0 ? "other group" : "group")} ${healthy === 1 ? "is" : "are"} keeping up.`));
+    return unhealthy.some(isUrgent) ? "urgent" : unhealthy.length > 0 ? "watch" : groups.length > 0 ? "well" : "neutral";
   } };
 }
 
 /** @returns {Panel} */
 export function projectionsPanel() {
   const body = h("div");
-  return { title: "Projections", href: "#/projections", body, async look({ read }) {
+  return { title: "Projections", href: "#/projections", body, async refresh({ read }) {
     /** @type {{ projections: import("../projections/projections.js").Projection[] }} */
     const { projections } = await read("/projections/all-non-transient");
     const faulted = projections.filter((p) => word(p) === "faulted"), others = projections.filter((p) => !faulted.includes(p) && !p.name.startsWith("$"));
     const counts = [...new Set(others.map(word))].map((each) => `${others.filter((p) => word(p) === each).length.toLocaleString()} ${each}`);
-    renew(body, list(faulted.map((p) => item(h("a", { href: address(["projection", p.name]) }, p.name), h("span", { class: "tag warn" }, "Faulted"), glance(p.stateReason ?? ""))), "#/projections"),
+    renew(body, list(faulted.map((p) => item(h("a", { href: address(["projection", p.name]) }, p.name), h("span", { class: "tag warn" }, "Faulted"), excerpt(p.stateReason ?? ""))), "#/projections"),
       others.length > 0 ? note(`${counts.join(", ")}.`) : faulted.length === 0 && note("No projections."));
     return faulted.length > 0 ? "urgent" : others.length > 0 ? "well" : "neutral";
   } };
@@ -169,9 +169,9 @@ export function projectionsPanel() {
 /** @returns {Panel} */
 export function streamsPanel() {
   const body = h("div");
-  return { title: "Recent streams", href: "#/streams", body, async look({ read }) {
+  return { title: "Recent streams", href: "#/streams", body, async refresh({ read }) {
     /** @type {{ streams: import("../streams/streams.js").Listed[], links: { relation: string }[] }} */
-    const { streams, links } = await read(`/streams?order=recent&system=false&count=${MOST_LISTED}`);
+    const { streams, links } = await read(`/streams?order=recent&system=false&count=${MAX_LISTED}`);
     const isEmpty = streams.length === 0 && !links.some((link) => link.relation === "next");
     renew(body, isEmpty ? firstStream() : [list(streams.map((s) => item(streamLink(s.streamId), when(s.updated ?? ""))), "#/streams"),
       note(h("a", { href: address(["streams", "$all"]) }, "Watch all events"))]);

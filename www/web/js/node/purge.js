@@ -20,7 +20,7 @@ function describe({ requested, isComplete, nodes }) {
     h("ul", { class: "purges" }, nodes.map(({ url, state }) => h("li", null, h("span", { class: `tag ${STYLES.get(state) ?? ""}` }, state), url)))];
 }
 
-/** For the Node page; look() brings it up to date. */
+/** For the Node page; refresh() brings it up to date. */
 export function purgePanel() {
   const status = h("div");
   const element = h("div", { role: "group", "aria-label": "Purge" }, h("h3", null, "Purge"),
@@ -29,12 +29,12 @@ export function purgePanel() {
 
   async function begin() {
     if (!(await confirmed("Purge the store?", "Deleted and expired events are permanently removed. Then each node clears them, and erased data, from its files. Appends continue while it runs.", "Purge"))) return;
-    await startPurge().then(look, (error) => notify(error.message, "fault"));
+    await startPurge().then(refresh, (error) => notify(error.message, "fault"));
   }
 
-  async function look() {
+  async function refresh() {
     fill(status, await json("/admin/purge").then(describe, (error) => h("p", { class: "fault" }, error.message)));
   }
 
-  return { element, look };
+  return { element, refresh };
 }

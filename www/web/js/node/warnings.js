@@ -1,4 +1,4 @@
-// What somebody has to see to, and how.
+// Warnings about the node, and what to do about each.
 
 import { address } from "../address.js";
 import { isIn, isInsecure, json, streamPath, feed } from "../api.js";
@@ -10,18 +10,18 @@ import { when } from "../widgets/time.js";
 
 const DAY_MS = 86400000;
 const WEEK_MS = 7 * DAY_MS;
-const LEAST_FREE_BYTES = 2 ** 30;
-const LEAST_FREE_PART = 0.1;
-const MOST_NAMED = 3; // faulted projections
+const MIN_FREE_BYTES = 2 ** 30;
+const MIN_FREE_PART = 0.1;
+const MAX_NAMED = 3; // faulted projections
 
 /**
- * @typedef {object} Concern
+ * @typedef {object} Warning
  * @property {boolean} isUrgent
  * @property {any} what
  * @property {any[]} todo
  */
 
-/** Whoever can reach the node knows the password that every new store has. @param {AbortSignal} [signal] @returns {Promise<Concern[]>} */
+/** Whoever can reach the node knows the password that every new store has. @param {AbortSignal} [signal] @returns {Promise<Warning[]>} */
 async function password(signal) {
   if (isInsecure() || !isIn("$admins") || !(await json("/admin/default-password", { signal })).isInUse) return [];
   return [{ isUrgent: true, what: "The admin account still has the default password.", todo: [h("a", { href: "#/users/edit/admin" }, "Change it")] }];
@@ -33,7 +33,7 @@ async function begunAt(signal) {
   return entries.length === 0 ? Date.now() : Date.parse(entries[0].updated);
 }
 
-/** @param {AbortSignal} [signal] @returns {Promise<Concern[]>} */
+/** @param {AbortSignal} [signal] @returns {Promise<Warning[]>} */
 async function backup(signal) {
   if (!isIn("$admins")) return [];
   const { folder, last } = await json("/admin/backup", { signal });
@@ -46,9 +46,9 @@ async function backup(signal) {
 }
 
 /** @param {number} free @param {number} all */
-export const isNearlyFull = (free, all) => free < LEAST_FREE_BYTES || free < all * LEAST_FREE_PART;
+export const isNearlyFull = (free, all) => free < MIN_FREE_BYTES || free < all * MIN_FREE_PART;
 
-/** @returns {Promise<Concern[]>} */
+/** @returns {Promise<Warning[]>} */
 async function disk() {
   const { get } = await metrics();
   const free = get("disk_free_bytes"), all = get("disk_bytes");
@@ -57,7 +57,7 @@ async function disk() {
     todo: ["Free up space, or run ", h("code", null, "rillctl scavenge"), " to remove deleted and expired events"] }];
 }
 
-/** @returns {Promise<Concern[]>} */
+/** @returns {Promise<Warning[]>} */
 async function members() {
   /** @type {import("./members.js").Gossip} */
   const gossip = await json("/gossip");
@@ -65,31 +65,31 @@ async function members() {
     todo: ["Check ", h("code", null, "rillctl status"), " and ", h("code", null, "journalctl -u rill-agent"), " on that machine"] }));
 }
 
-/** @returns {Promise<Concern[]>} */
+/** @returns {Promise<Warning[]>} */
 async function projections() {
   /** @type {{ projections: { name: string, status: string }[] }} */
   const list = await json("/projections/all-non-transient");
   const faulted = list.projections.filter((p) => p.status.startsWith("Faulted"));
-  if (faulted.length > MOST_NAMED) {
+  if (faulted.length > MAX_NAMED) {
     return [{ isUrgent: true, what: `${faulted.length} projections are faulted.`, todo: [h("a", { href: "#/projections" }, "See which")] }];
   }
   return faulted.map(({ name }) => ({ isUrgent: true, what: `Projection ${name} is faulted.`,
     todo: [h("a", { href: address(["projection", name]) }, "See the error"), ", fix it, and start the projection again"] }));
 }
 
-/** The urgent ones first.  What cannot be looked at is left out. @param {Promise<Concern[]>[]} checks */
+/** The urgent ones first.  What cannot be checked is left out. @param {Promise<Warning[]>[]} checks */
 async function gather(checks) {
   const found = await Promise.allSettled(checks);
   return found.flatMap((each) => (each.status === "fulfilled" ? each.value : [])).sort((a, b) => Number(b.isUrgent) - Number(a.isUrgent));
 }
 
-export const concerns = () => gather([password(), members(), disk(), projections(), backup()]);
+export const warnings = () => gather([password(), members(), disk(), projections(), backup()]);
 
 /** Those that have no panel on the first page. @param {AbortSignal} signal */
 export const housekeeping = (signal) => gather([password(signal), backup(signal)]);
 
-/** @param {Concern[]} list */
-export function concernList(list) {
+/** @param {Warning[]} list */
+export function warningList(list) {
   return h("ul", { class: "concerns" }, list.map(({ isUrgent, what, todo }) =>
     h("li", { class: isUrgent ? "urgent" : null }, h("strong", null, what), " ", h("span", null, todo, "."))));
 }

@@ -2,7 +2,7 @@
 
 import { send } from "../api.js";
 import { fill, h, several } from "../dom.js";
-import { glance, viewer } from "../widgets/viewer.js";
+import { excerpt, viewer } from "../widgets/viewer.js";
 
 /**
  * @typedef {{ partition: string, state: unknown, result?: unknown }} Computed
@@ -38,7 +38,7 @@ function writes({ writes: shown, written }) {
     h("div", { class: "scroll", tabindex: "0", role: "region", "aria-label": "Events that would be written" }, h("table", null,
       h("thead", null, h("tr", null, ["Stream", "Type", "Data"].map((title) => h("th", { scope: "col" }, title)))),
       h("tbody", null, shown.map(({ stream, type, data }) => h("tr", null, h("td", { class: "name" }, stream), h("td", { class: "type" }, type),
-        h("td", { class: "name" }, h("code", null, glance(typeof data === "string" ? data : JSON.stringify(data) ?? "")))))))),
+        h("td", { class: "name" }, h("code", null, excerpt(typeof data === "string" ? data : JSON.stringify(data) ?? "")))))))),
     rest(written, shown)];
 }
 
@@ -55,32 +55,32 @@ function report(outcome) {
 }
 
 /**
- * A button, and a place for what comes of it.
+ * A button, and a container for its outcome.
  * @param {import("./editor.js").Editor} editor @param {() => boolean} emits whether it may write events
  * @param {AbortSignal} signal
  */
 export function dryRun(editor, emits, signal) {
-  const said = h("p", { class: "dim", role: "status" }), body = h("div");
-  const element = h("section", { class: "card", hidden: true }, h("h2", null, "Dry run"), said, body);
+  const statusText = h("p", { class: "dim", role: "status" }), body = h("div");
+  const element = h("section", { class: "card", hidden: true }, h("h2", null, "Dry run"), statusText, body);
   const button = h("button", { type: "button", onclick: run }, "Dry run");
 
   async function run() {
     if (button.getAttribute("aria-disabled") === "true") return;
     button.setAttribute("aria-disabled", "true");
-    editor.settle();
+    editor.clearError();
     element.hidden = false;
-    fill(said, "Running on the newest 1,000 events…");
+    fill(statusText, "Running on the newest 1,000 events…");
     fill(body);
     try {
-      const answer = await send(`/projections/dry-run?emit=${emits() ? "yes" : "no"}`, { method: "POST", headers: JAVASCRIPT, body: editor.source, signal });
+      const response = await send(`/projections/dry-run?emit=${emits() ? "yes" : "no"}`, { method: "POST", headers: JAVASCRIPT, body: editor.source, signal });
       /** @type {Outcome} */
-      const outcome = await answer.json();
-      fill(said, summary(outcome));
+      const outcome = await response.json();
+      fill(statusText, summary(outcome));
       fill(body, report(outcome));
-      if (outcome.fault !== "") editor.complain(outcome.fault);
+      if (outcome.fault !== "") editor.showError(outcome.fault);
     } catch (error) {
       element.hidden = true;
-      editor.complain(/** @type {Error} */ (error).message);
+      editor.showError(/** @type {Error} */ (error).message);
     } finally {
       button.removeAttribute("aria-disabled");
     }

@@ -1,10 +1,10 @@
 // The editor for a projection's source: CodeMirror, which is only loaded when a page needs it.
 
 import { fill, h } from "../dom.js";
-import { glance } from "../widgets/viewer.js";
+import { excerpt } from "../widgets/viewer.js";
 
 const CODEMIRROR = "../../vendor/codemirror6.js";
-const MOST_MESSAGE = 1000; // characters
+const MAX_MESSAGE = 1000; // characters
 
 // The colours are those of rill.css, so they follow light and dark.
 const THEME = {
@@ -22,7 +22,7 @@ const THEME = {
   ".cm-faulty": { backgroundColor: "var(--warn-soft)", boxShadow: "inset 3px 0 var(--warn)" },
 };
 
-/** Which line a sentence of the node means. @param {string} message @returns {number | null} */
+/** The line that an error message names. @param {string} message @returns {number | null} */
 function lineOf(message) {
   const [, line] = /\bLine (\d+)\b/.exec(message) ?? [];
   return line === undefined ? null : Number(line);
@@ -39,8 +39,8 @@ function colours({ HighlightStyle, syntaxHighlighting, tags }) {
   ]));
 }
 
-/** The mark on a faulty line, which moves with the line.  The effect has its offset, or null. @param {any} cm */
-function faultMark({ Decoration, EditorView, StateEffect, StateField }) {
+/** The highlight of a line with an error, which moves with the line.  The effect has its offset, or null. @param {any} cm */
+function errorMark({ Decoration, EditorView, StateEffect, StateField }) {
   const effect = StateEffect.define(), line = Decoration.line({ class: "cm-faulty" });
   const field = StateField.define({
     create: () => Decoration.none,
@@ -79,7 +79,7 @@ export async function editor(label, source, isFixed) {
   // In a shadow root CodeMirror constructs its style sheet.  In the document it would add
   // a <style> element, which the Content-Security-Policy forbids.
   const root = box.attachShadow({ mode: "open" });
-  const mark = faultMark(cm);
+  const mark = errorMark(cm);
   const view = new cm.EditorView({ root, parent: root, doc: source, extensions: [extensions(cm, label, isFixed), mark.field] });
 
   /** Mark the line that a message names, and no other. @param {string} message */
@@ -107,12 +107,12 @@ export async function editor(label, source, isFixed) {
     },
     markLine,
     goToLine,
-    /** Say what is wrong, and go to its line if it has one. @param {string} message */
-    complain(message) {
-      fill(fault, glance(message, MOST_MESSAGE));
+    /** Show an error, and go to its line if it has one. @param {string} message */
+    showError(message) {
+      fill(fault, excerpt(message, MAX_MESSAGE));
       goToLine(message);
     },
-    settle() {
+    clearError() {
       fill(fault);
       markLine("");
     },

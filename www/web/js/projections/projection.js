@@ -6,10 +6,10 @@ import { computedCard, path } from "./state.js";
 import { confirmed, fill, field, h, notify } from "../dom.js";
 import { JAVASCRIPT, dryRun } from "./dryrun.js";
 import { editor } from "./editor.js";
-import { keepLooking } from "../groups/groups.js";
+import { poll } from "../groups/groups.js";
 import { kind, progress, tag, word } from "./projections.js";
 import { guard, release } from "../widgets/unsaved.js";
-import { glance } from "../widgets/viewer.js";
+import { excerpt } from "../widgets/viewer.js";
 
 const EXAMPLE = `// Counts events by their type.
 fromAll().when({
@@ -47,13 +47,13 @@ async function workbench({ source, emits, isFixed, signal }) {
     /** Send the source, and show why if it is refused. @param {string} method @param {string} where ends with ? or & */
     async save(method, where) {
       const sent = typed();
-      edited.settle();
+      edited.clearError();
       try {
         await send(where + sent.query, { method, headers: JAVASCRIPT, body: sent.body });
         saved = sent;
         return true;
       } catch (error) {
-        edited.complain(reason(error));
+        edited.showError(reason(error));
         return false;
       }
     },
@@ -70,12 +70,12 @@ export async function newProjectionView({ main, signal }) {
   const kinds = h("select", null, h("option", { value: "continuous" }, "Continuous"), h("option", { value: "onetime" }, "One-time"));
   const bench = await workbench({ source: EXAMPLE, emits: false, isFixed: false, signal });
   fill(main, h("div", { class: "title" }, h("h1", null, "New projection")),
-    h("div", { class: "workbench" }, h("form", { class: "card", onsubmit: make }, h("div", { class: "columns" }, field("Name", name), field("Mode", kinds, "A one-time projection stops after the existing events.")),
+    h("div", { class: "workbench" }, h("form", { class: "card", onsubmit: create }, h("div", { class: "columns" }, field("Name", name), field("Mode", kinds, "A one-time projection stops after the existing events.")),
       bench.fields, h("div", { class: "actions" }, h("button", { class: "primary" }, "Create"), bench.trial)),
     h("div", null, bench.outcome, help())));
 
   /** @param {Event} event */
-  async function make(event) {
+  async function create(event) {
     event.preventDefault();
     if (await bench.save("POST", `/projections/${kinds.value}?name=${encodeURIComponent(name.value)}&`)) location.hash = address(["projection", name.value]);
   }
@@ -93,7 +93,7 @@ function help() {
 /** Why it stopped, with ways to the event and the line. @param {string} text @param {import("./editor.js").Editor} edited */
 function faultNote(text, edited) {
   const [, number, stream] = /\bevent (\d+)@(.+?): /.exec(text) ?? [];
-  return h("section", { class: "card stopped" }, h("p", { class: "fault" }, glance(text, 1000)), h("div", { class: "actions" },
+  return h("section", { class: "card stopped" }, h("p", { class: "fault" }, excerpt(text, 1000)), h("div", { class: "actions" },
     /^Line \d/.test(text) ? h("button", { type: "button", onclick: () => edited.goToLine(text) }, "Go to the line") : null,
     stream === undefined ? null : h("a", { class: "button", href: address(["streams", stream, number]) }, "Open the event")));
 }
@@ -105,14 +105,14 @@ function facts(p) {
   return list.map(([name, value]) => [h("dt", null, name), h("dd", { class: "number" }, value)]);
 }
 
-/** What may be done with it. @param {string} name @param {() => Promise<unknown>} look */
-function commands(name, look) {
+/** What may be done with it. @param {string} name @param {() => Promise<unknown>} refresh */
+function commands(name, refresh) {
   /** @param {string} verb @param {string} done */
-  async function tell(verb, done) {
+  async function sendCommand(verb, done) {
     try {
       await command("POST", path(name, "command", verb));
       notify(done);
-      await look();
+      await refresh();
     } catch (error) {
       notify(reason(error), "fault");
     }
@@ -120,7 +120,7 @@ function commands(name, look) {
 
   async function reset() {
     if (await confirmed(`Reset ${name}?`, "The projection discards its state and starts over from the first event. Events that it has already written are kept, and will be written again.", "Reset the projection"))
-      await tell("reset", `Reset ${name}.`);
+      await sendCommand("reset", `Reset ${name}.`);
   }
 
   async function remove() {
@@ -136,8 +136,8 @@ function commands(name, look) {
     }
   }
 
-  const enable = h("button", { type: "button", onclick: () => tell("enable", `Enabled ${name}.`) }, "Enable");
-  const disable = h("button", { type: "button", onclick: () => tell("disable", `Disabled ${name}.`) }, "Disable");
+  const enable = h("button", { type: "button", onclick: () => sendCommand("enable", `Enabled ${name}.`) }, "Enable");
+  const disable = h("button", { type: "button", onclick: () => sendCommand("disable", `Disabled ${name}.`) }, "Disable");
   return {
     elements: [enable, disable, h("button", { type: "button", onclick: reset }, "Reset…"), h("button", { type: "button", class: "danger", onclick: remove }, "Delete…")],
     /** @param {Projection} p */
@@ -158,13 +158,13 @@ export async function projectionView({ main, signal, args }) {
   const readQuery = () => /** @type {Promise<Query>} */ (json(`${path(name, "query")}?config=yes`, { signal }));
   const { query: source, emitEnabled = false, definition } = await readQuery();
   const bench = await workbench({ source, emits: emitEnabled, isFixed: !mayChange, signal });
-  const state = h("dl", { class: "facts" }), fault = h("div"), computed = computedCard(name, signal), buttons = commands(name, look);
+  const state = h("dl", { class: "facts" }), fault = h("div"), computed = computedCard(name, signal), buttons = commands(name, refresh);
   let before = "";
 
-  async function look() {
+  async function refresh() {
     /** @type {Projection} */
     const projection = await json(path(name), { signal });
-    await computed.look();
+    await computed.refresh();
     if (JSON.stringify(projection) === before) return;
     before = JSON.stringify(projection);
     buttons.show(projection);
@@ -181,14 +181,14 @@ export async function projectionView({ main, signal, args }) {
     notify("Saved. The projection continues from its current position. Reset it to process all events again.");
     before = "";
     // What cannot be read now is asked for again soon.
-    await readQuery().then((query) => computed.define(query.definition)).then(look).catch(() => {});
+    await readQuery().then((query) => computed.define(query.definition)).then(refresh).catch(() => {});
   }
 
   computed.define(definition);
-  await look();
+  await refresh();
   fill(main, h("div", { class: "title" }, h("h1", null, h("span", { class: "dim" }, "Projection "), name), mayChange ? buttons.elements : null), fault,
     h("div", { class: "workbench" }, h("form", { class: "card", onsubmit: save }, h("h2", null, "Source"), bench.fields,
       h("div", { class: "actions" }, mayChange ? h("button", { class: "primary" }, "Save") : null, bench.trial)),
     h("div", null, bench.outcome, h("section", { class: "card" }, h("h2", null, "Overview"), state), computed.element)));
-  keepLooking(signal, look);
+  poll(signal, refresh);
 }

@@ -3,9 +3,9 @@
 import { address } from "../address.js";
 import { isIn, json } from "../api.js";
 import { fill, h } from "../dom.js";
-import { keepLooking } from "../groups/groups.js";
+import { poll } from "../groups/groups.js";
 import { table } from "../widgets/table.js";
-import { glance } from "../widgets/viewer.js";
+import { excerpt } from "../widgets/viewer.js";
 
 /**
  * @typedef {object} Projection as /projections/any has it
@@ -48,7 +48,7 @@ export function tag(projection) {
 /** @type {import("../widgets/table.js").Column<Projection>[]} */
 const COLUMNS = [
   { title: "Projection", by: (p) => p.name, cell: (p) => h("a", { href: address(["projection", p.name]) }, p.name) },
-  { title: "Status", by: word, cell: (p) => [tag(p), p.stateReason === "" ? null : h("p", { class: "fault" }, glance(p.stateReason, 240))] },
+  { title: "Status", by: word, cell: (p) => [tag(p), p.stateReason === "" ? null : h("p", { class: "fault" }, excerpt(p.stateReason, 240))] },
   { title: "Progress", kind: "right number", by: percent, cell: progress },
   { title: "Events", kind: "right number", by: (p) => p.eventsProcessedAfterRestart, cell: (p) => p.eventsProcessedAfterRestart.toLocaleString() },
   { title: "Mode", kind: "right", by: kind, cell: kind },
@@ -67,7 +67,7 @@ export async function projectionsView({ main, signal }) {
   const none = h("div");
   let before = "";
 
-  async function look() {
+  async function refresh() {
     /** @type {Projection[]} */
     const all = (await json("/projections/any", { signal })).projections;
     const written = all.filter(({ name }) => !name.startsWith("$"));
@@ -81,6 +81,6 @@ export async function projectionsView({ main, signal }) {
 
   fill(main, h("div", { class: "title" }, h("h1", null, "Projections"), isIn("$admins") ? h("a", { class: "button primary", href: "#/projections/new" }, "New projection") : null),
     h("section", { class: "card" }, shown.element, none));
-  await look();
-  keepLooking(signal, look);
+  await refresh();
+  poll(signal, refresh);
 }

@@ -33,7 +33,7 @@ export function computedCard(name, signal) {
   function choose() {
     hasChosen = true;
     // What cannot be read now is asked for again soon.
-    Promise.all([suggest(), look()]).catch(() => {});
+    Promise.all([suggest(), refresh()]).catch(() => {});
   }
 
   /** @param {string} what state or result */
@@ -48,19 +48,19 @@ export function computedCard(name, signal) {
     body.querySelector("pre")?.scrollTo(0, scrollTop);
   }
 
-  async function look() {
+  async function refresh() {
     if (!choice.hidden && !hasChosen && partition.value === "" && !definition.options.biState) partition.value = (await suggest())[0] ?? "";
-    const asked = partition.value;
+    const requested = partition.value;
     const state = await read("state"), result = definition.options.definesStateTransform ? await read("result") : null;
     // Meanwhile somebody may have chosen another; and what is the same keeps its place.
-    if (asked !== partition.value || JSON.stringify([asked, state, result]) === before) return;
-    before = JSON.stringify([asked, state, result]);
+    if (requested !== partition.value || JSON.stringify([requested, state, result]) === before) return;
+    before = JSON.stringify([requested, state, result]);
     show(state, result);
   }
 
   return {
     element: h("section", { class: "card" }, h("h2", null, "State"), names, choice, body),
-    look,
+    refresh,
     /** The source is this one from now on. @param {Definition} changed */
     define(changed) {
       definition = changed;

@@ -1,6 +1,6 @@
 import { append, newId } from "../api.js";
 import { confirmed, field, fill, h, notify } from "../dom.js";
-import { jsonMistake, showMistake } from "../widgets/input_error.js";
+import { jsonError, showInputError } from "../widgets/input_error.js";
 import { SETTINGS, dropsRules } from "./settings.js";
 import { guard, release } from "../widgets/unsaved.js";
 
@@ -38,9 +38,9 @@ export function appendView({ main, signal, args }) {
     event.preventDefault();
     fill(fault);
     for (const [name, control, needed] of [["Data", data, true], ["Metadata", metadata, false]]) {
-      const mistake = needed || control.value.trim() !== "" ? jsonMistake(control.value) : "";
+      const mistake = needed || control.value.trim() !== "" ? jsonError(control.value) : "";
       if (mistake !== "") {
-        showMistake(control, fault, `${name} is not valid JSON: ${mistake}`);
+        showInputError(control, fault, `${name} is not valid JSON: ${mistake}`);
         return;
       }
     }

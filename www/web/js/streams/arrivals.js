@@ -1,4 +1,4 @@
-// What is said of how new events come, and a button that holds them back.
+// The live feed's status, and a button that holds new events back.
 
 import { fill, h } from "../dom.js";
 import { follow } from "./live.js";
@@ -16,13 +16,13 @@ const STATES = {
 /**
  * Follow a feed.  While it is held back, what comes is counted, and the newest
  * are kept.
- * @param {{ path: string, query: string, after: string, signal: AbortSignal, most: number, show: (events: Message[]) => void }} feed
+ * @param {{ path: string, query: string, after: string, signal: AbortSignal, max: number, show: (events: Message[]) => void }} feed
  */
-export function arrivals({ most, show, ...feed }) {
+export function arrivals({ max, show, ...feed }) {
   const state = h("span", { role: "status" });
   const button = h("button", { type: "button", onclick: () => hold(!isHeld) });
   /** @type {Message[]} */
-  let kept = [];
+  let held = [];
   let count = 0, isHeld = false;
 
   function label() {
@@ -33,14 +33,14 @@ export function arrivals({ most, show, ...feed }) {
   /** @param {boolean} wanted */
   function hold(wanted) {
     isHeld = wanted;
-    if (!isHeld && count > 0) show(kept);
-    kept = [];
+    if (!isHeld && count > 0) show(held);
+    held = [];
     count = 0;
     label();
   }
 
   /** @param {import("./live.js").State} how @param {string} [why] */
-  function say(how, why) {
+  function showState(how, why) {
     const [text, title] = STATES[how];
     state.className = how === "live" ? "live" : "live off";
     state.title = title;
@@ -48,14 +48,14 @@ export function arrivals({ most, show, ...feed }) {
     button.hidden = how === "ended";
   }
 
-  say("waiting");
+  showState("waiting");
   label();
-  follow({ ...feed, say, show(events) {
+  follow({ ...feed, showState, show(events) {
     if (!isHeld) {
       show(events);
       return;
     }
-    kept = kept.concat(events).slice(-most);
+    held = held.concat(events).slice(-max);
     count += events.length;
     label();
   } });

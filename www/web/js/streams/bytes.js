@@ -6,7 +6,7 @@ import { bytes as size } from "../widgets/size.js";
 import { viewer } from "../widgets/viewer.js";
 
 const STEP = 4096;
-const MOST_DUMPED = 65536;
+const MAX_DUMPED = 65536;
 const BASE64_STEP = 3 * 4096; // whole groups of three, so the pieces can be joined
 
 /**
@@ -28,8 +28,8 @@ function metadataOf(line, text = "") {
  */
 export async function stored(stream, number, entry) {
   const [data, line] = await Promise.all([
-    entry.isRedacted ? [] : send(streamPath(stream, number), { headers: { Accept: "application/octet-stream" } }).then((answer) => answer.arrayBuffer()),
-    send(streamPath(stream, number, "forward", 1), { headers: { Accept: "application/x-ndjson" } }).then((answer) => answer.json())]);
+    entry.isRedacted ? [] : send(streamPath(stream, number), { headers: { Accept: "application/octet-stream" } }).then((response) => response.arrayBuffer()),
+    send(streamPath(stream, number, "forward", 1), { headers: { Accept: "application/x-ndjson" } }).then((response) => response.json())]);
   return { data: new Uint8Array(data), metadata: metadataOf(line, entry.metaData), linkMetadata: metadataOf(line.link, entry.linkMetaData), line };
 }
 
@@ -61,21 +61,21 @@ function* dumpLines(bytes, width) {
 
 /** The first bytes at once, and more on request, up to a limit. @param {Uint8Array} bytes */
 export function dump(bytes) {
-  const pre = h("pre", { class: "dump", tabindex: "0" }), said = h("span", { class: "dim" });
+  const pre = h("pre", { class: "dump", tabindex: "0" }), statusText = h("span", { class: "dim" });
   const more = h("button", { type: "button", onclick: () => {
-    show(MOST_DUMPED);
+    show(MAX_DUMPED);
     pre.focus();
   } }, "Show more");
 
-  /** @param {number} most */
-  function show(most) {
-    fill(pre, [...dumpLines(bytes.subarray(0, most), matchMedia("(max-width: 640px)").matches ? 8 : 16)].join(""));
-    more.hidden = bytes.length <= most || most === MOST_DUMPED;
-    fill(said, bytes.length <= most ? `${size(bytes.length)}.` : `Showing the first ${size(most)} of ${size(bytes.length)}.`);
+  /** @param {number} max */
+  function show(max) {
+    fill(pre, [...dumpLines(bytes.subarray(0, max), matchMedia("(max-width: 640px)").matches ? 8 : 16)].join(""));
+    more.hidden = bytes.length <= max || max === MAX_DUMPED;
+    fill(statusText, bytes.length <= max ? `${size(bytes.length)}.` : `Showing the first ${size(max)} of ${size(bytes.length)}.`);
   }
 
   show(STEP);
-  return h("div", { class: "viewer" }, pre, h("p", { class: "rest" }, said, more));
+  return h("div", { class: "viewer" }, pre, h("p", { class: "rest" }, statusText, more));
 }
 
 /** As text if they are text. @param {Uint8Array} bytes */

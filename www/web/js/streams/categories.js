@@ -65,8 +65,8 @@ function about({ name }) {
 
 /** @param {Projection} projection */
 function state({ status, progress }) {
-  const isWell = status.startsWith("Running") && progress >= 100;
-  return h("span", { class: isWell ? "tag" : "tag warn" }, status.startsWith("Running") && !isWell ? `indexing, ${progress.toFixed(1)}%` : status.toLowerCase());
+  const isHealthy = status.startsWith("Running") && progress >= 100;
+  return h("span", { class: isHealthy ? "tag" : "tag warn" }, status.startsWith("Running") && !isHealthy ? `indexing, ${progress.toFixed(1)}%` : status.toLowerCase());
 }
 
 /** @param {AbortSignal} signal */

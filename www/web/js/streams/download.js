@@ -13,9 +13,9 @@ export function save(blob, name, ending) {
   URL.revokeObjectURL(url);
 }
 
-/** @param {Response} answer @returns {string} the next page's address; empty: there is none */
-function nextOf(answer) {
-  const [, uri] = /<([^>]*)>; rel="next"/.exec(answer.headers.get("Link") ?? "") ?? [];
+/** @param {Response} response @returns {string} the next page's address; empty: there is none */
+function nextOf(response) {
+  const [, uri] = /<([^>]*)>; rel="next"/.exec(response.headers.get("Link") ?? "") ?? [];
   if (uri === undefined) return "";
   const { pathname, search } = new URL(uri);
   return pathname.slice(pathname.indexOf("/streams/")) + search;
@@ -23,29 +23,29 @@ function nextOf(answer) {
 
 /** Save the events of one page. @param {string} stream @param {string} path */
 export async function savePage(stream, path) {
-  const answer = await send(path, { headers: { Accept: LINES } });
-  save(await answer.blob(), stream, ".ndjson");
+  const response = await send(path, { headers: { Accept: LINES } });
+  save(await response.blob(), stream, ".ndjson");
 }
 
 /**
- * Save all events from the first on.  How many there are is told meanwhile.
+ * Save all events from the first on.  Their count is shown meanwhile.
  * @param {string} stream @param {string} path of the stream @param {string} query a filter
  */
 export async function saveAll(stream, path, query) {
   const stopping = new AbortController();
-  const said = h("span", null, "Downloading…");
-  const note = h("p", { class: "notice" }, said, h("button", { type: "button", class: "plain", onclick: () => stopping.abort() }, "Cancel"));
+  const statusText = h("span", null, "Downloading…");
+  const note = h("p", { class: "notice" }, statusText, h("button", { type: "button", class: "plain", onclick: () => stopping.abort() }, "Cancel"));
   const parts = [];
   let next = `${path}/0/forward/${PAGE}${query && `?${query}`}`, count = 0;
   document.getElementById("notices")?.append(note);
   try {
     while (next !== "") {
-      const answer = await send(next, { headers: { Accept: LINES }, signal: stopping.signal });
-      const text = await answer.text();
+      const response = await send(next, { headers: { Accept: LINES }, signal: stopping.signal });
+      const text = await response.text();
       parts.push(new Blob([text]));
       count += text.split("\n").length - 1;
-      said.textContent = `Downloading… ${several(count, "event")}`;
-      next = nextOf(answer);
+      statusText.textContent = `Downloading… ${several(count, "event")}`;
+      next = nextOf(response);
     }
     save(new Blob(parts, { type: LINES }), stream, ".ndjson");
     notify(`Downloaded ${several(count, "event")}.`);

@@ -1,4 +1,4 @@
-// Erasing an event, a stream's events, or those with a tag: a dry run, a question, and then the offer of a purge.
+// Erasing an event, a stream's events, or those with a tag: a dry run, a confirmation, and then the offer of a purge.
 
 import { command, isIn } from "../api.js";
 import { confirmed, eventLink, field, h, notify, several } from "../dom.js";
@@ -15,7 +15,7 @@ import { bytes } from "../widgets/size.js";
 const request = async (choice, options) => (await command("POST", "/admin/erase", { ...choice, ...options })).json();
 
 /** @param {Choice} choice */
-function question(choice) {
+function confirmation(choice) {
   if ("tag" in choice) return `Erase all events with the tag ${choice.tag}?`;
   return choice.number === undefined ? `Erase all events of ${choice.stream}?` : `Erase event ${choice.number} of ${choice.stream}?`;
 }
@@ -38,7 +38,7 @@ async function erase(choice) {
     return;
   }
   const reason = h("input", { autocomplete: "off" });
-  const isAgreed = await confirmed(question(choice), [
+  const isAgreed = await confirmed(confirmation(choice), [
     h("p", null, `This removes the data and metadata of ${several(found.events, "event")} in ${several(found.streams, "stream")} (${bytes(found.bytes)}). `,
       "Numbers, IDs, types and times stay. You cannot undo this."),
     found.parked.length > 0 && h("p", null, `It also removes the reason from ${several(found.parked.length, "parked message")}.`),

@@ -2,14 +2,14 @@
 
 import { isJson } from "../widgets/json.js";
 
-const MOST_DEPTH = 16;
-const MOST_NAME_BYTES = 64;
+const MAX_DEPTH = 16;
+const MAX_NAME_BYTES = 64;
 
 /** @typedef {{ from: string, in: string, names: string[] }} Field names: the members on the way to it */
 
 /** @param {unknown} value @param {string} from @param {string[]} names @param {number} depth @returns {Generator<[string, string[]]>} */
 function* leaves(value, from, names, depth) {
-  if (value === null || depth > MOST_DEPTH) return;
+  if (value === null || depth > MAX_DEPTH) return;
   if (typeof value !== "object") yield [from, names];
   else if (Array.isArray(value)) {
     // A rule takes all the plain values of an array by the array's own pointer.
@@ -31,5 +31,5 @@ export function fieldsOf(text, part) {
 export function tagName({ names }, category) {
   const words = [category, ...names].map((name) => name.replace(/(^|[_-])(id|Id|ID)s?$|(?<=[a-z\d])(Id|ID)s?$/, "").replace(/[:,\s]+/g, "-"));
   const word = words.filter((each) => each !== "").pop() ?? "id";
-  return word.slice(0, new TextEncoder().encodeInto(word, new Uint8Array(MOST_NAME_BYTES)).read);
+  return word.slice(0, new TextEncoder().encodeInto(word, new Uint8Array(MAX_NAME_BYTES)).read);
 }

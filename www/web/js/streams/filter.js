@@ -16,7 +16,7 @@ export function readFilter(query) {
 }
 
 /** Whether a field is filled in. @param {Filter} filter */
-export const isNarrowed = (filter) => Object.values({ ...filter, system: "" }).some((value) => value !== "");
+export const isFiltered = (filter) => Object.values({ ...filter, system: "" }).some((value) => value !== "");
 
 /**
  * Through any filter but since, the node leaves system events and links out of $all, unless
@@ -25,14 +25,14 @@ export const isNarrowed = (filter) => Object.values({ ...filter, system: "" }).s
  */
 function ofAll(filter, mayReadAll) {
   if (filter.system === "") return { stream: filter.stream || "*" };
-  if (mayReadAll && !isNarrowed({ ...filter, since: "" })) return {};
+  if (mayReadAll && !isFiltered({ ...filter, since: "" })) return {};
   return { type: filter.type || "*,$*,$streamDeleted", stream: filter.stream || "*,$*" };
 }
 
-/** What the node is asked, without a mark before it; empty: for everything. @param {string} feed @param {Filter} filter */
+/** The query string, without the ?; empty: for everything. @param {string} feed @param {Filter} filter */
 export function queryOf(feed, filter, mayReadAll = true) {
-  const asked = { ...filter, ...(feed === "$all" && ofAll(filter, mayReadAll)), system: "" };
-  return new URLSearchParams(Object.entries(asked).filter(([, value]) => value !== "")).toString();
+  const parameters = { ...filter, ...(feed === "$all" && ofAll(filter, mayReadAll)), system: "" };
+  return new URLSearchParams(Object.entries(parameters).filter(([, value]) => value !== "")).toString();
 }
 
 /** A time of the node as the field has it: where the person is. @param {string} since */
@@ -47,12 +47,12 @@ function toUtc(local) {
   return local === "" ? "" : `${new Date(local).toISOString().slice(0, 19)}Z`;
 }
 
-/** What the field has no room for, such as seconds, stays as it was. @param {HTMLInputElement} field @param {string} was */
+/** What the field cannot hold, such as seconds, stays as it was. @param {HTMLInputElement} field @param {string} was */
 function timeOf(field, was) {
   return field.value === toLocal(was) ? was : toUtc(field.value);
 }
 
-/** /pointer=value asks for a value at that place, anything else for a text. @param {string} text @param {Filter} was */
+/** /pointer=value asks for a value at that pointer, anything else for a text. @param {string} text @param {Filter} was */
 function valueOf(text, { where, contains }) {
   if (text === (where || contains)) return { where, contains };
   return /^\/.*=/.test(text.trim()) ? { where: text.trim() } : { contains: text.trim() };
@@ -62,7 +62,7 @@ function valueOf(text, { where, contains }) {
  * The fields; another address is gone to when one of them has changed.
  * @param {string} feed its name @param {Filter} filter @param {boolean} hasStreams whether it has events of several
  */
-export function narrowing(feed, filter, hasStreams) {
+export function filterForm(feed, filter, hasStreams) {
   const types = h("datalist", { id: "types" });
   const type = h("input", { id: "by-type", value: filter.type, list: "types", placeholder: "e.g. order-*", autocomplete: "off", spellcheck: "false" });
   const stream = h("input", { id: "by-stream", value: filter.stream, placeholder: "e.g. order-*", autocomplete: "off", spellcheck: "false" });
@@ -80,7 +80,7 @@ export function narrowing(feed, filter, hasStreams) {
       since: timeOf(since, filter.since), until: timeOf(until, filter.until), ...valueOf(value.value, filter), system: system.checked ? "yes" : "" });
   }
   for (const field of [type, stream, since, until, value, system]) field.addEventListener("change", go);
-  const all = isNarrowed(filter) ? h("a", { class: "button", href: address(["streams", feed], { system: filter.system }) }, "Clear") : null;
+  const all = isFiltered(filter) ? h("a", { class: "button", href: address(["streams", feed], { system: filter.system }) }, "Clear") : null;
   return h("form", { class: "filters", onsubmit: (/** @type {Event} */ event) => {
     event.preventDefault();
     go();

@@ -1,18 +1,18 @@
 // A live feed for as long as somebody looks at the page.  fetch reads it, since an
-// EventSource cannot say who asks.
+// EventSource cannot send credentials.
 
 import { send } from "../api.js";
 
-// A node speaks at once, and then at least every 15 s.
-const BEGIN_MS = 5000;
-const SILENT_MS = 40000;
+// A node sends something at once, and then at least every 15 s.
+const CONNECT_TIMEOUT_MS = 5000;
+const IDLE_TIMEOUT_MS = 40000;
 // Before the feed is asked for again; twice as long each time that nothing came.
-const REST_MS = 1500;
-const LONGEST_REST_MS = 30000;
-// An answer that ends sooner was not held open: the node has no room for it.
-const SETTLED_MS = 500;
-// What lies on the way may refuse long answers, or keep them until they end.  Then
-// the feed is asked so often for what there is, before it is held open again.
+const BACKOFF_MS = 1500;
+const MAX_BACKOFF_MS = 30000;
+// A response that ends sooner was not held open: the node has no capacity for it.
+const MIN_OPEN_MS = 500;
+// A proxy may refuse long responses, or buffer them until they end.  Then
+// the feed is polled this many times, before it is held open again.
 const POLLS = 20;
 const FINAL = [401, 404, 410];
 
@@ -29,17 +29,17 @@ const FINAL = [401, 404, 410];
  * @property {string} after the id that came last
  * @property {AbortSignal} signal
  * @property {(events: Message[]) => void} show
- * @property {(state: State, why?: string) => void} say
+ * @property {(state: State, why?: string) => void} showState
  */
 
 /**
- * What ends a request that hears nothing for too long, and when nobody sees the
+ * Aborts a request that receives nothing for too long, and when nobody sees the
  * page: browsers open six connections to a node, for all of its pages together.
  */
-class Watch {
+class Watchdog {
   #own = new AbortController();
-  #timer = setTimeout(() => this.stop(), BEGIN_MS);
-  hasHeard = false;
+  #timer = setTimeout(() => this.stop(), CONNECT_TIMEOUT_MS);
+  hasReceived = false;
 
   /** @param {AbortSignal} signal that of the page */
   constructor(signal) {
@@ -48,10 +48,10 @@ class Watch {
     document.addEventListener("visibilitychange", () => this.stop(), { signal: this.signal });
   }
 
-  hear() {
-    this.hasHeard = true;
+  reset() {
+    this.hasReceived = true;
     clearTimeout(this.#timer);
-    this.#timer = setTimeout(() => this.stop(), SILENT_MS);
+    this.#timer = setTimeout(() => this.stop(), IDLE_TIMEOUT_MS);
   }
 
   stop() {
@@ -60,17 +60,17 @@ class Watch {
 }
 
 /** @param {AbortSignal} signal */
-function whenSeen(signal) {
+function whenVisible(signal) {
   return new Promise((resolve) => {
-    const look = () => document.hidden || resolve(undefined);
-    document.addEventListener("visibilitychange", look, { signal });
-    look();
+    const check = () => document.hidden || resolve(undefined);
+    document.addEventListener("visibilitychange", check, { signal });
+    check();
   });
 }
 
 /** @param {number} silences how often in a row nothing came */
-function rest(silences) {
-  const ms = Math.min(REST_MS * 2 ** silences, LONGEST_REST_MS);
+function backOff(silences) {
+  const ms = Math.min(BACKOFF_MS * 2 ** silences, MAX_BACKOFF_MS);
   return new Promise((resolve) => setTimeout(resolve, ms));
 }
 
@@ -82,16 +82,16 @@ function parse(text) {
   }));
 }
 
-/** The messages of an answer, as many at a time as came. @param {string} path @param {Watch} watch */
-async function* messages(path, watch) {
-  const answer = await send(path, { headers: { Accept: "text/event-stream" }, signal: watch.signal });
-  const body = /** @type {ReadableStream} */ (answer.body);
+/** The messages of a response, as many at a time as came. @param {string} path @param {Watchdog} watchdog */
+async function* messages(path, watchdog) {
+  const response = await send(path, { headers: { Accept: "text/event-stream" }, signal: watchdog.signal });
+  const body = /** @type {ReadableStream} */ (response.body);
   const reader = body.pipeThrough(new TextDecoderStream()).getReader();
   let last = "";
   for (;;) {
     const { done, value } = await reader.read();
     if (done) return;
-    watch.hear();
+    watchdog.reset();
     const texts = (last + value).split("\n\n");
     last = texts.pop() ?? "";
     yield texts.map(parse).filter((message) => message.id !== undefined);
@@ -99,61 +99,61 @@ async function* messages(path, watch) {
 }
 
 /**
- * One answer to its end, and what to say until there is another.
- * @param {Feed} feed @param {Watch} watch @param {string} [timeout]
+ * Read one response to its end.  Returns the state to show until the next.
+ * @param {Feed} feed @param {Watchdog} watchdog @param {string} [timeout]
  * @returns {Promise<State>}
  */
-async function listen(feed, watch, timeout) {
+async function listen(feed, watchdog, timeout) {
   /** @type {State} */
   let state = "polling";
-  let settling;
+  let liveTimer;
   try {
-    const asked = new URLSearchParams(feed.query);
-    if (feed.after !== "") asked.set("after", feed.after);
-    if (timeout !== undefined) asked.set("timeout", timeout);
-    for await (const found of messages(`${feed.path}?${asked}`, watch)) {
-      settling ??= setTimeout(() => {
+    const query = new URLSearchParams(feed.query);
+    if (feed.after !== "") query.set("after", feed.after);
+    if (timeout !== undefined) query.set("timeout", timeout);
+    for await (const found of messages(`${feed.path}?${query}`, watchdog)) {
+      liveTimer ??= setTimeout(() => {
         state = "waiting";
-        feed.say("live");
-      }, SETTLED_MS);
+        feed.showState("live");
+      }, MIN_OPEN_MS);
       feed.after = found.at(-1)?.id ?? feed.after;
       feed.show(found.filter((message) => message.event === undefined));
     }
     return state;
   } finally {
-    clearTimeout(settling);
-    watch.stop();
+    clearTimeout(liveTimer);
+    watchdog.stop();
   }
 }
 
 /**
- * Whether something on the way does not let an answer be held open.
- * @param {number | undefined} status undefined: there was no answer
- * @param {Watch} watch
+ * Whether a proxy keeps responses from being held open.
+ * @param {number | undefined} status undefined: there was no response
+ * @param {Watchdog} watchdog
  */
-function isKeptBack(status, watch) {
-  return status === 503 || (status === undefined && !watch.hasHeard && !document.hidden);
+function isBlockedByProxy(status, watchdog) {
+  return status === 503 || (status === undefined && !watchdog.hasReceived && !document.hidden);
 }
 
 /** Show what comes to a feed, until its signal. @param {Feed} feed */
 export async function follow(feed) {
   let polls = 0, silences = 0;
   for (; !feed.signal.aborted; polls--) {
-    await whenSeen(feed.signal);
-    const watch = new Watch(feed.signal);
+    await whenVisible(feed.signal);
+    const watchdog = new Watchdog(feed.signal);
     try {
-      feed.say(await listen(feed, watch, polls > 0 ? "0" : undefined));
+      feed.showState(await listen(feed, watchdog, polls > 0 ? "0" : undefined));
     } catch (error) {
       if (feed.signal.aborted) return;
       const { status, message } = /** @type {import("../api.js").ApiError} */ (error);
       if (FINAL.includes(status)) {
-        feed.say("ended", message);
+        feed.showState("ended", message);
         return;
       }
-      feed.say("waiting");
-      if (isKeptBack(status, watch)) polls = POLLS;
+      feed.showState("waiting");
+      if (isBlockedByProxy(status, watchdog)) polls = POLLS;
     }
-    silences = watch.hasHeard ? 0 : silences + 1;
-    await rest(silences);
+    silences = watchdog.hasReceived ? 0 : silences + 1;
+    await backOff(silences);
   }
 }

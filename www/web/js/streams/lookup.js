@@ -16,7 +16,7 @@ export async function lookupView({ main, signal, args: [id] }) {
   const none = h("p", { class: "empty", hidden: true }, "No event that you can read has this ID or correlation ID.");
   const isDone = () => page.from === undefined;
 
-  function take() {
+  function showFound() {
     for (const { streamId, eventNumber, eventType } of /** @type {Found[]} */ (page.events))
       list.append(h("li", null, eventLink(streamId, eventNumber), " ", h("span", { class: "dim" }, eventType)));
     const links = list.querySelectorAll("a");
@@ -27,10 +27,10 @@ export async function lookupView({ main, signal, args: [id] }) {
   /** @param {AbortSignal} stop */
   async function step(stop) {
     page = await json(`${path}?from=${page.from}`, { signal: stop });
-    take();
+    showFound();
   }
 
-  take();
+  showFound();
   const progress = () => `Searched ${page.searched.toLocaleString()} of ${several(page.streams, "stream")}`;
   fill(main, h("div", { class: "title" }, h("h1", null, h("span", { class: "dim" }, "ID "), id)),
     h("section", { class: "card" }, scan({ step, isDone, progress }, signal), list, none));

@@ -5,7 +5,7 @@ import { accessTable, explanation } from "./access.js";
 import { address } from "../address.js";
 import { ApiError, streamPath, text, writeMetadata } from "../api.js";
 import { field, fill, h, notify, streamLink } from "../dom.js";
-import { jsonMistake, showMistake, spotOf } from "../widgets/input_error.js";
+import { jsonError, showInputError, locationOf } from "../widgets/input_error.js";
 import { guard, release } from "../widgets/unsaved.js";
 
 const LIMITS = [
@@ -78,7 +78,7 @@ export async function metadataView({ main, signal, args }) {
     for (const each of [fault, ...fields.map((f) => f.fault)]) fill(each);
     const document = composed();
     await save(document).catch((error) => {
-      const member = memberAt(document, spotOf(error.message)?.line ?? 0);
+      const member = memberAt(document, locationOf(error.message)?.line ?? 0);
       const wrong = fields.find((f) => f.key === member);
       fill(wrong?.fault ?? fault, error.message.replace(/^.* of the metadata: /, ""));
       wrong?.input.focus();
@@ -89,9 +89,9 @@ export async function metadataView({ main, signal, args }) {
   async function saveDocument(event) {
     event.preventDefault();
     fill(rawFault);
-    const mistake = jsonMistake(raw.value);
-    if (mistake !== "") showMistake(raw, rawFault, mistake);
-    else await save(raw.value).catch((error) => showMistake(raw, rawFault, error.message.replace(/^Write request body invalid\. /, "")));
+    const mistake = jsonError(raw.value);
+    if (mistake !== "") showInputError(raw, rawFault, mistake);
+    else await save(raw.value).catch((error) => showInputError(raw, rawFault, error.message.replace(/^Write request body invalid\. /, "")));
   }
 
   const saved = composed(), savedText = raw.value;

@@ -6,7 +6,7 @@ import { eventLink, h, streamLink } from "../dom.js";
 import { numberOf, streamOf } from "./rows.js";
 import { when } from "../widgets/time.js";
 
-const MOST = 200;
+const MAX_EVENTS = 200;
 
 /**
  * @typedef {import("./rows.js").Entry} Entry
@@ -28,7 +28,7 @@ export function idsOf(metadata) {
 
 /** The first events of a correlation, in order. @param {string} id @param {AbortSignal} signal @returns {Promise<Entry[]>} */
 export async function correlated(id, signal) {
-  const page = await feed(streamPath(`$bc-${id}`, 0, "forward", MOST), { signal });
+  const page = await feed(streamPath(`$bc-${id}`, 0, "forward", MAX_EVENTS), { signal });
   return page.entries.reverse();
 }
 
@@ -72,7 +72,7 @@ export function relatedCard(events, id, shown) {
       h("td", { class: "name" }, eventLink(streamOf(event), numberOf(event))), h("td", { class: "right" }, when(event.updated)));
   });
   return h("section", { class: "card" }, h("div", { class: "title small" }, h("h2", null, "Correlated events"),
-    streamLink(`$bc-${id}`, events.length === MOST ? `First ${MOST} shown; view all` : "View as a stream")),
+    streamLink(`$bc-${id}`, events.length === MAX_EVENTS ? `First ${MAX_EVENTS} shown; view all` : "View as a stream")),
   h("div", { class: "scroll" }, h("table", null, h("thead", null, h("tr", null, h("th", { scope: "col" }, "Type"), h("th", { scope: "col" }, "Event"),
     h("th", { scope: "col", class: "right" }, "Written"))), h("tbody", null, rows))));
 }

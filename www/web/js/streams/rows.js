@@ -5,7 +5,7 @@ import { shown, stored } from "./bytes.js";
 import { eventLink, fill, h, streamLink } from "../dom.js";
 import { isJson, members } from "../widgets/json.js";
 import { when } from "../widgets/time.js";
-import { glance, viewer } from "../widgets/viewer.js";
+import { excerpt, viewer } from "../widgets/viewer.js";
 
 /** An entry of a feed, from embed=body on. @typedef {Record<string, any>} Entry */
 
@@ -28,8 +28,8 @@ function linkOf(entry, feed) {
   if (entry.link !== undefined) return entry.link;
   if (entry.summary !== "$>" || entry.eventType === undefined) return null;
   if (!isIndex(feed)) return { streamId: entry.positionStreamId, eventNumber: entry.positionEventNumber };
-  const origin = isJson(entry.linkMetaData ?? "") ? JSON.parse(entry.linkMetaData)?.$o : undefined;
-  return typeof origin === "string" && origin !== entry.streamId ? { streamId: origin } : null;
+  const linkStream = isJson(entry.linkMetaData ?? "") ? JSON.parse(entry.linkMetaData)?.$o : undefined;
+  return typeof linkStream === "string" && linkStream !== entry.streamId ? { streamId: linkStream } : null;
 }
 
 /**
@@ -64,11 +64,11 @@ function data(entry) {
   if (entry.isRedacted) return h("span", { class: "tag idle" }, "erased");
   if (isTombstone(entry)) return h("span", { class: "dim" }, "The stream was permanently deleted.");
   if (entry.data === undefined) return opener("not JSON", async () => shown((await stored(streamOf(entry), numberOf(entry), entry)).data));
-  return opener(h("code", null, glance(entry.data)), () => viewer(entry.data));
+  return opener(h("code", null, excerpt(entry.data)), () => viewer(entry.data));
 }
 
 /** A link is shown at its own place, and names its target. @param {Entry} entry @param {string} feed */
-function places(entry, feed) {
+function locations(entry, feed) {
   const link = linkOf(entry, feed), mark = h("span", { class: "tag idle" }, "link");
   if (entry.eventType === undefined) return { note: [mark, `to ${entry.title}`] };
   if (link === null) return { stream: streamOf(entry), number: isTombstone(entry) ? undefined : numberOf(entry) };
@@ -81,7 +81,7 @@ function places(entry, feed) {
  * @param {boolean} withStream whether that has events of many streams
  */
 export function row(entry, feed, withStream) {
-  const type = entry.eventType, { stream, number, note } = places(entry, feed);
+  const type = entry.eventType, { stream, number, note } = locations(entry, feed);
   return h("tr", null,
     h("td", { class: "number" }, stream === undefined || number === undefined ? "—" : eventLink(stream, number, String(number))),
     withStream ? h("td", { class: "name" }, stream === undefined ? "—" : streamLink(stream)) : null,

@@ -1,4 +1,4 @@
-// A search that takes many requests: says how far it has come, and can be stopped.
+// A search that takes many requests: shows its progress, and can be stopped.
 
 import { fill, h } from "../dom.js";
 
@@ -11,7 +11,7 @@ import { fill, h } from "../dom.js";
 
 /** Starts at once. @param {Search} search @param {AbortSignal} signal of the page */
 export function scan({ step, isDone, progress }, signal) {
-  const said = h("span", { role: "status" }), button = h("button", { type: "button", onclick: () => (running ? running.abort() : run()) });
+  const statusText = h("span", { role: "status" }), button = h("button", { type: "button", onclick: () => (running ? running.abort() : run()) });
   /** @type {AbortController | null} */
   let running = null;
 
@@ -22,19 +22,19 @@ export function scan({ step, isDone, progress }, signal) {
     fill(button, "Stop");
     try {
       while (!isDone()) {
-        fill(said, `${progress()}…`);
+        fill(statusText, `${progress()}…`);
         await step(own.signal);
       }
     } catch (error) {
       fault = own.signal.aborted ? "Stopped." : /** @type {Error} */ (error).message;
     }
     running = null;
-    fill(said, `${progress()}. ${fault}`.trim());
+    fill(statusText, `${progress()}. ${fault}`.trim());
     fill(button, "Continue");
     button.hidden = isDone();
   }
 
   signal.addEventListener("abort", () => running?.abort());
   if (!signal.aborted) run();
-  return h("p", { class: "scan" }, said, button);
+  return h("p", { class: "scan" }, statusText, button);
 }

@@ -69,12 +69,12 @@ export function search(form) {
   const input = /** @type {HTMLInputElement} */ (form.elements.namedItem("stream"));
   const list = h("ul", { id: "suggestions", role: "listbox", "aria-label": "Suggestions", class: "dropdown", hidden: true });
   const none = h("p", { class: "dropdown dim", role: "status" });
-  let asking = new AbortController();
+  let pending = new AbortController();
   let timer = 0, chosen = -1;
 
   function close() {
     clearTimeout(timer);
-    asking.abort();
+    pending.abort();
     list.hidden = true;
     fill(none);
     choose(-1);
@@ -97,10 +97,10 @@ export function search(form) {
     location.hash = href;
   }
 
-  async function look() {
+  async function update() {
     const text = input.value.trim();
-    asking = new AbortController();
-    const { signal } = asking;
+    pending = new AbortController();
+    const { signal } = pending;
     const found = text === "" ? [] : await suggest(text, signal);
     if (signal.aborted) return;
     fill(list, found.map(({ href, name, about }, i) => h("li", { id: `suggestion-${i}`, role: "option", "aria-selected": "false", "data-href": href,
@@ -118,8 +118,8 @@ export function search(form) {
   form.append(list, none);
   input.addEventListener("input", () => {
     clearTimeout(timer);
-    asking.abort();
-    timer = setTimeout(look, TYPING_MS);
+    pending.abort();
+    timer = setTimeout(update, TYPING_MS);
   });
   input.addEventListener("blur", close);
   input.addEventListener("keydown", (event) => {
@@ -127,8 +127,8 @@ export function search(form) {
     if (event.key === "Escape") close();
     if (step === undefined || list.hidden) return;
     event.preventDefault();
-    const places = list.children.length + 1;
-    choose(((chosen + 1 + step + places) % places) - 1);
+    const slots = list.children.length + 1;
+    choose(((chosen + 1 + step + slots) % slots) - 1);
   });
   form.addEventListener("submit", async (event) => {
     event.preventDefault();
@@ -137,8 +137,8 @@ export function search(form) {
     if (option) go(option.dataset.href ?? "");
     if (option || name === "") return;
     close();
-    asking = new AbortController();
-    const { signal } = asking, href = await destination(name, signal);
+    pending = new AbortController();
+    const { signal } = pending, href = await destination(name, signal);
     if (!signal.aborted) go(href);
   });
 }

@@ -6,7 +6,7 @@ import { isJson, members } from "../widgets/json.js";
 
 export const SETTINGS = "$settings";
 const RULES = "$tagRules";
-const MOST_TRIES = 5;
+const MAX_TRIES = 5;
 
 /** @typedef {{ tag: string, from: string, category?: string, type?: string, in?: string }} Rule */
 
@@ -18,8 +18,8 @@ async function newest() {
   });
   if (page.entries.length === 0) return { number: -1, type: "settings", text: "{}" };
   const [{ eventNumber, eventType }] = page.entries;
-  const answer = await send(streamPath(SETTINGS, eventNumber), { headers: { Accept: "application/octet-stream" } });
-  return { number: eventNumber, type: eventType, text: await answer.text() };
+  const response = await send(streamPath(SETTINGS, eventNumber), { headers: { Accept: "application/octet-stream" } });
+  return { number: eventNumber, type: eventType, text: await response.text() };
 }
 
 /** @param {string} text @returns {Rule[] | undefined} */
@@ -42,7 +42,7 @@ async function changeRules(change) {
       await append(SETTINGS, { type, id: newId(), data: withRules(text, after), metadata: "", expected: String(number) });
       return;
     } catch (error) {
-      if (tries === MOST_TRIES || (await newest()).number === number) throw error;
+      if (tries === MAX_TRIES || (await newest()).number === number) throw error;
     }
   }
 }

@@ -7,7 +7,7 @@ import { arrivals } from "./arrivals.js";
 import { confirmed, fill, h, notify, several } from "../dom.js";
 import { saveAll, savePage } from "./download.js";
 import { eraseButton } from "./erase.js";
-import { isNarrowed, narrowing, queryOf, readFilter } from "./filter.js";
+import { isFiltered, filterForm, queryOf, readFilter } from "./filter.js";
 import { entryOf, isIndex, row } from "./rows.js";
 import { scan } from "./scan.js";
 
@@ -138,7 +138,7 @@ function newestOf(name, { entries, link }) {
 
 /** @param {string} name @param {Filter} filter @param {boolean} exists */
 function nothing(name, filter, exists) {
-  if (isNarrowed(filter)) return "No events match these filters.";
+  if (isFiltered(filter)) return "No events match these filters.";
   if (name === "$all" && filter.system === "") return "No events, apart from system events.";
   if (exists || name === "$all" || isIndex(name)) return "No events.";
   return ["This stream does not exist. ", h("a", { href: address(["append", name]) }, "Append an event"), " to create it. New events appear here as they are written."];
@@ -190,9 +190,9 @@ export async function streamView({ main, signal, args, query }) {
       h("th", { scope: "col" }, "Type"), h("th", { scope: "col" }, "Data"), h("th", { scope: "col", class: "right" }, "Written"))), body);
   const none = h("p", { class: "empty" }, nothing(name, filter, exists));
   const title = head(name, path, asked, exists);
-  const live = isHead ? arrivals({ path: streamPath(name), query: asked, after: newestOf(name, page), signal, most: MOST_LIVE + 1, show }) : null;
+  const live = isHead ? arrivals({ path: streamPath(name), query: asked, after: newestOf(name, page), signal, max: MOST_LIVE + 1, show }) : null;
   const search = asked === "" ? null : filling(page, path, add), pages = h("div", null, pager(page, isHead, filter));
-  fill(main, title, h("section", { class: "card" }, h("div", { class: "above" }, narrowing(name, filter, withStream), live),
+  fill(main, title, h("section", { class: "card" }, h("div", { class: "above" }, filterForm(name, filter, withStream), live),
     search && !search.isDone() ? scan(search, signal) : null, h("div", { class: "scroll" }, table), none), pages);
   look();
 

@@ -4,7 +4,7 @@ import { isIn, json } from "../api.js";
 import { confirmed, fill, h, notify } from "../dom.js";
 import { keyOf, removeRule } from "./settings.js";
 
-const EVERY_MS = 1000;
+const INTERVAL_MS = 1000;
 
 /** @typedef {import("./settings.js").Rule & { percent: number, complete: boolean }} Filling */
 
@@ -23,7 +23,7 @@ export async function watchRules(first, signal, show) {
   let shown = first;
   show(shown);
   while (!signal.aborted) {
-    await new Promise((resolve) => setTimeout(resolve, EVERY_MS));
+    await new Promise((resolve) => setTimeout(resolve, INTERVAL_MS));
     const rules = document.hidden ? shown : await readRules(signal).catch(() => shown);
     if (textOf(rules) !== textOf(shown)) show(rules);
     shown = rules;

@@ -7,7 +7,7 @@ import { fieldsOf, tagName } from "./fields.js";
 import { readRules, ruleState, watchRules } from "./tag_rules.js";
 import { addRule } from "./settings.js";
 
-const MOST_FIELDS = 100;
+const MAX_FIELDS = 100;
 
 /**
  * @typedef {import("./fields.js").Field} Field
@@ -18,8 +18,8 @@ const MOST_FIELDS = 100;
 /** @param {Shown} event @param {AbortSignal} signal */
 async function tagLinks({ stream, number }, signal) {
   try {
-    const answer = await send(`${streamPath(stream, number, "forward", 1)}?withTags=true`, { headers: { Accept: "application/x-ndjson" }, signal });
-    const { tags = [] } = await answer.json();
+    const response = await send(`${streamPath(stream, number, "forward", 1)}?withTags=true`, { headers: { Accept: "application/x-ndjson" }, signal });
+    const { tags = [] } = await response.json();
     return tags.length === 0 ? h("span", { class: "dim" }, "None")
       : tags.map((/** @type {string} */ tag) => h("a", { class: "tag", href: address(["streams", `$tag-${tag}`]) }, tag));
   } catch (error) {
@@ -46,14 +46,14 @@ function ruleForm(field, category) {
 
 /** A field with the rules that apply to it, or else a form for one. @param {Field} field @param {string} category @param {string} type */
 function fieldRow(field, category, type) {
-  const form = ruleForm(field, category), place = h("div");
+  const form = ruleForm(field, category), container = h("div");
   return {
-    element: h("li", null, h("span", null, h("code", null, field.from), field.in === "metadata" && h("small", { class: "dim" }, " in metadata")), place),
+    element: h("li", null, h("span", null, h("code", null, field.from), field.in === "metadata" && h("small", { class: "dim" }, " in metadata")), container),
     /** @param {Filling[]} rules */
     show(rules) {
       const own = rules.filter((r) => r.from === field.from && (r.in ?? "data") === field.in && (r.category ?? category) === category && (r.type ?? type) === type);
-      if (own.length > 0) fill(place, own.map((rule) => [rule.tag, " ", ruleState(rule)]));
-      else if (!place.contains(form)) fill(place, form);
+      if (own.length > 0) fill(container, own.map((rule) => [rule.tag, " ", ruleState(rule)]));
+      else if (!container.contains(form)) fill(container, form);
     },
   };
 }
@@ -64,7 +64,7 @@ async function fieldsCard(event, signal, changed) {
   const first = fields.length === 0 ? null : await readRules(signal).catch(() => null);
   if (first === null) return null;
   const category = /^([^-]*)-/.exec(event.stream)?.[1] ?? "";
-  const rows = fields.slice(0, MOST_FIELDS).map((field) => fieldRow(field, category, event.type));
+  const rows = fields.slice(0, MAX_FIELDS).map((field) => fieldRow(field, category, event.type));
   const readyOf = (/** @type {Filling[]} */ rules) => rules.filter((rule) => rule.complete).map((rule) => rule.tag).join();
   let ready = readyOf(first);
   watchRules(first, signal, (rules) => {
@@ -75,14 +75,14 @@ async function fieldsCard(event, signal, changed) {
   return h("section", { class: "card" }, h("div", { class: "title small" }, h("h2", null, "Tag by a field"), h("a", { href: "#/categories" }, "All rules")),
     h("p", { class: "dim" }, `A rule tags old and new events of ${category === "" ? "all streams" : `the category ${category}`} with the field's value.`),
     h("ul", { class: "fields" }, rows.map((row) => row.element)),
-    fields.length > rows.length && h("p", { class: "dim" }, `Showing the first ${MOST_FIELDS} of ${fields.length.toLocaleString()} fields.`));
+    fields.length > rows.length && h("p", { class: "dim" }, `Showing the first ${MAX_FIELDS} of ${fields.length.toLocaleString()} fields.`));
 }
 
 /** The links to an event's tags, and a card for administrators; null for an event that cannot have tags. @param {Shown} event @param {AbortSignal} signal */
 export async function tagging(event, signal) {
   if (event.stream.startsWith("$")) return null;
   const links = h("span", { class: "tags" });
-  const look = async () => fill(links, await tagLinks(event, signal));
-  const [card] = await Promise.all([isIn("$admins") ? fieldsCard(event, signal, look) : null, look()]);
+  const refresh = async () => fill(links, await tagLinks(event, signal));
+  const [card] = await Promise.all([isIn("$admins") ? fieldsCard(event, signal, refresh) : null, refresh()]);
   return { links, card };
 }

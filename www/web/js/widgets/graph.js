@@ -8,11 +8,11 @@ export const number = (value) => value.toLocaleString(undefined, { maximumFracti
 
 /**
  * @param {string} title
- * @param {(value: number) => string} say
+ * @param {(value: number) => string} format
  * @param {string} unit
  */
-export function graph(title, say, unit) {
-  const drawn = chart(title, (value) => `${say(value)} ${unit}`.trim());
+export function graph(title, format, unit) {
+  const drawn = chart(title, (value) => `${format(value)} ${unit}`.trim());
   const now = h("strong", null, "—"), peak = h("span", { class: "peak" });
   const element = h("figure", { class: "graph" }, h("figcaption", null, h("span", { class: "dim" }, title), " ", h("span", { class: "now" }, now, " ", h("small", { class: "dim" }, unit)), " ", peak),
     drawn.element);
@@ -22,8 +22,8 @@ export function graph(title, say, unit) {
     /** @param {import("./chart.js").Point[]} points in order @param {number} from the time where it begins @param {number | null} newest in words */
     show(points, from, newest) {
       const top = Math.max(drawn.show(points, from), newest ?? 0);
-      fill(now, newest === null ? "—" : say(newest));
-      fill(peak, top > 0 && unit !== "" ? `peak ${say(top)}` : "");
+      fill(now, newest === null ? "—" : format(newest));
+      fill(peak, top > 0 && unit !== "" ? `peak ${format(top)}` : "");
     },
   };
 }

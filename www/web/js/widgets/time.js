@@ -2,10 +2,10 @@
 
 import { h } from "../dom.js";
 
-const KEEP = "rill.times";
-const EVERY_MS = 10000;
+const STORAGE_KEY = "rill.times";
+const INTERVAL_MS = 10000;
 
-const areAbsolute = () => localStorage.getItem(KEEP) === "absolute";
+const areAbsolute = () => localStorage.getItem(STORAGE_KEY) === "absolute";
 
 /** @param {Date} time */
 function relative(time) {
@@ -22,13 +22,13 @@ function relative(time) {
 export const localTime = (time) => new Date(time.getTime() - time.getTimezoneOffset() * 60000).toISOString().slice(0, -1);
 
 /** @param {Date} time */
-const say = (time) => (areAbsolute() ? localTime(time).replace("T", " ") : relative(time));
+const format = (time) => (areAbsolute() ? localTime(time).replace("T", " ") : relative(time));
 
 /** The time as the node gave it is the title. @param {string} iso */
 export function when(iso) {
   const time = new Date(iso);
   if (Number.isNaN(time.getTime()) || time.getUTCFullYear() < 2) return h("span", { class: "dim" }, "—");
-  return h("time", { datetime: iso, title: iso }, say(time));
+  return h("time", { datetime: iso, title: iso }, format(time));
 }
 
 /** Keep all times of the page up to date, in the form that the button chooses. @param {HTMLElement} button */
@@ -36,17 +36,17 @@ export function watchTimes(button) {
   function refresh() {
     button.setAttribute("aria-pressed", String(areAbsolute()));
     for (const time of document.querySelectorAll("time")) {
-      const text = say(new Date(time.dateTime));
+      const text = format(new Date(time.dateTime));
       if (time.textContent !== text) time.textContent = text;
     }
   }
   button.title = `Show dates and times (${Intl.DateTimeFormat().resolvedOptions().timeZone}) instead of how long ago`;
   button.addEventListener("click", () => {
-    if (areAbsolute()) localStorage.removeItem(KEEP);
-    else localStorage.setItem(KEEP, "absolute");
+    if (areAbsolute()) localStorage.removeItem(STORAGE_KEY);
+    else localStorage.setItem(STORAGE_KEY, "absolute");
     refresh();
   });
   window.addEventListener("storage", refresh);
-  setInterval(refresh, EVERY_MS);
+  setInterval(refresh, INTERVAL_MS);
   refresh();
 }

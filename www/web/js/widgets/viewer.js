@@ -84,8 +84,8 @@ export function viewer(text, { isRaw = false, isWhole = false } = {}) {
   return element;
 }
 
-/** The beginning of a text, on one line. @param {string} text @param {number} [most] characters */
-export function glance(text, most = 160) {
-  const line = text.slice(0, 3 * most).replace(/\s+/g, " ");
-  return line.length > most || text.length > 3 * most ? `${line.slice(0, most)}…` : line;
+/** The beginning of a text, on one line. @param {string} text @param {number} [max] characters */
+export function excerpt(text, max = 160) {
+  const line = text.slice(0, 3 * max).replace(/\s+/g, " ");
+  return line.length > max || text.length > 3 * max ? `${line.slice(0, max)}…` : line;
 }
