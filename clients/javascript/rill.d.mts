@@ -115,7 +115,7 @@ export const STREAM_EXISTS: number;
  * @property {() => unknown} [onCaughtUp] Called once, after the existing events.
  * @property {() => unknown} [onStartOver] Called if a restored backup has fewer events than you have
  *   seen; the feed then restarts from the first event. Without it, the feed throws a RillError.
- * @property {(error: unknown) => void} [onError] Told about outages. Default: console.error.
+ * @property {(error: unknown) => void} [onError] Called for outages. Default: console.error.
  * @property {number} [idleTimeoutMs] Reconnect after so long without a heartbeat. Default: 45,000.
  */
 /**
@@ -138,7 +138,7 @@ export const STREAM_EXISTS: number;
  *   group's message timeout. Default: 1.
  * @property {AbortSignal} [signal] Ends the loop after the current message. Messages that are left
  *   over go back to the group.
- * @property {(error: unknown, message?: Message) => void} [onError] Told about outages and about
+ * @property {(error: unknown, message?: Message) => void} [onError] Called for outages and for
  *   what the handler throws. Default: console.error.
  */
 /** A request failed. The message is the server's; `status` is the HTTP status, if any. */
@@ -535,7 +535,7 @@ export type FollowOptions = {
      */
     onStartOver?: (() => unknown) | undefined;
     /**
-     * Told about outages. Default: console.error.
+     * Called for outages. Default: console.error.
      */
     onError?: ((error: unknown) => void) | undefined;
     /**
@@ -595,7 +595,7 @@ export type ConsumeOptions = {
      */
     signal?: AbortSignal | undefined;
     /**
-     * Told about outages and about
+     * Called for outages and for
      * what the handler throws. Default: console.error.
      */
     onError?: ((error: unknown, message?: Message) => void) | undefined;

@@ -133,7 +133,7 @@ const LINES = { Accept: "application/x-ndjson" };
  * @property {() => unknown} [onCaughtUp] Called once, after the existing events.
  * @property {() => unknown} [onStartOver] Called if a restored backup has fewer events than you have
  *   seen; the feed then restarts from the first event. Without it, the feed throws a RillError.
- * @property {(error: unknown) => void} [onError] Told about outages. Default: console.error.
+ * @property {(error: unknown) => void} [onError] Called for outages. Default: console.error.
  * @property {number} [idleTimeoutMs] Reconnect after so long without a heartbeat. Default: 45,000.
  */
 
@@ -158,7 +158,7 @@ const LINES = { Accept: "application/x-ndjson" };
  *   group's message timeout. Default: 1.
  * @property {AbortSignal} [signal] Ends the loop after the current message. Messages that are left
  *   over go back to the group.
- * @property {(error: unknown, message?: Message) => void} [onError] Told about outages and about
+ * @property {(error: unknown, message?: Message) => void} [onError] Called for outages and for
  *   what the handler throws. Default: console.error.
  */
 
@@ -964,7 +964,7 @@ function encodeCondition({ failIfEventsMatch, after, ...unknown }) {
 }
 
 /** The value of "$tags" is an array, or one string with commas. @param {any} metadata @returns {any[]} */
-function givenTags(metadata) {
+function explicitTags(metadata) {
   const tags = metadata?.$tags;
   if (typeof tags === "string") return tags.split(",").map((tag) => tag.replace(/^[ \t]+|[ \t]+$/g, "")).filter(Boolean);
   return Array.isArray(tags) ? tags : [];
@@ -972,11 +972,11 @@ function givenTags(metadata) {
 
 /** @param {NewEvent} event */
 function taggedMetadata({ metadata, tags = [] }) {
-  const given = givenTags(metadata);
-  const added = [tags].flat().filter((tag) => !given.includes(tag));
+  const explicit = explicitTags(metadata);
+  const added = [tags].flat().filter((tag) => !explicit.includes(tag));
   if (!added.length) return metadata;
   if (bytesOf(metadata)) throw new TypeError("Tags are stored in the metadata, so it cannot be bytes.");
-  return { ...metadata, $tags: [...new Set([...given, ...added])] };
+  return { ...metadata, $tags: [...new Set([...explicit, ...added])] };
 }
 
 /** @param {Write} write @param {typeof crypto} random */
@@ -1029,7 +1029,7 @@ function decodeEvent(line) {
     time: new Date(line.updated),
     data: line.isJson ? line.data : decodePart(line.data, line.dataBase64),
     metadata,
-    tags: line.tags ?? [...new Set(givenTags(metadata))].filter((tag) => typeof tag === "string").sort(),
+    tags: line.tags ?? [...new Set(explicitTags(metadata))].filter((tag) => typeof tag === "string").sort(),
   };
 }
 

@@ -858,7 +858,7 @@ def _encode_condition(query: Match | Sequence[Match] | None, after: int | None) 
     return {}
 
 
-def _given_tags(metadata: object) -> list[Any]:
+def _explicit_tags(metadata: object) -> list[Any]:
     """The value of "$tags" is a list, or one string with commas."""
     tags = metadata.get("$tags") if isinstance(metadata, Mapping) else None
     if isinstance(tags, str):
@@ -871,7 +871,7 @@ def _tagged_metadata(event: NewEvent) -> Mapping[str, Any] | bytes | None:
         return event.metadata
     if isinstance(event.metadata, bytes):
         raise TypeError("Tags are stored in the metadata, so it cannot be bytes.")
-    tags = dict.fromkeys([*_given_tags(event.metadata), *_names(event.tags)])
+    tags = dict.fromkeys([*_explicit_tags(event.metadata), *_names(event.tags)])
     return {**(event.metadata or {}), "$tags": list(tags)}
 
 
@@ -912,7 +912,7 @@ def _decode_event(kind: type[_E], line: dict[str, Any], *more: Any) -> _E:
                  line["eventType"], line["eventId"], written, data,
                  {} if metadata == b"" else metadata, *more)
     event.tags = line["tags"] if "tags" in line else sorted(
-        {tag for tag in _given_tags(metadata) if isinstance(tag, str)})
+        {tag for tag in _explicit_tags(metadata) if isinstance(tag, str)})
     return event
 
 
