@@ -3,8 +3,8 @@
 // master; see rill-projector(8).
 
 import { execFile } from "node:child_process";
-import { readFileSync } from "node:fs";
-import { dirname, resolve } from "node:path";
+import { existsSync, readFileSync, realpathSync, statSync } from "node:fs";
+import { dirname, join, resolve } from "node:path";
 import { parseArgs } from "node:util";
 import { setFlagsFromString } from "node:v8";
 
@@ -13,7 +13,6 @@ import { readKey } from "./key.mjs";
 import { allowEventData, log } from "./log.mjs";
 import { Node, pause } from "./node.mjs";
 import { Projections } from "./projections.mjs";
-import { isRelocated } from "./relocation.mjs";
 import { Trust } from "./trust.mjs";
 import { serveWorkers } from "./worker_requests.mjs";
 
@@ -81,6 +80,26 @@ function readOptions() {
   } catch (error) {
     return fail(`${/** @type {Error} */ (error).message}; see --help`);
   }
+}
+
+/** @param {string} a @param {string} b @returns {boolean} */
+function shareInode(a, b) {
+  if (!existsSync(a) || !existsSync(b)) return false;
+  const [x, y] = [statSync(a, { bigint: true }), statSync(b, { bigint: true })];
+  return x.dev === y.dev && x.ino === y.ino;
+}
+
+/**
+ * Recognizes the rill.json of a node's folder that was copied, moved or mounted elsewhere.  Its paths and its URL are
+ * the original's, until rill starts there and writes it again.  See lib/config/relocate.h.
+ * @param {string} path of a rill.json @param {string} data the folder that it names @returns {boolean}
+ */
+function isRelocated(path, data) {
+  const run = join(dirname(realpathSync(path)), "../run");
+  const isGenerated = shareInode(path, join(run, "rill.json")) &&
+    ["lock", "lighttpd.conf"].every((name) => existsSync(join(run, name)));
+  return isGenerated && !shareInode(run, join(data, "run")) && !shareInode(run, join(data, "../run")) &&
+    !shareInode(data, join(run, "../store"));
 }
 
 /** @param {string} path @returns {{ data: string, url: string, trust?: Trust }} */

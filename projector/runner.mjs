@@ -3,7 +3,6 @@
 import { setMaxListeners } from "node:events";
 
 import { readCategoryRule } from "./category.mjs";
-import { changesNothing, checkpointSlot } from "./checkpoints.mjs";
 import { Emitted } from "./emitted.mjs";
 import { Engine, Exhausted } from "./engine/engine.mjs";
 import { Feed, Unreadable } from "./feed.mjs";
@@ -42,6 +41,7 @@ const MAX_UNBUFFERED = 100000; // events after a fault, for which that is not do
 const MAX_SKIPPED = 5000; // positions that the feed may skip before that is recorded
 const MAX_RESULTS = 2000;
 const POLL_MS = 5000;
+const SLOT_MS = 20;
 const PAUSE_MS = 1000;
 const AGAIN = Symbol("the next attempt goes on from the progress that was written");
 const NOTHING = { states: [], fresh: [], deleted: [], writes: [], results: [] };
@@ -54,6 +54,24 @@ class Failed extends Error {}
 function nameOf(line) {
   const { eventNumber, streamId } = JSON.parse(line);
   return `${eventNumber}@${streamId}`;
+}
+
+let nextSlot = 0;
+
+/** @param {import("./engine/engine.mjs").Outcome} outcome */
+const changesNothing = ({ fault, states, writes, results, logs }) =>
+  !fault && states.length + writes.length + results.length + logs.length === 0;
+
+/**
+ * Reserve a time to write a checkpoint for events that have changed nothing.  One event can wake hundreds of
+ * projections.  If all that ignore it wrote one at once, the few that have output would wait behind them.
+ * @returns {Promise<void> | null} null: now
+ */
+function checkpointSlot() {
+  const now = performance.now();
+  const wait = nextSlot - now;
+  nextSlot = Math.max(now, nextSlot) + SLOT_MS;
+  return wait > 0 ? pause(wait) : null;
 }
 
 export class Runner {

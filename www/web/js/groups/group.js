@@ -8,7 +8,8 @@ import { groupPath, poll, reason } from "./groups.js";
 import { parkedCard } from "./parked.js";
 import { pauseButton, seekCard } from "./controls.js";
 import { backlog, causes, isPaused } from "./stuck.js";
-import { trendCard } from "./trend.js";
+import { graph, number } from "../widgets/graph.js";
+import { past, rate, size } from "../node/samples.js";
 
 /**
  * @typedef {Record<string, any>} Settings
@@ -134,6 +135,31 @@ function consumeCard(stream, group) {
   const ack = `curl -d '' '${location.origin}${groupPath(stream, group, "ack")}/MESSAGE_ID'`;
   return h("section", { class: "card" }, h("h2", null, "Consume messages"), h("p", null, "Fetch up to 20 messages, one per line:"), snippet(receive),
     h("p", null, "Acknowledge each one by its ", h("code", null, "messageId"), ":"), snippet(ack));
+}
+
+/** A group's rate and backlog over the last hour, as the node has sampled them.
+ * @param {string} stream @param {string} group @param {AbortSignal} signal */
+function trendCard(stream, group, signal) {
+  const waiting = { of: size("backlog"), ...graph("Backlog", number, "messages") };
+  const graphs = [waiting, { of: rate("delivered"), ...graph("Delivered", number, "/s") }];
+  const note = h("small", { class: "dim" });
+
+  /** @param {import("../node/samples.js").Sample[]} samples two at least @param {number} current */
+  function draw(samples, current) {
+    for (const each of graphs) {
+      const points = samples.slice(1).map((sample, i) => ({ time: sample.time, value: each.of(samples[i], sample) }));
+      each.show(points, samples[0].time, each === waiting ? current : points[points.length - 1].value);
+    }
+  }
+
+  return {
+    element: h("section", { class: "card trend" }, h("div", { class: "title small" }, h("h2", null, "Last hour"), note), h("div", { class: "graphs" }, graphs.map((g) => g.element))),
+    /** Never fails: the rest of the page works without a history. @param {number} current the backlog right now */
+    refresh: (current) => past(groupPath(stream, group, "history"), signal).then((samples) => {
+      fill(note, samples.length < 2 && "No history yet. The node takes a sample every 10 seconds.");
+      if (samples.length > 1) draw(samples, current);
+    }, (error) => fill(note, reason(error))),
+  };
 }
 
 /** What holds the group up, each with a way to its details. @param {Record<string, HTMLElement | undefined>} parts the page's cards */

@@ -3,11 +3,11 @@
 
 import { address } from "../address.js";
 import { ApiError, feed, send, streamPath, user } from "../api.js";
-import { arrivals } from "./arrivals.js";
 import { confirmed, fill, h, notify, several } from "../dom.js";
 import { saveAll, savePage } from "./download.js";
 import { eraseButton } from "./erase.js";
 import { isFiltered, filterForm, queryOf, readFilter } from "./filter.js";
+import { follow } from "./live.js";
 import { entryOf, isIndex, row } from "./rows.js";
 import { scan } from "./scan.js";
 
@@ -20,6 +20,7 @@ const SMALL_PAGE = 10;
  * @typedef {import("./rows.js").Entry} Entry
  * @typedef {{ entries: Entry[], link: Record<string, string>, isDropped?: boolean }} Page isDropped: new events have taken its place
  * @typedef {import("./filter.js").Filter} Filter
+ * @typedef {import("./live.js").Message} Message
  */
 
 /** A feed's link as an address of this page. @param {string} path @param {Filter} filter */
@@ -165,6 +166,63 @@ function trim(body) {
   const last = /** @type {HTMLElement} */ (rows.slice(0, MOST_LIVE).filter((r) => r.hasAttribute("data-place")).at(-1));
   while (last.nextElementSibling) last.nextElementSibling.remove();
   return Number(last.dataset.place);
+}
+
+/** @type {Record<import("./live.js").State, [string, string]>} */
+const STATES = {
+  live: ["live", "New events appear as they are written"],
+  polling: ["polling", "The live feed cannot stay open at the moment, so the page checks for new events every few seconds"],
+  waiting: ["connecting…", "New events appear once the node responds"],
+  ended: ["ended", "New events no longer appear on this page"],
+};
+
+/**
+ * A live feed's status, and a button that holds its events back.  Meanwhile they are
+ * counted, and the newest are kept.
+ * @param {{ path: string, query: string, after: string, signal: AbortSignal, max: number, show: (events: Message[]) => void }} source
+ */
+function arrivals({ max, show, ...source }) {
+  const state = h("span", { role: "status" });
+  const button = h("button", { type: "button", onclick: () => hold(!isHeld) });
+  /** @type {Message[]} */
+  let held = [];
+  let count = 0, isHeld = false;
+
+  function label() {
+    fill(button, !isHeld ? "Pause" : count === 0 ? "Resume" : `Show ${count.toLocaleString()} new`);
+    button.className = isHeld && count > 0 ? "primary" : "plain";
+  }
+
+  /** @param {boolean} wanted */
+  function hold(wanted) {
+    isHeld = wanted;
+    if (!isHeld && count > 0) show(held);
+    held = [];
+    count = 0;
+    label();
+  }
+
+  /** @param {import("./live.js").State} how @param {string} [why] */
+  function showState(how, why) {
+    const [text, title] = STATES[how];
+    state.className = how === "live" ? "live" : "live off";
+    state.title = title;
+    fill(state, why ? `${text}: ${why}` : text);
+    button.hidden = how === "ended";
+  }
+
+  showState("waiting");
+  label();
+  follow({ ...source, showState, show(events) {
+    if (!isHeld) {
+      show(events);
+      return;
+    }
+    held = held.concat(events).slice(-max);
+    count += events.length;
+    label();
+  } });
+  return h("span", { class: "arrivals" }, state, button);
 }
 
 /** @param {{ main: Element, signal: AbortSignal, args: string[], query: URLSearchParams }} view */

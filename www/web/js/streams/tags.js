@@ -3,17 +3,46 @@
 import { address } from "../address.js";
 import { isIn, send, streamPath } from "../api.js";
 import { fill, h, notify } from "../dom.js";
-import { fieldsOf, tagName } from "./fields.js";
+import { isJson } from "../widgets/json.js";
 import { readRules, ruleState, watchRules } from "./tag_rules.js";
 import { addRule } from "./settings.js";
 
 const MAX_FIELDS = 100;
+const MAX_DEPTH = 16;
+const MAX_NAME_BYTES = 64;
 
 /**
- * @typedef {import("./fields.js").Field} Field
+ * @typedef {{ from: string, in: string, names: string[] }} Field one that a rule can take tags from; names: the members on the way to it
  * @typedef {import("./tag_rules.js").Filling} Filling
  * @typedef {{ stream: string, number: number, type: string, data: string, metadata?: string }} Shown
  */
+
+/** @param {unknown} value @param {string} from @param {string[]} names @param {number} depth @returns {Generator<[string, string[]]>} */
+function* leaves(value, from, names, depth) {
+  if (value === null || depth > MAX_DEPTH) return;
+  if (typeof value !== "object") yield [from, names];
+  else if (Array.isArray(value)) {
+    // A rule takes all the plain values of an array by the array's own pointer.
+    for (const each of value) yield* leaves(each, typeof each === "object" ? `${from}/*` : from, names, depth + 1);
+  } else {
+    for (const [name, each] of Object.entries(value))
+      yield* leaves(each, `${from}/${name.replaceAll("~", "~0").replaceAll("/", "~1")}`, [...names, name], depth + 1);
+  }
+}
+
+/** Without the node's own members of metadata, such as $tags. @param {string | undefined} text @param {string} part data or metadata @returns {Field[]} */
+function fieldsOf(text, part) {
+  if (text === undefined || !isJson(text)) return [];
+  return [...new Map(leaves(JSON.parse(text), "", [], 0))].map(([from, names]) => ({ from, in: part, names }))
+    .filter(({ names }) => names.length > 0 && !(part === "metadata" && names[0].startsWith("$")));
+}
+
+/** customer for /customer/id and /customerId, and the category for /id. @param {Field} field @param {string} category */
+function tagName({ names }, category) {
+  const words = [category, ...names].map((name) => name.replace(/(^|[_-])(id|Id|ID)s?$|(?<=[a-z\d])(Id|ID)s?$/, "").replace(/[:,\s]+/g, "-"));
+  const word = words.filter((each) => each !== "").pop() ?? "id";
+  return word.slice(0, new TextEncoder().encodeInto(word, new Uint8Array(MAX_NAME_BYTES)).read);
+}
 
 /** @param {Shown} event @param {AbortSignal} signal */
 async function tagLinks({ stream, number }, signal) {
