@@ -9,7 +9,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "bench/clients/asked.h"
+#include "bench/clients/request.h"
 #include "bench/clients/times.h"
 
 #define MESSAGE_HEAD 5

@@ -6,7 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "bench/clients/asked.h"
+#include "bench/clients/request.h"
 
 #define EVENT_BYTES  300
 #define BINARY_BYTES 256
