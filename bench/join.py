@@ -28,7 +28,7 @@ from lab import Lab
 from load import append_arguments, background, figure, fill, refusals, wrk_command
 from processes import memory_kib
 
-MOST_MIB = 256
+MAX_MIB = 256
 EVENTS_A_STREAM = 100
 CLIENTS = 16
 LARGE_EVENTS, LARGE_BYTES = 4, (4 << 20) - 1024  # of one append; the rest is its JSON
@@ -154,7 +154,7 @@ def measure(lab, options):
             join_under_load(lab, options, is_large)
             print("  peak memory beside the cache: " + ", ".join(
                 f"agent {node.data.name} {peaks.mib[node]} MiB" for node in lab.nodes))
-    return max(peaks.mib.values()) <= MOST_MIB
+    return max(peaks.mib.values()) <= MAX_MIB
 
 
 def main():
@@ -175,7 +175,7 @@ def main():
         except Exception:
             lab.tell()
             raise
-    print(f"at most {MOST_MIB} MiB beside the cache: {'met' if is_met else 'missed'}")
+    print(f"at most {MAX_MIB} MiB beside the cache: {'met' if is_met else 'missed'}")
     sys.exit(not is_met)
 
 

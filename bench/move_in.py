@@ -127,12 +127,12 @@ def move(node, folder, count, cache_mb):
     with subprocess.Popen(
             [node.build / "store/rillctl", "--config", node.data / "run/rill.json",
              "migrate", folder, "--json"],
-            stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True) as mover:
-        while mover.returncode is None:
-            peak = max(peak, kib_beside_cache([mover.pid, *pids], cache_mb))
+            stdout=subprocess.PIPE, stderr=subprocess.PIPE, text=True) as migration:
+        while migration.returncode is None:
+            peak = max(peak, kib_beside_cache([migration.pid, *pids], cache_mb))
             with contextlib.suppress(subprocess.TimeoutExpired):
-                report, errors = mover.communicate(timeout=SAMPLE_SECONDS)
-    if mover.returncode != 0 or json.loads(report)["written"] < count:
+                report, errors = migration.communicate(timeout=SAMPLE_SECONDS)
+    if migration.returncode != 0 or json.loads(report)["written"] < count:
         sys.exit(f"the move failed:\n{errors}{report}")
     return time.monotonic() - begun, peak * 1024 / 1e6
 

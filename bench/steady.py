@@ -8,7 +8,7 @@ import time
 STEP_SECONDS = 0.5  # from mark to mark
 WARM_STEPS, WARM_REQUESTS = 2, 50  # the latter for each client
 TOLERANCE = 0.05
-MOST_STEPS = 24  # beyond those that are counted
+MAX_STEPS = 24  # beyond those that are counted
 
 
 def rate_between(first, last):
@@ -33,7 +33,7 @@ def watch(progress, clients, seconds, sleep=time.sleep):
     rate is that of the second half of the run.  progress() gives a mark."""
     window = round(seconds / 2 / STEP_SECONDS)
     marks = [progress()]
-    for _ in range(MOST_STEPS + 2 * window):
+    for _ in range(MAX_STEPS + 2 * window):
         sleep(STEP_SECONDS)
         marks.append(progress())
         if rate := steady_rate(marks, clients, window):
@@ -44,7 +44,7 @@ def watch(progress, clients, seconds, sleep=time.sleep):
 def count(progress, clients, seconds, sleep=time.sleep):
     """The rate of the first so many seconds after a short warm-up, steady or not."""
     first = progress()
-    for _ in range(MOST_STEPS):
+    for _ in range(MAX_STEPS):
         sleep(STEP_SECONDS)
         warm = progress()
         if warm[1] - first[1] >= WARM_REQUESTS * clients:

@@ -39,9 +39,9 @@ class Target:
     @property
     def digits(self):
         """Enough that a near miss does not print as the goal."""
-        least = 0 if self.unit else 2
-        return next((n for n in range(least, least + 3)
-                     if self.is_met or round(self.value, n) != self.goal), least + 3)
+        min_digits = 0 if self.unit else 2
+        return next((n for n in range(min_digits, min_digits + 3)
+                     if self.is_met or round(self.value, n) != self.goal), min_digits + 3)
 
     def measured(self):
         return f"{self.value:.{self.digits}f}{self.unit}"

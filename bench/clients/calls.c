@@ -52,7 +52,7 @@ struct connection {
 	nghttp2_session *h2;
 	uint8_t out[OUT_BYTES];
 	size_t n, sent;
-	bool is_full; /* the kernel has no room for the rest */
+	bool is_full; /* the kernel has no space for the rest */
 };
 
 struct run run;
@@ -72,31 +72,31 @@ header(const char *name, const char *value)
 	    NGHTTP2_NV_FLAG_NO_COPY_NAME | NGHTTP2_NV_FLAG_NO_COPY_VALUE};
 }
 
-/* Take what there is to say, at most so many bytes. */
+/* Copy the rest of the request, at most so many bytes. */
 static size_t
-take_asked(struct asked *a, uint8_t *to, size_t room)
+copy_request(struct request *a, uint8_t *to, size_t size)
 {
-	size_t n = sizeof(a->room) - a->at;
+	size_t n = sizeof(a->buf) - a->at;
 
-	n = n < room ? n : room;
-	memcpy(to, a->room + a->at, n);
+	n = n < size ? n : size;
+	memcpy(to, a->buf + a->at, n);
 	a->at += n;
 	return n;
 }
 
-/* Whether a call has more to ask, which is said next then. */
+/* Whether a call has another request, which is then sent next. */
 static bool
-asks_more(struct call *c)
+has_next_request(struct call *c)
 {
-	if (!c->mode->goes_on || c->unanswered == run.at_once ||
+	if (!c->mode->is_streaming || c->in_flight == run.at_once ||
 	    times_now_us() >= run.end_us)
 		return false;
-	c->mode->ask(c);
+	c->mode->build(c);
 	return true;
 }
 
 static ssize_t
-on_send(nghttp2_session *h2, int32_t id, uint8_t *to, size_t room,
+on_send(nghttp2_session *h2, int32_t id, uint8_t *to, size_t size,
     uint32_t *flags, nghttp2_data_source *source, void *arg)
 {
 	struct call *c = source->ptr;
@@ -106,11 +106,11 @@ on_send(nghttp2_session *h2, int32_t id, uint8_t *to, size_t room,
 	(void)id;
 	(void)arg;
 	do
-		n += take_asked(&c->asked, to + n, room - n);
-	while (n < room && asks_more(c));
-	if (c->asked.at == sizeof(c->asked.room) &&
-	    (!c->mode->goes_on ||
-		(c->unanswered == 0 && times_now_us() >= run.end_us)))
+		n += copy_request(&c->request, to + n, size - n);
+	while (n < size && has_next_request(c));
+	if (c->request.at == sizeof(c->request.buf) &&
+	    (!c->mode->is_streaming ||
+		(c->in_flight == 0 && times_now_us() >= run.end_us)))
 		*flags |= NGHTTP2_DATA_FLAG_EOF;
 	else if (n == 0)
 		return NGHTTP2_ERR_DEFERRED;
@@ -131,7 +131,7 @@ call_begin(struct call *c)
 
 	c->got_n = 0;
 	c->is_ok = false;
-	c->mode->ask(c);
+	c->mode->build(c);
 	c->began_us = times_now_us();
 	c->id = nghttp2_submit_request(c->connection->h2, NULL, headers,
 	    c->mode->is_of_all ? n : n - 1, &body, c);
@@ -197,7 +197,7 @@ on_data(nghttp2_session *h2, uint8_t flags, int32_t id, const uint8_t *p,
 
 	(void)flags;
 	(void)arg;
-	run.heard_us = times_now_us();
+	run.received_us = times_now_us();
 	for (; n > 0; p += part, n -= part) {
 		part = message_size(c) - c->got_n;
 		part = part < n ? part : n;
@@ -208,7 +208,7 @@ on_data(nghttp2_session *h2, uint8_t flags, int32_t id, const uint8_t *p,
 		c->got_n += part;
 		if (c->got_n < message_size(c))
 			continue;
-		c->mode->take(c);
+		c->mode->on_message(c);
 		c->got_n = 0;
 	}
 	return 0;
@@ -225,7 +225,7 @@ on_end(nghttp2_session *h2, int32_t id, uint32_t error, void *arg)
 	if (!c->is_ok)
 		calls_fail(c->mode->path, c->why);
 	run.calls++;
-	times_note(&run.answered, times_now_us() - c->began_us);
+	times_record(&run.answered, times_now_us() - c->began_us);
 	c->mode->end(c);
 	return 0;
 }
@@ -251,7 +251,7 @@ fill_out(struct connection *to)
 }
 
 static void
-send_news(struct connection *to)
+send_pending(struct connection *to)
 {
 	struct epoll_event e = {.events = EPOLLIN, .data.ptr = to};
 	bool is_full = false;
@@ -345,15 +345,16 @@ make_calls(void)
 
 	while (run.under_way > 0) {
 		n = epoll_wait(run.epoll, events, 256, SILENCE_MS);
-		/* A server that has nothing to say still sends PINGs. */
-		if (n == 0 || times_now_us() - run.heard_us > SILENCE_MS * 1000)
+		/* A server that has nothing to send still sends PINGs. */
+		if (n == 0 ||
+		    times_now_us() - run.received_us > SILENCE_MS * 1000)
 			calls_fail("receiving", "nothing came for a minute");
 		for (i = 0; i < n; i++) {
 			receive(events[i].data.ptr);
-			send_news(events[i].data.ptr);
+			send_pending(events[i].data.ptr);
 		}
 		if (run.writer != NULL)
-			send_news(run.writer);
+			send_pending(run.writer);
 	}
 }
 
@@ -371,16 +372,16 @@ start(const struct mode *mode, long connections, long calls)
 		connections = calls = 1;
 	}
 	run.at_once = (unsigned long)calls;
-	if (mode->goes_on)
+	if (mode->is_streaming)
 		calls = 1;
 	for (k = 0; k < connections; k++)
 		all[k] = dial();
-	run.began_us = run.heard_us = times_now_us();
+	run.began_us = run.received_us = times_now_us();
 	run.end_us = run.began_us + run.length_us;
 	for (k = 0; k < connections; k++) {
 		for (i = 0; i < calls; i++)
 			call_begin(call_new(mode, all[k]));
-		send_news(all[k]);
+		send_pending(all[k]);
 	}
 	free(all);
 }

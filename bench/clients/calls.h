@@ -1,6 +1,6 @@
 /*
  * calls - what the load generator's connections (calls.c) share with its modes
- * (modes.c), which say what a call sends and what it makes of the answer.
+ * (modes.c), which say what a call sends and what it makes of the response.
  */
 #ifndef BENCH_CLIENTS_CALLS_H
 #define BENCH_CLIENTS_CALLS_H
@@ -12,33 +12,33 @@
 #include "bench/clients/request.h"
 #include "bench/clients/times.h"
 
-#define MESSAGE_HEAD 5
-#define ANSWER_BYTES 4096
+#define MESSAGE_HEAD   5
+#define RESPONSE_BYTES 4096
 
 struct connection;
 
 struct call {
 	const struct mode *mode;
 	struct connection *connection;
-	struct asked asked;
-	struct asked_stream stream;
+	struct request request;
+	struct request_stream stream;
 	int64_t began_us;
 	int32_t id;
-	unsigned long unanswered;  /* appends of a batch, messages of a group */
-	char (*ids)[ASKED_ID_LEN]; /* of messages that are done */
-	uint8_t got[ANSWER_BYTES]; /* a message, or its beginning */
-	size_t got_n;              /* how much of all of it came */
+	unsigned long in_flight; /* appends of a batch, messages of a group */
+	char (*ids)[REQUEST_ID_LEN]; /* of messages that are done */
+	uint8_t got[RESPONSE_BYTES]; /* a message, or its beginning */
+	size_t got_n;                /* how much of all of it came */
 	bool is_ok;
 	char why[200];
 };
 
 struct mode {
 	const char *name, *path;
-	void (*ask)(struct call *);
-	void (*take)(struct call *); /* a message that came */
+	void (*build)(struct call *);
+	void (*on_message)(struct call *); /* a message that came */
 	void (*end)(struct call *);
-	bool is_of_all; /* which only the first account may read */
-	bool goes_on;   /* it asks again and again, while the call goes on */
+	bool is_of_all;    /* which only the first account may read */
+	bool is_streaming; /* it sends many requests in one call */
 };
 
 extern struct run {
@@ -46,13 +46,13 @@ extern struct run {
 	bool has_tls;
 	long streams, filled;
 	uint64_t count;
-	int64_t began_us, length_us, end_us, heard_us;
+	int64_t began_us, length_us, end_us, received_us;
 	unsigned long under_way, at_once, calls, events;
 	struct times answered;
 
 	/* Of mode follow; 0: that is to come. */
 	struct connection *writer;
-	char id[ASKED_ID_LEN + 1]; /* of the newest event */
+	char id[REQUEST_ID_LEN + 1]; /* of the newest event */
 	int64_t answered_us, seen_us;
 	struct times after_sending, after_answer;
 } run;
@@ -66,7 +66,7 @@ struct call *call_new(const struct mode *, struct connection *);
 /* Send its request; again, once it has ended. */
 void call_begin(struct call *);
 
-/* A call that goes on has more to send. */
+/* A streaming call has more to send. */
 void call_resume(struct call *);
 
 /* Print this, and exit with status 1. */

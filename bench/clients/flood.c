@@ -186,11 +186,11 @@ count(struct client *c)
 	self.in_hand--;
 	if (c->status >= 200 && c->status < 300) {
 		self.ok++;
-		times_note(&self.served, us);
+		times_record(&self.served, us);
 	} else if (c->status == 503) {
 		*(c->is_rills ? &self.by_rill : &self.by_front) += 1;
 		self.without_retry += strcasestr(c->head, "Retry-After:") == 0;
-		times_note(&self.refused, us);
+		times_record(&self.refused, us);
 	} else {
 		self.other++;
 	}

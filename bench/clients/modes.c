@@ -32,34 +32,34 @@ choose_stream(void)
 }
 
 static void
-ask_append(struct call *c)
+build_append(struct call *c)
 {
-	asked_append(&c->asked, choose_stream(), run.id);
+	request_append(&c->request, choose_stream(), run.id);
 }
 
 static void
-ask_batched(struct call *c)
+build_batched(struct call *c)
 {
-	asked_batched(&c->asked, choose_stream());
-	c->unanswered++;
+	request_batched(&c->request, choose_stream());
+	c->in_flight++;
 }
 
 static void
-ask_read(struct call *c)
+build_read(struct call *c)
 {
-	asked_read(&c->asked, choose_stream(), run.count);
+	request_read(&c->request, choose_stream(), run.count);
 }
 
 static void
-ask_all(struct call *c)
+build_all(struct call *c)
 {
-	asked_read(&c->asked, 0, run.count);
+	request_read(&c->request, 0, run.count);
 }
 
 static void
-ask_subscription(struct call *c)
+build_subscription(struct call *c)
 {
-	asked_subscription(&c->asked);
+	request_subscription(&c->request);
 }
 
 static void
@@ -84,40 +84,40 @@ count_batched(struct call *c)
 	if (id[2 + id[1]] != BATCHED)
 		calls_fail(c->mode->path, "an append was refused");
 	run.events++;
-	c->unanswered--;
+	c->in_flight--;
 	call_resume(c);
 }
 
-/* All that is done is said at once; nothing is at first. */
+/* The first request subscribes; later ones acknowledge all that is done. */
 static void
-ask_messages(struct call *c)
+build_messages(struct call *c)
 {
-	size_t n = run.at_once - c->unanswered;
+	size_t n = run.at_once - c->in_flight;
 
 	if (c->ids == NULL) {
 		c->ids = calloc(run.at_once, sizeof(*c->ids));
-		asked_consumer(&c->asked, run.streams, run.at_once);
-		c->unanswered = run.at_once;
+		request_consumer(&c->request, run.streams, run.at_once);
+		c->in_flight = run.at_once;
 		return;
 	}
-	if (n > ASKED_MOST_DONE)
-		n = ASKED_MOST_DONE;
-	c->unanswered += n;
-	asked_done(&c->asked, c->ids + run.at_once - c->unanswered, n);
+	if (n > REQUEST_MAX_ACKS)
+		n = REQUEST_MAX_ACKS;
+	c->in_flight += n;
+	request_ack(&c->request, c->ids + run.at_once - c->in_flight, n);
 }
 
 /* The first text of that length is the event's id; before it one has begun. */
 static void
-take_message(struct call *c)
+count_message(struct call *c)
 {
-	const uint8_t id[] = {0x0a, ASKED_ID_LEN + 2, 0x12, ASKED_ID_LEN},
+	const uint8_t id[] = {0x0a, REQUEST_ID_LEN + 2, 0x12, REQUEST_ID_LEN},
 		      *found = memmem(c->got, sizeof(c->got), id, sizeof(id));
 
 	if (found == NULL || c->got[MESSAGE_HEAD] != EVENT)
 		return;
-	memcpy(c->ids[run.at_once - c->unanswered], found + sizeof(id),
-	    ASKED_ID_LEN);
-	c->unanswered--;
+	memcpy(c->ids[run.at_once - c->in_flight], found + sizeof(id),
+	    REQUEST_ID_LEN);
+	c->in_flight--;
 	run.events++;
 	if (times_now_us() >= run.end_us)
 		run.under_way = 0;
@@ -139,8 +139,8 @@ append_next(struct call *c)
 {
 	if (run.answered_us == 0 || run.seen_us == 0)
 		return;
-	times_note(&run.after_sending, run.seen_us - c->began_us);
-	times_note(&run.after_answer,
+	times_record(&run.after_sending, run.seen_us - c->began_us);
+	times_record(&run.after_answer,
 	    run.seen_us < run.answered_us ? 0 : run.seen_us - run.answered_us);
 	run.answered_us = run.seen_us = 0;
 	if (times_now_us() < run.end_us)
@@ -157,7 +157,7 @@ end_followed(struct call *c)
 }
 
 static const struct mode followed = {
-    "followed", APPEND, ask_append, count_append, end_followed, false, false};
+    "followed", APPEND, build_append, count_append, end_followed, false, false};
 
 static void
 follow(struct call *c)
@@ -169,7 +169,7 @@ follow(struct call *c)
 		writer = call_new(&followed, run.writer);
 		call_begin(writer);
 	} else if (writer != NULL &&
-		   memmem(c->got, n, run.id, ASKED_ID_LEN) != NULL) {
+		   memmem(c->got, n, run.id, REQUEST_ID_LEN) != NULL) {
 		run.seen_us = times_now_us();
 		append_next(writer);
 	}
@@ -187,48 +187,48 @@ static void
 choose_own_stream(struct call *c)
 {
 	if (c->stream.name[0] == '\0' || c->stream.events == run.count)
-		asked_new_stream(&c->stream);
+		request_new_stream(&c->stream);
 }
 
 static void
-ask_expecting(struct call *c)
+build_expecting(struct call *c)
 {
 	choose_own_stream(c);
-	asked_expecting(&c->asked, &c->stream, 1);
+	request_expecting(&c->request, &c->stream, 1);
 	c->stream.events++;
 }
 
 static void
-ask_uma_expecting(struct call *c)
+build_uma_expecting(struct call *c)
 {
 	choose_own_stream(c);
-	asked_uma_expecting(&c->asked, &c->stream, 1);
+	request_uma_expecting(&c->request, &c->stream, 1);
 	c->stream.events++;
 }
 
 static void
-ask_filling(struct call *c)
+build_filling(struct call *c)
 {
-	asked_name_stream(&c->stream, ++run.filled);
-	asked_expecting(&c->asked, &c->stream, run.count);
+	request_name_stream(&c->stream, ++run.filled);
+	request_expecting(&c->request, &c->stream, run.count);
 }
 
 static void
-ask_uma_filling(struct call *c)
+build_uma_filling(struct call *c)
 {
-	asked_name_stream(&c->stream, ++run.filled);
-	asked_uma_expecting(&c->asked, &c->stream, run.count);
+	request_name_stream(&c->stream, ++run.filled);
+	request_uma_expecting(&c->request, &c->stream, run.count);
 }
 
 static void
-ask_uma_read(struct call *c)
+build_uma_read(struct call *c)
 {
-	asked_name_stream(&c->stream, choose_stream());
-	asked_uma_read(&c->asked, &c->stream, run.count);
+	request_name_stream(&c->stream, choose_stream());
+	request_uma_read(&c->request, &c->stream, run.count);
 }
 
 static uint64_t
-take_varint(const uint8_t **p)
+read_varint(const uint8_t **p)
 {
 	uint64_t value = 0;
 	unsigned int shift = 0;
@@ -238,13 +238,13 @@ take_varint(const uint8_t **p)
 	return value | (uint64_t) * (*p)++ << shift;
 }
 
-/* The answer's only field is the position. */
+/* The response's only field is the position. */
 static void
 count_uma_append(struct call *c)
 {
 	const uint8_t *p = c->got + MESSAGE_HEAD + 1;
 
-	c->stream.position = take_varint(&p);
+	c->stream.position = read_varint(&p);
 	run.events++;
 }
 
@@ -260,7 +260,7 @@ count_uma_events(struct call *c)
 		calls_fail(c->mode->path, "too many events in one message");
 	for (; at < c->got_n && c->got[at] == EVENT; run.events++) {
 		p = c->got + at + 1;
-		size = take_varint(&p);
+		size = read_varint(&p);
 		at = (size_t)(p - c->got) + size;
 	}
 }
@@ -275,20 +275,21 @@ fill_next(struct call *c)
 }
 
 static const struct mode modes[] = {
-    {"append", APPEND, ask_append, count_append, begin_again, false, false},
-    {"batch", BATCH, ask_batched, count_batched, begin_again, false, true},
-    {"read", READ, ask_read, count_event, begin_again, false, false},
-    {"all", READ, ask_all, count_event, begin_again, true, false},
-    {"consume", CONSUME, ask_messages, take_message, end_subscription, false,
+    {"append", APPEND, build_append, count_append, begin_again, false, false},
+    {"batch", BATCH, build_batched, count_batched, begin_again, false, true},
+    {"read", READ, build_read, count_event, begin_again, false, false},
+    {"all", READ, build_all, count_event, begin_again, true, false},
+    {"consume", CONSUME, build_messages, count_message, end_subscription, false,
 	true},
-    {"follow", READ, ask_subscription, follow, end_subscription, true, false},
-    {"expect", APPEND, ask_expecting, count_append, begin_again, false, false},
-    {"fill", APPEND, ask_filling, count_append, fill_next, false, false},
-    {"uma-expect", UMA_APPEND, ask_uma_expecting, count_uma_append, begin_again,
+    {"follow", READ, build_subscription, follow, end_subscription, true, false},
+    {"expect", APPEND, build_expecting, count_append, begin_again, false,
+	false},
+    {"fill", APPEND, build_filling, count_append, fill_next, false, false},
+    {"uma-expect", UMA_APPEND, build_uma_expecting, count_uma_append,
+	begin_again, false, false},
+    {"uma-fill", UMA_APPEND, build_uma_filling, count_uma_append, fill_next,
 	false, false},
-    {"uma-fill", UMA_APPEND, ask_uma_filling, count_uma_append, fill_next,
-	false, false},
-    {"uma-read", UMA_READ, ask_uma_read, count_uma_events, begin_again, false,
+    {"uma-read", UMA_READ, build_uma_read, count_uma_events, begin_again, false,
 	false},
 };
 

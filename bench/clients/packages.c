@@ -27,14 +27,14 @@
 #include "protocol/relay.h"
 
 #define EVENT_BYTES   300
-#define BEAT_US       750000
-#define AFTERWARDS_US 30000000 /* for answers that are late */
+#define HEARTBEAT_US  750000
+#define AFTERWARDS_US 30000000 /* for responses that are late */
 #define HEAD          22       /* length, command, flags, correlation id */
-#define AT_ONCE_MOST  1000
+#define MAX_AT_ONCE   1000
 
 struct connection {
 	int fd;
-	int64_t beat_us; /* when the next heartbeat is due */
+	int64_t heartbeat_us; /* when the next heartbeat is due */
 	unsigned char in[4096];
 	size_t nin;
 };
@@ -42,11 +42,11 @@ struct connection {
 static struct {
 	long busy, at_once, all, streams;
 	struct connection *connections;
-	unsigned char out[AT_ONCE_MOST * 512], *at;
+	unsigned char out[MAX_AT_ONCE * 512], *at;
 	uint64_t id[2];
 	bool is_over;
-	unsigned long appends, failed, unanswered;
-	struct times waits, beats;
+	unsigned long appends, failed, in_flight;
+	struct times waits, heartbeats;
 } self;
 
 static void
@@ -65,7 +65,7 @@ put_field(unsigned int tag, size_t n)
 	*self.at++ = (unsigned char)(n >> 7);
 }
 
-/* The correlation id is the time, which comes back with the answer. */
+/* The correlation id is the time, which comes back with the response. */
 static void
 put_head(unsigned int command, size_t payload)
 {
@@ -76,7 +76,7 @@ put_head(unsigned int command, size_t payload)
 	*self.at++ = (unsigned char)command;
 	*self.at++ = 0;
 	put(id, sizeof(id));
-	self.unanswered++;
+	self.in_flight++;
 }
 
 static void
@@ -115,19 +115,19 @@ send_all(const struct connection *c)
 }
 
 static void
-take_answer(const unsigned char *p, size_t n)
+handle_reply(const unsigned char *p, size_t n)
 {
 	int64_t sent;
 
 	if (p[4] == TCP_HEARTBEAT)
 		return;
 	memcpy(&sent, p + 6, sizeof(sent));
-	self.unanswered--;
+	self.in_flight--;
 	if (p[4] == TCP_HEARTBEAT_ANSWER) {
-		times_note(&self.beats, times_now_us() - sent);
+		times_record(&self.heartbeats, times_now_us() - sent);
 		return;
 	}
-	times_note(&self.waits, times_now_us() - sent);
+	times_record(&self.waits, times_now_us() - sent);
 	if (p[4] != TCP_APPEND + 1 || n < HEAD + 2 || p[HEAD + 1] != 0)
 		self.failed++;
 	else if (!self.is_over)
@@ -137,7 +137,7 @@ take_answer(const unsigned char *p, size_t n)
 }
 
 static void
-hear(struct connection *c)
+receive(struct connection *c)
 {
 	ssize_t got = read(c->fd, c->in + c->nin, sizeof(c->in) - c->nin);
 	size_t at = 0;
@@ -149,7 +149,7 @@ hear(struct connection *c)
 		memcpy(&n, c->in + at, sizeof(n));
 		if ((n = le32toh(n)) > c->nin - at - 4)
 			break;
-		take_answer(c->in + at, 4 + n);
+		handle_reply(c->in + at, 4 + n);
 	}
 	memmove(c->in, c->in + at, c->nin -= at);
 	send_all(c);
@@ -171,7 +171,7 @@ connect_all(int epoll, uint16_t port)
 		setsockopt(c->fd, IPPROTO_TCP, TCP_NODELAY, &on, sizeof(on));
 		epoll_ctl(epoll, EPOLL_CTL_ADD, c->fd,
 		    &(struct epoll_event){EPOLLIN, {.ptr = c}});
-		c->beat_us = times_now_us() + random() % BEAT_US;
+		c->heartbeat_us = times_now_us() + random() % HEARTBEAT_US;
 	}
 }
 
@@ -181,8 +181,8 @@ send_heartbeats(int64_t now)
 	struct connection *c = self.connections;
 
 	for (; c < self.connections + self.all; c++)
-		if (now >= c->beat_us) {
-			c->beat_us = now + BEAT_US;
+		if (now >= c->heartbeat_us) {
+			c->heartbeat_us = now + HEARTBEAT_US;
 			put_head(TCP_HEARTBEAT, 0);
 			send_all(c);
 		}
@@ -196,13 +196,13 @@ run_until(int epoll, int64_t end)
 	int n;
 
 	while (!(self.is_over = (now = times_now_us()) >= end) ||
-	       self.unanswered > 0) {
+	       self.in_flight > 0) {
 		if (now > end + AFTERWARDS_US)
-			errx(1, "%lu have no answer", self.unanswered);
+			errx(1, "%lu have no answer", self.in_flight);
 		if (!self.is_over)
 			send_heartbeats(now);
 		for (n = epoll_wait(epoll, ready, 256, 10); n > 0; n--)
-			hear(ready[n - 1].data.ptr);
+			receive(ready[n - 1].data.ptr);
 	}
 }
 
@@ -214,7 +214,7 @@ main(int argc, char **argv)
 	double seconds;
 	long i;
 
-	if (argc != 7 || strtol(argv[3], NULL, 10) > AT_ONCE_MOST)
+	if (argc != 7 || strtol(argv[3], NULL, 10) > MAX_AT_ONCE)
 		errx(2, "usage: PORT BUSY AT_ONCE RESTING STREAMS SECONDS");
 	self.busy = strtol(argv[2], NULL, 10);
 	self.at_once = strtol(argv[3], NULL, 10);
@@ -237,7 +237,7 @@ main(int argc, char **argv)
 	printf("{\"appends\": %lu, \"failed\": %lu, \"seconds\": %f",
 	    self.appends, self.failed, seconds);
 	times_print("waits", &self.waits);
-	times_print("heartbeats", &self.beats);
+	times_print("heartbeats", &self.heartbeats);
 	puts("}");
 	return 0;
 }

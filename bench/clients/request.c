@@ -13,16 +13,16 @@
 #define TYPE_BYTES   30
 
 static void
-put(struct asked *m, const void *p, size_t n)
+put(struct request *m, const void *p, size_t n)
 {
 	if (n > m->at)
 		abort();
 	m->at -= n;
-	memcpy(m->room + m->at, p, n);
+	memcpy(m->buf + m->at, p, n);
 }
 
 static void
-put_varint(struct asked *m, uint64_t value)
+put_varint(struct request *m, uint64_t value)
 {
 	uint8_t bytes[10];
 	size_t n = 0;
@@ -34,7 +34,7 @@ put_varint(struct asked *m, uint64_t value)
 }
 
 static void
-put_number(struct asked *m, unsigned int field, uint64_t value)
+put_number(struct request *m, unsigned int field, uint64_t value)
 {
 	put_varint(m, value);
 	put_varint(m, field << 3);
@@ -42,14 +42,14 @@ put_number(struct asked *m, unsigned int field, uint64_t value)
 
 /* Make a field of all that was put since the body began at end. */
 static void
-wrap(struct asked *m, unsigned int field, size_t end)
+wrap(struct request *m, unsigned int field, size_t end)
 {
 	put_varint(m, end - m->at);
 	put_varint(m, field << 3 | 2);
 }
 
 static void
-put_text(struct asked *m, unsigned int field, const char *text)
+put_text(struct request *m, unsigned int field, const char *text)
 {
 	size_t end = m->at;
 
@@ -58,14 +58,14 @@ put_text(struct asked *m, unsigned int field, const char *text)
 }
 
 static void
-put_nothing(struct asked *m, unsigned int field)
+put_nothing(struct request *m, unsigned int field)
 {
 	wrap(m, field, m->at);
 }
 
 /* Make a message of it: a zero, since it is not compressed, and its length. */
 static void
-put_head(struct asked *m, size_t end)
+put_head(struct request *m, size_t end)
 {
 	uint32_t n = htonl((uint32_t)(end - m->at));
 
@@ -74,7 +74,7 @@ put_head(struct asked *m, size_t end)
 }
 
 static void
-put_stream(struct asked *m, long n)
+put_stream(struct request *m, long n)
 {
 	size_t end = m->at;
 	char name[30];
@@ -85,7 +85,7 @@ put_stream(struct asked *m, long n)
 }
 
 static void
-put_metadata(struct asked *m, const char *key, const char *value)
+put_metadata(struct request *m, const char *key, const char *value)
 {
 	size_t end = m->at;
 
@@ -95,7 +95,7 @@ put_metadata(struct asked *m, const char *key, const char *value)
 }
 
 static void
-put_event(struct asked *m, const char *id)
+put_event(struct request *m, const char *id)
 {
 	char data[EVENT_BYTES + 1];
 	size_t id_end;
@@ -111,16 +111,16 @@ put_event(struct asked *m, const char *id)
 }
 
 static void
-make_id(char id[ASKED_ID_LEN + 1])
+make_id(char id[REQUEST_ID_LEN + 1])
 {
-	snprintf(id, ASKED_ID_LEN + 1, "%08lx-%04lx-4%03lx-8%03lx-%06lx%06lx",
+	snprintf(id, REQUEST_ID_LEN + 1, "%08lx-%04lx-4%03lx-8%03lx-%06lx%06lx",
 	    random() & 0xffffffff, random() & 0xffff, random() & 0xfff,
 	    random() & 0xfff, random() & 0xffffff, random() & 0xffffff);
 }
 
 /* The stream, whatever version it has. */
 static void
-put_options(struct asked *m, unsigned int field, long n)
+put_options(struct request *m, unsigned int field, long n)
 {
 	size_t end = m->at;
 
@@ -130,9 +130,9 @@ put_options(struct asked *m, unsigned int field, long n)
 }
 
 void
-asked_append(struct asked *m, long n, char id[ASKED_ID_LEN + 1])
+request_append(struct request *m, long n, char id[REQUEST_ID_LEN + 1])
 {
-	size_t end = sizeof(m->room);
+	size_t end = sizeof(m->buf);
 
 	make_id(id);
 	m->at = end;
@@ -145,13 +145,13 @@ asked_append(struct asked *m, long n, char id[ASKED_ID_LEN + 1])
 }
 
 void
-asked_batched(struct asked *m, long n)
+request_batched(struct request *m, long n)
 {
-	char id[ASKED_ID_LEN + 1];
+	char id[REQUEST_ID_LEN + 1];
 	size_t end;
 
 	make_id(id);
-	m->at = sizeof(m->room);
+	m->at = sizeof(m->buf);
 	put_number(m, 4, 1); /* it has no other part */
 	end = m->at;
 	put_event(m, id);
@@ -160,16 +160,16 @@ asked_batched(struct asked *m, long n)
 	end = m->at;
 	put_text(m, 2, id);
 	wrap(m, 1, end);
-	put_head(m, sizeof(m->room));
+	put_head(m, sizeof(m->buf));
 }
 
 /* What all reads end with: ids as text, no filter. */
 static void
-begin_read(struct asked *m)
+begin_read(struct request *m)
 {
 	size_t end;
 
-	m->at = sizeof(m->room);
+	m->at = sizeof(m->buf);
 	end = m->at;
 	put_nothing(m, 2);
 	wrap(m, 9, end);
@@ -177,14 +177,14 @@ begin_read(struct asked *m)
 }
 
 static void
-end_read(struct asked *m)
+end_read(struct request *m)
 {
-	wrap(m, 1, sizeof(m->room));
-	put_head(m, sizeof(m->room));
+	wrap(m, 1, sizeof(m->buf));
+	put_head(m, sizeof(m->buf));
 }
 
 void
-asked_read(struct asked *m, long n, uint64_t count)
+request_read(struct request *m, long n, uint64_t count)
 {
 	size_t end;
 
@@ -203,7 +203,7 @@ asked_read(struct asked *m, long n, uint64_t count)
 }
 
 void
-asked_subscription(struct asked *m)
+request_subscription(struct request *m)
 {
 	size_t end;
 
@@ -216,9 +216,9 @@ asked_subscription(struct asked *m)
 }
 
 void
-asked_consumer(struct asked *m, long n, uint64_t at_once)
+request_consumer(struct request *m, long n, uint64_t at_once)
 {
-	size_t end = m->at = sizeof(m->room), form;
+	size_t end = m->at = sizeof(m->buf), form;
 
 	form = m->at;
 	put_nothing(m, 2);
@@ -231,13 +231,13 @@ asked_consumer(struct asked *m, long n, uint64_t at_once)
 }
 
 void
-asked_done(struct asked *m, char (*ids)[ASKED_ID_LEN], size_t n)
+request_ack(struct request *m, char (*ids)[REQUEST_ID_LEN], size_t n)
 {
-	size_t end = m->at = sizeof(m->room), id;
+	size_t end = m->at = sizeof(m->buf), id;
 
 	while (n > 0) {
 		id = m->at;
-		put(m, ids[--n], ASKED_ID_LEN);
+		put(m, ids[--n], REQUEST_ID_LEN);
 		wrap(m, 2, id);
 		wrap(m, 2, id);
 	}
@@ -246,9 +246,9 @@ asked_done(struct asked *m, char (*ids)[ASKED_ID_LEN], size_t n)
 }
 
 void
-asked_new_stream(struct asked_stream *s)
+request_new_stream(struct request_stream *s)
 {
-	char id[ASKED_ID_LEN + 1];
+	char id[REQUEST_ID_LEN + 1];
 
 	make_id(id);
 	snprintf(s->name, sizeof(s->name), "stream-%s-", id);
@@ -256,14 +256,14 @@ asked_new_stream(struct asked_stream *s)
 }
 
 void
-asked_name_stream(struct asked_stream *s, long n)
+request_name_stream(struct request_stream *s, long n)
 {
 	snprintf(s->name, sizeof(s->name), "load-%ld", n);
 	s->events = 0;
 }
 
 static void
-put_binary(struct asked *m, unsigned int field)
+put_binary(struct request *m, unsigned int field)
 {
 	static const uint8_t zeros[BINARY_BYTES];
 	size_t end = m->at;
@@ -280,9 +280,9 @@ make_type(char type[TYPE_BYTES], uint64_t number)
 }
 
 static void
-put_binary_event(struct asked *m, uint64_t number)
+put_binary_event(struct request *m, uint64_t number)
 {
-	char id[ASKED_ID_LEN + 1], type[TYPE_BYTES];
+	char id[REQUEST_ID_LEN + 1], type[TYPE_BYTES];
 	size_t end = m->at, id_end;
 
 	make_id(id);
@@ -297,11 +297,12 @@ put_binary_event(struct asked *m, uint64_t number)
 }
 
 void
-asked_expecting(struct asked *m, const struct asked_stream *s, uint64_t count)
+request_expecting(
+    struct request *m, const struct request_stream *s, uint64_t count)
 {
 	size_t end, name_end;
 
-	m->at = sizeof(m->room);
+	m->at = sizeof(m->buf);
 	while (count > 0)
 		put_binary_event(m, s->events + --count);
 	end = m->at;
@@ -318,7 +319,7 @@ asked_expecting(struct asked *m, const struct asked_stream *s, uint64_t count)
 
 /* A query of one item with one tag. */
 static void
-put_uma_query(struct asked *m, const char *tag)
+put_uma_query(struct request *m, const char *tag)
 {
 	size_t end = m->at;
 
@@ -328,11 +329,11 @@ put_uma_query(struct asked *m, const char *tag)
 }
 
 void
-asked_uma_expecting(
-    struct asked *m, const struct asked_stream *s, uint64_t count)
+request_uma_expecting(
+    struct request *m, const struct request_stream *s, uint64_t count)
 {
 	char type[TYPE_BYTES];
-	size_t end = m->at = sizeof(m->room);
+	size_t end = m->at = sizeof(m->buf);
 
 	put_number(m, 2, s->position);
 	put_uma_query(m, s->name);
@@ -344,14 +345,15 @@ asked_uma_expecting(
 		put_text(m, 1, make_type(type, s->events + --count));
 		wrap(m, 1, end);
 	}
-	put_head(m, sizeof(m->room));
+	put_head(m, sizeof(m->buf));
 }
 
 void
-asked_uma_read(struct asked *m, const struct asked_stream *s, uint64_t count)
+request_uma_read(
+    struct request *m, const struct request_stream *s, uint64_t count)
 {
-	m->at = sizeof(m->room);
+	m->at = sizeof(m->buf);
 	put_number(m, 4, count);
 	put_uma_query(m, s->name);
-	put_head(m, sizeof(m->room));
+	put_head(m, sizeof(m->buf));
 }

@@ -16,7 +16,7 @@ times_now_us(void)
 }
 
 void
-times_note(struct times *t, int64_t us)
+times_record(struct times *t, int64_t us)
 {
 	if (t->n == t->size) {
 		t->size = t->size == 0 ? 65536 : t->size * 2;

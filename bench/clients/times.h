@@ -1,5 +1,5 @@
 /*
- * times - how long answers took, of a load generator.
+ * times - how long responses took, of a load generator.
  */
 #ifndef BENCH_CLIENTS_TIMES_H
 #define BENCH_CLIENTS_TIMES_H
@@ -16,7 +16,7 @@ struct times {
 /* Microseconds since some moment. */
 int64_t times_now_us(void);
 
-void times_note(struct times *, int64_t us);
+void times_record(struct times *, int64_t us);
 
 /*
  * Print a member of a JSON object, behind another: a list of the times that 50,

@@ -22,10 +22,10 @@ APPENDS = [("1 client", 1, 1, None), ("64 clients", 64, 64, 0.90),
 READERS = 32
 READS = [("one event", 1, "/streams/load-N/0"),
          ("page of 20", 20, "/streams/load-N/0/forward/20?embed=body")]
-MOST_MS = 1  # until a subscriber has an event
+MAX_MS = 1  # until a subscriber has an event
 
 MANY, STREAMS = 1_000_000, 1000
-LEAST, MOST_MIB = 100_000, 16
+MIN_RATE, MAX_MIB = 100_000, 16
 BEGUN_SECONDS = 0.1  # of the worker's processor
 
 
@@ -88,15 +88,15 @@ def add_delays(bench, part):
     for _ in range(bench.options.rounds):
         told = make(bench.node.port, "follow", 1, 1, bench.options.seconds, bench.streams)
         for name, row in rows.items():
-            median, _, most, *_ = told[f"after_{name}_us"]
+            median, _, p99, *_ = told[f"after_{name}_us"]
             row.add("median", median / 1000)
-            row.add("99th percentile", most / 1000)
+            row.add("99th percentile", p99 / 1000)
     for row in rows.values():
         part.add(row)
     answer = rows["answer"]
     part.judge(f"gRPC subscription, delay after the append's response, median: at most "
-               f"{MOST_MS} ms", answer.cell("median"),
-               answer.median("median") <= MOST_MS)
+               f"{MAX_MS} ms", answer.cell("median"),
+               answer.median("median") <= MAX_MS)
 
 
 def add_long_read(bench, part, port, worker):
@@ -108,7 +108,7 @@ def add_long_read(bench, part, port, worker):
     for _ in range(bench.options.rounds):
         begun = processor_seconds(worker)
         with reading_all(port) as client:
-            memory.add("during the read", most_mib(worker, client, math.inf))
+            memory.add("during the read", peak_mib(worker, client, math.inf))
             told = json.load(client.stdout)
         assert told["events"] == MANY, told
         took.append(1e6 * (processor_seconds(worker) - begun) / MANY)
@@ -116,11 +116,11 @@ def add_long_read(bench, part, port, worker):
         memory.add("while the client is stalled",
                    mib_beside_idler(port, worker, bench.options.seconds))
     row.note = f"{statistics.median(took):.1f} µs of worker CPU time per event"
-    part.judge(f"{row.label}: at least {LEAST:,}/s", row.cell("events"),
-               row.median("events") >= LEAST)
+    part.judge(f"{row.label}: at least {MIN_RATE:,}/s", row.cell("events"),
+               row.median("events") >= MIN_RATE)
     for name in memory.samples:
-        part.judge(f"{memory.label} {name}: at most {MOST_MIB} MiB",
-                   memory.cell(name), memory.median(name) <= MOST_MIB)
+        part.judge(f"{memory.label} {name}: at most {MAX_MIB} MiB",
+                   memory.cell(name), memory.median(name) <= MAX_MIB)
     part.add(row)
     part.add(memory)
 
@@ -132,7 +132,7 @@ def mib_beside_idler(port, worker, seconds):
         wait_until(lambda: processor_seconds(worker) - begun > BEGUN_SECONDS, 60,
                    "the worker reads")
         client.send_signal(signal.SIGSTOP)
-        return most_mib(worker, client, seconds)
+        return peak_mib(worker, client, seconds)
 
 
 @contextlib.contextmanager
@@ -145,10 +145,10 @@ def reading_all(port):
             client.kill()
 
 
-def most_mib(worker, client, seconds):
+def peak_mib(worker, client, seconds):
     """That the worker has for itself, until the client ends or the time has."""
-    most, until = 0, time.monotonic() + seconds
+    peak, until = 0, time.monotonic() + seconds
     while client.poll() is None and time.monotonic() < until:
-        most = max(most, anonymous_kib(worker) / 1024)
+        peak = max(peak, anonymous_kib(worker) / 1024)
         time.sleep(0.01)
-    return most
+    return peak

@@ -8,7 +8,7 @@ from parts.sizes import running
 from results import Row
 
 IN_FLIGHT = 2000  # appends of one BatchAppend
-LEAST_APPENDS = 25_000
+MIN_APPENDS = 25_000
 STREAMS = (1, 100, 1000)
 
 WORK = 0  # the stream that consume() reads
@@ -36,8 +36,8 @@ def add_appends(bench, part, node, streams):
         ("Append, 64 in flight",
          lambda seconds: rate(node.port, "append", 1, 64, seconds, streams))])
     batched, single = row.samples
-    part.judge(f"BatchAppend, {label}: at least {LEAST_APPENDS:,}/s",
-               row.cell(batched), row.median(batched) >= LEAST_APPENDS)
+    part.judge(f"BatchAppend, {label}: at least {MIN_APPENDS:,}/s",
+               row.cell(batched), row.median(batched) >= MIN_APPENDS)
     row.note = f"{row.ratio(single):.2f} of Append"
     part.add(row)
 

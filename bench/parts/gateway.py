@@ -14,7 +14,7 @@ from parts.sizes import running
 from processes import processor_seconds
 from results import BRIEF_WARM_SECONDS, WARM_SECONDS, Row, alternately
 
-MOST_SHARE, LEAST_TLS = 0.3, 0.85
+MAX_SHARE, MIN_TLS = 0.3, 0.85
 TLS_STREAMS, TLS_EVENTS = 10, 1000
 
 # Mode, connections, calls on each, and events that a call reads: see calls.c.
@@ -44,7 +44,7 @@ def measure_share(bench, part):
             make_calls(node.port, case, BRIEF_WARM_SECONDS, STREAMS)
             for _ in range(bench.options.rounds):
                 add_times(row, node, case, bench.options.seconds / 2)
-            part.aim(part.add(row), "worker", MOST_SHARE, is_limit=True)
+            part.aim(part.add(row), "worker", MAX_SHARE, is_limit=True)
 
 
 def add_times(row, node, case, seconds):
@@ -84,7 +84,7 @@ def measure_tls(bench, part):
             for name in alternately(ports, bench.options.rounds):
                 told = make_calls(ports[name], case, bench.options.seconds / 4, TLS_STREAMS)
                 row.add(name, told["events"] / max(1, case[-1]) / told["seconds"])
-            part.aim(part.add(row), "plain", LEAST_TLS)
+            part.aim(part.add(row), "plain", MIN_TLS)
 
 
 def measure_port(bench, part):

@@ -9,7 +9,7 @@ from results import Row
 WORK, BUSY, QUIET = 0, 1001, 1002  # streams that other parts leave alone
 MESSAGES_A_SECOND = 200_000  # more than are taken
 CONSUMERS, AT_ONCE = (1, 8, 64), (1, 20)
-LEAST = {1: 10_000, 8: 25_000}  # 20 at a time
+MIN_RATE = {1: 10_000, 8: 25_000}  # 20 at a time
 GROUPS = 1000
 
 
@@ -22,11 +22,11 @@ def measure(bench, part):
              lambda seconds, count=count: consume(node, clients, count, seconds))
             for count in AT_ONCE])
         part.add(row)
-        if clients in LEAST:
+        if clients in MIN_RATE:
             found = row.median("20 at a time")
             part.judge(f"messages, {row.label}, 20 at a time: at least "
-                       f"{LEAST[clients]:,}/s", f"{found:,.0f}/s",
-                       found >= LEAST[clients])
+                       f"{MIN_RATE[clients]:,}/s", f"{found:,.0f}/s",
+                       found >= MIN_RATE[clients])
     measure_appends(bench, part)
 
 

@@ -14,7 +14,7 @@ from results import WARM_SECONDS, Row
 
 # feeds, whether all are of one stream, events in a round
 CROWDS = [(1, True, 50), (100, True, 50), (1000, True, 5), (1000, False, 50)]
-MOST_MS, MOST_LAST_MS = 1, 50  # for one feed; for the last of 1,000
+MAX_MS, MAX_LAST_MS = 1, 50  # for one feed; for the last of 1,000
 
 AT_REST = 3900  # lighttpd takes 4,000
 CLIENTS, STREAMS = 32, 1000
@@ -63,8 +63,8 @@ def measure(bench, part):
         add_memory(part, node)
         rows = [add_delays(part, node, bench.options.rounds, *crowd)
                 for crowd in CROWDS]
-        judge(part, rows[0], "median", MOST_MS)
-        judge(part, rows[2], "last reader", MOST_LAST_MS)
+        judge(part, rows[0], "median", MAX_MS)
+        judge(part, rows[2], "last reader", MAX_LAST_MS)
         add_others(part, node, bench.options)
     finally:
         node.stop()
@@ -79,9 +79,9 @@ def add_memory(part, node):
                         (resident_kib(worker) - before) / STREAMS)
 
 
-def judge(part, row, which, most):
-    part.judge(f"{row.label}, {which}: at most {most} ms",
-               row.cell(which), row.median(which) <= most)
+def judge(part, row, which, max_ms):
+    part.judge(f"{row.label}, {which}: at most {max_ms} ms",
+               row.cell(which), row.median(which) <= max_ms)
 
 
 def add_delays(part, node, rounds, count, is_one, events):

@@ -9,7 +9,7 @@ from parts.sizes import running
 from results import Row
 
 STREAMS, EVENTS = 1000, 100
-LEAST, LEAST_BY_GRPC = 10_000, 50_000
+MIN_RATE, MIN_BY_GRPC = 10_000, 50_000
 
 
 def measure(bench, part):
@@ -17,8 +17,8 @@ def measure(bench, part):
         fill(old, range(1, STREAMS + 1), EVENTS, EVENTS)
         row = bench.compare(Row("", "/s"), [("events", lambda _: move(bench, old.base))])
     part.judge("`rillctl migrate` from a Rill on this machine: at least "
-               f"{LEAST:,} events/s",
-               row.cell("events"), row.median("events") >= LEAST)
+               f"{MIN_RATE:,} events/s",
+               row.cell("events"), row.median("events") >= MIN_RATE)
 
 
 def measure_grpc(bench, part):
@@ -30,8 +30,8 @@ def measure_grpc(bench, part):
             warm_up=False)  # each run is a new process that fills a new store
     part.add(row)
     part.judge("`rillctl migrate` over gRPC from a Rill on this machine: at least "
-               f"{LEAST_BY_GRPC:,} events/s",
-               row.cell("gRPC"), row.median("gRPC") >= LEAST_BY_GRPC)
+               f"{MIN_BY_GRPC:,} events/s",
+               row.cell("gRPC"), row.median("gRPC") >= MIN_BY_GRPC)
 
 
 def move(bench, address):

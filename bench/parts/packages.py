@@ -13,16 +13,16 @@ from results import Row
 
 PROGRAM = BUILD / "tests/bench/packages"
 STREAMS = 100
-LEAST_APPENDS = 10_000  # of one client with 100 in flight
-RESTING, BUSY, KILL_SECONDS, MOST_BEAT_MS = 1000, 100, 6, 1500
+MIN_APPENDS = 10_000  # of one client with 100 in flight
+RESTING, BUSY, KILL_SECONDS, MAX_HEARTBEAT_MS = 1000, 100, 6, 1500
 
 
 def measure(bench, part):
     with running(bench, tcp=True) as node:
         add_appends(bench, part, node, "1 client, one at a time", 1, 1)
         row = add_appends(bench, part, node, "1 client, 100 in flight", 1, 100)
-        part.judge(f"TCP, {row.label}: at least {LEAST_APPENDS:,}/s", row.cell("TCP"),
-                   row.median("TCP") >= LEAST_APPENDS)
+        part.judge(f"TCP, {row.label}: at least {MIN_APPENDS:,}/s", row.cell("TCP"),
+                   row.median("TCP") >= MIN_APPENDS)
         add_appends(bench, part, node, "100 clients, one at a time", 100, 1)
         add_kills(bench, part, node)
 
@@ -57,5 +57,5 @@ def add_kills(bench, part, node):
         for each in found:
             row.add("TCP", each)
         part.add(row)
-    part.judge(f"TCP, {label}: each heartbeat within {MOST_BEAT_MS:,} ms",
-               f"{max(beats):.0f} ms", max(beats) <= MOST_BEAT_MS)
+    part.judge(f"TCP, {label}: each heartbeat within {MAX_HEARTBEAT_MS:,} ms",
+               f"{max(beats):.0f} ms", max(beats) <= MAX_HEARTBEAT_MS)

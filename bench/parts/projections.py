@@ -21,8 +21,8 @@ LIVE_RATE, LIVE_EVENTS = 100, 300
 PARTITIONS = 100_000
 IDLE_SECONDS = 3  # an engine collects its garbage after one
 
-LEAST = 30_000
-MOST_MB, MOST_ADDED_MB, MOST_MANY_MB, MOST_PARTITIONED_MB = 150, 30, 1000, 200
+MIN_RATE = 30_000
+MAX_MB, MAX_ADDED_MB, MAX_MANY_MB, MAX_PARTITIONED_MB = 150, 30, 1000, 200
 
 BY_STREAM = f"a count by stream, {STREAMS:,} streams"
 COUNT = ".when({$init: () => ({n: 0}), $any(s) { s.n++ }})"
@@ -71,10 +71,10 @@ def measure_one(bench, part, node):
         row = part.add(bench.compare(Row(what, "/s"), [
             ("events", lambda _, source=source: run_once(
                 node, next(names), source, STREAMS * EVENTS))]))
-    part.judge(f"a projection, {BY_STREAM}: at least {LEAST:,} events/s",
-               row.cell("events"), row.median("events") >= LEAST)
+    part.judge(f"a projection, {BY_STREAM}: at least {MIN_RATE:,} events/s",
+               row.cell("events"), row.median("events") >= MIN_RATE)
     at_most(part, "peak memory of the projector and one projection", " MB",
-            peak_mb(node), MOST_MB)
+            peak_mb(node), MAX_MB)
 
 
 def measure_another(part, node):
@@ -95,8 +95,8 @@ def measure_another(part, node):
 
     wait_until(is_done, 600, what)
     time.sleep(IDLE_SECONDS)
-    at_most(part, f"{what}, busy: private memory", " MB", max(samples), MOST_ADDED_MB)
-    at_most(part, f"{what}, idle: private memory", " MB", added_mb(), MOST_ADDED_MB // 2)
+    at_most(part, f"{what}, busy: private memory", " MB", max(samples), MAX_ADDED_MB)
+    at_most(part, f"{what}, idle: private memory", " MB", added_mb(), MAX_ADDED_MB // 2)
 
 
 def measure_many(part, node):
@@ -110,8 +110,8 @@ def measure_many(part, node):
         fill(node, range(MANY_STREAMS), EVENTS, EVENTS)
     count = MANY_STREAMS * EVENTS
     seconds, busy = catch_up(node, names, count)
-    at_least(part, f"{what} catching up: events in all", "/s", MANY * count / seconds, LEAST)
-    at_most(part, f"{what} catching up: memory in all (PSS)", " MB", busy, MOST_MANY_MB)
+    at_least(part, f"{what} catching up: events in all", "/s", MANY * count / seconds, MIN_RATE)
+    at_most(part, f"{what} catching up: memory in all (PSS)", " MB", busy, MAX_MANY_MB)
     at_most(part, f"{what}, {LIVE_RATE} appends/s: all have the last one after", " ms",
             1000 * follow(node, names, count), 1000)
     measure_idle(part, node, f"{what}, idle")
@@ -123,12 +123,12 @@ def measure_many(part, node):
 
 def catch_up(node, names, count):
     """How long it takes them, and the most memory that was seen meanwhile."""
-    begun, most = time.monotonic(), 0
+    begun, peak = time.monotonic(), 0
     while any(handled(node, name) < count for name in names):
         assert time.monotonic() < begun + 600, "they do not catch up"
-        most = max(most, total_mb(node, "Pss"))
+        peak = max(peak, total_mb(node, "Pss"))
         time.sleep(0.5)  # to look at all of them takes a processor from them
-    return time.monotonic() - begun, most
+    return time.monotonic() - begun, peak
 
 
 def follow(node, names, count):
@@ -152,7 +152,7 @@ def measure_idle(part, node, what):
     at_most(part, f"{what}: share of a processor, with the worker", " %",
             100 * used / IDLE_SECONDS, 5)
     at_most(part, f"{what}: memory in all (PSS)", " MB", total_mb(node, "Pss"),
-            MANY * MOST_ADDED_MB // 2)
+            MANY * MAX_ADDED_MB // 2)
     part.add_figure(f"{what}: sum of resident memory", " MB", total_mb(node, "Rss"))
 
 
@@ -169,7 +169,7 @@ def measure_partitions(part, node):
     part.judge(f"a projection, {what}: at least 0.70 of the rate with {few:,}",
                f"{ratio:.2f}", ratio >= 0.7)
     at_most(part, f"{what}: peak memory of the projector and the projection", " MB",
-            peak_mb(node), MOST_PARTITIONED_MB)
+            peak_mb(node), MAX_PARTITIONED_MB)
     command(node, "all", "disable")
     append_to_each(node, "all", few)
     begun = time.monotonic()

@@ -17,8 +17,8 @@ from processes import family, stopped
 from results import BRIEF_WARM_SECONDS, Row, alternately
 
 RELEASE = release_build.VERSION
-MOST_SLOWEST = 0.6
-ALL_EVENTS, LEAST_ALL = 200_000, 1.9  # they take more room than the cache has
+MAX_SLOWEST = 0.6
+ALL_EVENTS, MIN_ALL = 200_000, 1.9  # they take more room than the cache has
 
 # load: of a node and seconds; gives appends a second, and the 99.9th percentile in ms.
 # length: so many times --seconds.  A long run has checkpoints and a new log file in it.
@@ -56,8 +56,8 @@ def measure(bench, part):
         part.aim(part.add(rates), RELEASE, case.goal)
     for case, _, slowest in found:
         if case.length == LONG:
-            part.aim(part.add(slowest), RELEASE, MOST_SLOWEST, is_limit=True)
-    part.aim(part.add(compare_reading(bench, builds)), RELEASE, LEAST_ALL)
+            part.aim(part.add(slowest), RELEASE, MAX_SLOWEST, is_limit=True)
+    part.aim(part.add(compare_reading(bench, builds)), RELEASE, MIN_ALL)
 
 
 @contextlib.contextmanager

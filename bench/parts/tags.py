@@ -27,7 +27,7 @@ from umadb_server import UmaDB
 
 CLIENTS, WRITERS, FILLERS = 16, 64, 2
 STREAMS = 1000
-MOST_GROWTH, LEAST_CONDITIONAL, MOST_UNTAGGED = 1.5, 0.8, 1.02
+MAX_GROWTH, MIN_CONDITIONAL, MAX_UNTAGGED = 1.5, 0.8, 1.02
 STRAY = 0.01  # of the requests: one that a run leaves behind can conflict with the next
 
 READS = {"both": "a query for both of two tags, 1 event",
@@ -168,8 +168,8 @@ def measure_growth(bench, part):
                                  turn(large.label, large, case, schools=schools),
                                  turn(small.label, small, case)).add_to(part)
             times = row.ratio(large.label, of=small.label)
-            part.judge(f"{large.label}: {label}, costs at most {MOST_GROWTH} times as much "
-                       f"as with {small.label}", f"{times:.2f}", times <= MOST_GROWTH)
+            part.judge(f"{large.label}: {label}, costs at most {MAX_GROWTH} times as much "
+                       f"as with {small.label}", f"{times:.2f}", times <= MAX_GROWTH)
     if not bench.options.tag_store:
         bench.remove(folder)
 
@@ -181,7 +181,7 @@ def measure_condition(bench, part):
             bench, f"appends, {WRITERS} clients",
             turn("two tags and a condition", store, "condition", clients=WRITERS),
             turn("an expected version", store, "version", clients=WRITERS)).add_to(part)
-    part.aim(row, "an expected version", LEAST_CONDITIONAL)
+    part.aim(row, "an expected version", MIN_CONDITIONAL)
 
 
 def measure_untagged(bench, part):
@@ -195,8 +195,8 @@ def measure_untagged(bench, part):
             for name, store in [("this build", new), ("before tags", old)]))
     found.add_to(part)
     times = found.server.ratio(found.second)
-    part.judge(f"an append without tags takes at most {MOST_UNTAGGED} times the CPU time "
-               "of a build without them", f"{times:.3f}", times <= MOST_UNTAGGED)
+    part.judge(f"an append without tags takes at most {MAX_UNTAGGED} times the CPU time "
+               "of a build without them", f"{times:.3f}", times <= MAX_UNTAGGED)
 
 
 def measure_umadb(bench, part):
