@@ -23,7 +23,7 @@ import { steering } from "./steering.mjs";
 import { tagging } from "./tagging.mjs";
 import { tending } from "./tending.mjs";
 import { watching } from "./watching.mjs";
-import { ADMIN, MARKUP, PATIENCE_MS, Visit, WEB, base, fill, fresh, http, program, stream, write } from "./visit.mjs";
+import { ADMIN, MARKUP, TIMEOUT_MS, Visit, WEB, base, fill, fresh, http, program, stream, write } from "./visit.mjs";
 
 const scenarios = {
   async "the root leads to the UI"(v) {
@@ -498,7 +498,7 @@ const all = { ...finding, ...watching, ...tending, ...permitting, ...staying, ..
 
 async function run(browser, name, scenario) {
   const context = await browser.newContext({ viewport: { width: 1180, height: 780 }, colorScheme: dark.has(name) ? "dark" : "light" });
-  context.setDefaultTimeout(PATIENCE_MS);
+  context.setDefaultTimeout(TIMEOUT_MS);
   const visit = new Visit(await context.newPage());
   try {
     await scenario(visit);

@@ -9,7 +9,7 @@ export const [program, base, folder] = process.argv.slice(2);
 export const WEB = `${base}/web/`;
 export const ADMIN = { login: "admin", password: "changeit" };
 export const MARKUP = `<img src=x onerror="alert(1)">&amp;"'`;
-export const PATIENCE_MS = 15000;
+export const TIMEOUT_MS = 15000;
 
 const basic = ({ login, password }) => "Basic " + Buffer.from(`${login}:${password}`).toString("base64");
 

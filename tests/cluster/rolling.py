@@ -17,7 +17,7 @@ from node import BUILD, START_SECONDS, wait_until
 from recorder import Connections, read_all
 
 CLIENTS = 8
-PATIENCE_SECONDS = 30
+TIMEOUT_SECONDS = 30
 PAUSE_SECONDS = 0.05
 STREAM = "rolling"
 
@@ -39,7 +39,7 @@ class RollingClient(threading.Thread):
 
     def append(self, event_id, n):
         """At one node after the other, until it is acknowledged."""
-        deadline = time.monotonic() + PATIENCE_SECONDS
+        deadline = time.monotonic() + TIMEOUT_SECONDS
         for at in itertools.count(self.next):
             node = self.nodes[at % len(self.nodes)]
             reply = self.post(node.base, event_id, n)
@@ -98,7 +98,7 @@ class Clients:
         enough = {client: len(client.done) + 5 for client in self.clients}
         wait_until(lambda: self.failures or of(
             len(client.done) >= n for client, n in enough.items()),
-            PATIENCE_SECONDS, "clients go on")
+            TIMEOUT_SECONDS, "clients go on")
         assert self.failures == []
 
     def assert_stored_once(self, node):

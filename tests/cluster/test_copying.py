@@ -121,7 +121,7 @@ def test_a_copy_whose_source_dies_is_made_again(lab, tmp_path):
     assert_serves(node, ids)
 
 
-def test_a_backup_from_before_a_copy_is_made_anew_and_then_added_to(lab, tmp_path):
+def test_a_backup_from_before_a_copy_is_recreated_and_then_added_to(lab, tmp_path):
     """Nobody asked for the copy, so a backup by cron must go on by itself."""
     for each in lab.nodes:
         each.configure([n.member for n in lab.nodes], backup_log_mb=1024)

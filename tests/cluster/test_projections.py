@@ -69,8 +69,8 @@ def test_the_next_master_goes_on_where_it_was(lab):
             program.stop(signal.SIGTERM)
 
 
-def test_a_replica_sends_nothing_on_with_more_rights_than_a_projections_maker(lab):
-    """A message to the master has one identity, and its own streams are not the maker's."""
+def test_a_replica_sends_nothing_on_with_more_rights_than_a_projections_owner(lab):
+    """A message to the master has one identity, and its own streams are not the owner's."""
     node = lab.followers[0]
     program = run_projector(node)
     path = pathlib.Path(json.loads(pathlib.Path(node.config).read_text())["data"]) / "projector.key"
@@ -79,11 +79,11 @@ def test_a_replica_sends_nothing_on_with_more_rights_than_a_projections_maker(la
     finally:
         program.stop(signal.SIGTERM)
 
-    def post(maker, *streams, asked=node):
+    def post(owner, *streams, asked=node):
         append = [{"stream": stream, "events": [
             {"eventId": str(uuid.uuid4()), "eventType": "t", "data": 1}]} for stream in streams]
         return asked.request("POST", "/streams", json.dumps({"append": append}), {
-            "Content-Type": "application/json", **as_projector(key, maker)})
+            "Content-Type": "application/json", **as_projector(key, owner)})
 
     assert post("$trusted;ann", "$projected-x").status == 201
     assert post("$trusted;ann", "open").status == 201

@@ -28,7 +28,7 @@ ASKING_SECONDS = 1  # for which an old master heeds a replica's request for comm
 CUT_OFF = (400, 500)
 
 
-def start_anew(lab, build, kept=None):
+def start_fresh(lab, build, kept=None):
     """Under load a release now and then never forms its cluster.  That cannot be
     mended any more, so it gets empty disks and a second try."""
     for node in lab.nodes:
@@ -97,7 +97,7 @@ def release(request):
 def old(release, make_lab):
     """Three nodes of the release, up and with a master."""
     lab = make_lab(**CALM)
-    start_anew(lab, release)
+    start_fresh(lab, release)
     return lab
 
 
@@ -243,7 +243,7 @@ def test_an_upgraded_cluster_can_go_back_with_its_new_events(old, belongings, re
     first.configure([node.member for node in old.nodes])
     for node in others:
         node.wipe()
-    start_anew(old, release, kept=first)
+    start_fresh(old, release, kept=first)
     belongings.assert_kept()
     for node in old.nodes:
         assert stored_ids(node, "since") == ids
@@ -276,7 +276,7 @@ def test_an_old_worker_of_a_lone_node_writes_nothing_once_that_is_in_a_cluster(
 def test_a_cluster_of_the_first_release_gets_indexes_and_groups(make_lab):
     build = released("0.1")
     lab = make_lab(**CALM)
-    start_anew(lab, build)
+    start_fresh(lab, build)
     ids = append_each(lab.master, "order-1", 5)
     stop_all(lab)
     launch_upgraded(*lab.nodes)

@@ -8,14 +8,14 @@ import uuid
 from node import START_SECONDS, Node, rillctl, wait_until
 
 EVENTS = "application/vnd.eventstore.events+json"
-MOST = 100  # events in a batch
+MAX_BATCH = 100  # events in a batch
 
 
 def config(node):
     return node.data / "run/rill.json"
 
 
-def batch(node, stream, n=MOST, size=200):
+def batch(node, stream, n=MAX_BATCH, size=200):
     body = json.dumps([{"eventId": str(uuid.uuid4()), "eventType": "t",
                         "data": {"i": i, "text": "x" * size}}
                        for i in range(n)])
@@ -27,7 +27,7 @@ class Load:
     """Appends batches to a stream of its own until it is stopped; at first so
     many events."""
 
-    def __init__(self, node, size=200, first=20 * MOST):
+    def __init__(self, node, size=200, first=20 * MAX_BATCH):
         self.node = node
         self.size = size
         self.first = first
@@ -40,7 +40,7 @@ class Load:
         while not self.stopping:
             try:
                 if batch(self.node, self.stream, size=self.size).status == 201:
-                    self.acknowledged += MOST
+                    self.acknowledged += MAX_BATCH
             except OSError:
                 pass
 

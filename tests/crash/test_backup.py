@@ -9,7 +9,7 @@ import uuid
 
 import pytest
 
-from backups import MOST, Load, backup, batch, config, count, restore
+from backups import MAX_BATCH, Load, backup, batch, config, count, restore
 from node import BUILD, Node, rillctl, wait_until
 
 
@@ -34,7 +34,7 @@ def test_under_load_all_that_was_acknowledged_is_there(node_factory, tmp_path):
     assert contents(folder) == before and first.data.is_dir()
     copy.start()
     assert count(copy, load.stream) >= at_least
-    assert count(copy, "second") == count(copy, "third") == MOST
+    assert count(copy, "second") == count(copy, "third") == MAX_BATCH
     assert count(node, load.stream) >= count(copy, load.stream)
     assert batch(copy, load.stream).status == 201
     assert rillctl(config(copy), "verify")[0] == 0

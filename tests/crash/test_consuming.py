@@ -30,7 +30,7 @@ from test_groups import Consumer as HttpConsumer
 from test_kill import SEED, Killer, check_whole, tell
 
 GRPC, HTTP = 12, 4  # consumers
-LONGEST_CALL_SECONDS = 4
+MAX_CALL_SECONDS = 4
 NEVER = float("inf")
 POWER_EVENTS, POWER_FAILURES = 1500, 3
 OUTAGES = {grpc.StatusCode.CANCELLED,  # dropped at a clean stop
@@ -50,7 +50,7 @@ class Consumer(Client):
         self.last = None
 
     def act(self):
-        seconds = self.random.uniform(1, LONGEST_CALL_SECONDS)
+        seconds = self.random.uniform(1, MAX_CALL_SECONDS)
         with GroupClient(self.address, seconds) as client, \
                 client.consume(self.source, buffer=1) as consumer:
             try:

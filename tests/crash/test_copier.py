@@ -19,7 +19,7 @@ from test_kill import SEED, tell
 KILLS = int(os.environ.get("RILL_KILLS", "4"))
 BATCH = 500  # events of the source that are written at once
 EVENTS = BATCH * KILLS
-MOST_REQUESTS = BATCH // copier.BATCH  # that it makes before it is killed
+MAX_REQUESTS = BATCH // copier.BATCH  # that it makes before it is killed
 AMID_SECONDS = 0.004  # a request takes about as long
 
 
@@ -36,7 +36,7 @@ def start(node):
 
 
 def kill_amid_requests(process, chance):
-    for _ in range(chance.randint(1, MOST_REQUESTS - 1)):
+    for _ in range(chance.randint(1, MAX_REQUESTS - 1)):
         process.stdout.readline()
     time.sleep(chance.uniform(0, AMID_SECONDS))
     process.kill()

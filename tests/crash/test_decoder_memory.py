@@ -20,7 +20,7 @@ from fault import Fault, started_with
 from node import Node
 from record_calls import append_records, record
 
-# Beyond the size of buffers that a worker keeps, so each attempt allocates anew.
+# Beyond the size of buffers that a worker keeps, so each attempt allocates again.
 TEXT = "x" * 1_200_000
 DATA = json.dumps(TEXT).encode()
 

@@ -18,14 +18,14 @@ from test_kill import SEED, check_whole, tell
 
 KILLS = int(os.environ.get("RILL_KILLS", "6"))
 LINES = os.environ.get("RILL_LINES")
-LONGEST = 4 if LINES else 0.8  # seconds before the next kill
+MAX_PAUSE = 4 if LINES else 0.8  # seconds before the next kill
 SECONDS = 600  # to bring over what there is in the end
 
 # The source's first accounts replace the target's, and get the numbers after those.
 FIRST_NUMBER = re.compile(r'(\$user(?:s|-admin)",)"number":\d+,')
 
 
-class Mover:
+class Migrator:
     """rillctl migrate, started again whenever it is not there."""
 
     def __init__(self, source, target):
@@ -75,22 +75,22 @@ def test_all_comes_over_whatever_is_killed(parts, tmp_path, capsys):
     target.start()
     if LINES:
         assert source.rillctl("import", LINES)[0] == 0
-    mover, chance = Mover(source, target), random.Random(SEED)
+    migrator, chance = Migrator(source, target), random.Random(SEED)
     victims = [source.worker_pids, target.custodian_pids, target.worker_pids]
     with Load(source.port, SEED) as load:
         for n in range(KILLS):
-            mover.run()
+            migrator.run()
             load.await_progress()
-            time.sleep(chance.uniform(0, LONGEST))
+            time.sleep(chance.uniform(0, MAX_PAUSE))
             if n % 2 == 0:
-                mover.kill()
+                migrator.kill()
             else:
                 pids = victims[n // 2 % len(victims)]
                 wait_until(lambda: kill_one(pids), 10, "it is there")
-    mover.kill()
+    migrator.kill()
     assert load.troubles == []
     begun = time.monotonic()
-    done = mover.finish()
+    done = migrator.finish()
     tell(capsys, [f"RILL_SEED={SEED} RILL_KILLS={KILLS}: "
                   f"{len(load.acknowledged)} appends meanwhile; at last "
                   f"{time.monotonic() - begun:.1f} s: " +

@@ -15,17 +15,17 @@ import time
 
 import pytest
 
-from backups import MOST, Load, config
+from backups import MAX_BATCH, Load, config
 from events import ADMIN, await_accounts
 from fault import FOR_EVER, HANG, Fault, started_with
 from node import BUILD, Node, wait_until
 
 BACKUPS = int(os.environ.get("RILL_BACKUPS", "2"))
 HANG_SECONDS = int(os.environ.get("RILL_HANG_SECONDS", "1"))
-OF_ONE_STORE = 3  # then it begins anew, since it grows
+OF_ONE_STORE = 3  # then it starts over, since it grows
 BYTES_PER_S = 50_000_000
 LOADS = 2
-PATIENCE_S = 900  # for one run of rillctl, beside other work
+TIMEOUT_S = 900  # for one run of rillctl, beside other work
 
 
 @pytest.fixture(name="slow")
@@ -56,7 +56,7 @@ def rillctl(node, *arguments):
     done = subprocess.run(
         [BUILD / "store/rillctl", "--config", config(node), *arguments],
         stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
-        stderr=subprocess.STDOUT, text=True, timeout=PATIENCE_S, check=False)
+        stderr=subprocess.STDOUT, text=True, timeout=TIMEOUT_S, check=False)
     assert done.returncode == 0, done.stdout
     return done.stdout
 
@@ -72,7 +72,7 @@ def restored(node, folder, to):
 def back_up_under_load(node, folder):
     """How many events must be in it."""
     with contextlib.ExitStack() as stack:
-        loads = [stack.enter_context(Load(node, size=1000, first=3 * MOST))
+        loads = [stack.enter_context(Load(node, size=1000, first=3 * MAX_BATCH))
                  for _ in range(LOADS)]
         before = sum(load.acknowledged for load in loads)
         with started_with(node.fault.environment()):
@@ -91,10 +91,10 @@ def test_full_backups_under_load_are_whole(slow, tmp_path):
                 shutil.rmtree(node.data)
             node, before = slow(), 0
         folder = tmp_path / "copy"
-        least = before + back_up_under_load(node, folder)
+        minimum = before + back_up_under_load(node, folder)
         found = restored(node, folder, tmp_path / "to")
         print(f"{i + 1}: {found} events", flush=True)
-        assert found >= least
+        assert found >= minimum
         before = found
 
 
@@ -154,7 +154,7 @@ class ByAgent:
 
     def end(self):
         wait_until(lambda: self.ask("GET").json()["running"] is None,
-                   PATIENCE_S, "the backup ends")
+                   TIMEOUT_S, "the backup ends")
         last = self.ask("GET").json()["last"]
         assert last["error"] is None and not last["isIncrement"], last
 
@@ -176,7 +176,7 @@ def test_nobody_waits_for_a_backups_disk(tmp_path, program, way):
 
 
 def hang_while_it_is_made(node, fault, program, way):
-    with Load(node, size=16000, first=MOST) as load:
+    with Load(node, size=16000, first=MAX_BATCH) as load:
         with fault.armed(program, "pwrite", HANG, 3, times=FOR_EVER):
             made = way(node, fault.store)
             wait_until(lambda: fault.hits > 0, 60, "its disk hangs")

@@ -221,13 +221,13 @@ def test_the_worker_with_the_fewest_calls_gets_the_next(tmp_path, worker, make_g
 
 def test_calls_beyond_the_limit_wait_for_their_turn(worker, make_gateway):
     gateway = make_gateway("--max-calls", "3")
-    here, most, lock = [], [], threading.Lock()
+    here, counts, lock = [], [], threading.Lock()
 
     def count(request):
         request.body()
         with lock:
             here.append(request)
-            most.append(len(here))
+            counts.append(len(here))
         request.begin_grpc()
         request.chunk(frame(b""))
         with lock:
@@ -239,7 +239,7 @@ def test_calls_beyond_the_limit_wait_for_their_turn(worker, make_gateway):
         call = channel.unary_unary(PATH)
         answers = [call.future(b"", timeout=60) for _ in range(100)]
         assert [answer.result() for answer in answers] == [b""] * 100
-    assert max(most) <= 3
+    assert max(counts) <= 3
 
 
 def test_the_gateways_own_error_has_details_for_a_multi_stream_append(worker, channel):

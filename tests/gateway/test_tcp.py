@@ -233,9 +233,9 @@ def test_a_write_is_given_back_when_its_worker_has_waited_for_the_store_in_vain(
 
 def test_a_subscription_goes_on_behind_the_last_whole_answer(worker, connection):
     def serve(request):
-        bookmark = note_of(*request.messages())
+        resume_point = note_of(*request.messages())
         request.begin_grpc()
-        request.chunk(relayed(tcp.PONG, bookmark + 1, b"%d" % bookmark, MORE) +
+        request.chunk(relayed(tcp.PONG, resume_point + 1, b"%d" % resume_point, MORE) +
                       relayed(tcp.PONG, 99, b"cut off", MORE)[:-1])
         request.die()
 

@@ -29,7 +29,7 @@ def stream():
     return new_name("work")
 
 
-def test_a_group_is_what_its_maker_said(client, stream):
+def test_a_group_has_the_settings_it_was_created_with(client, stream):
     client.create(stream, start=7, timeout_ms=1234, retries=3, consumers=5,
                   resolve_links=True, strategy=b"Pinned")
     told = client.info(stream)

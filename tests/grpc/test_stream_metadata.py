@@ -42,7 +42,7 @@ def refusal(call, *arguments, **more):
     return caught.value
 
 
-def test_a_stream_that_is_made_anew_has_lost_its_limits(client, stream):
+def test_a_stream_that_is_recreated_has_lost_its_limits(client, stream):
     describe(client, stream, '{"$maxCount": 1, "owner": "ann"}')
     client.delete(stream)
     assert json.loads(metadata_of(client, stream)) == {"$tb": GONE}

@@ -25,7 +25,7 @@ TOMB = 2**63 - 1
 PLACE = 200  # as far apart as if each event took so many bytes
 LOGIN = "Basic " + base64.b64encode(b"admin:changeit").decode()
 OLD_TOMB = 2**31 - 1
-PATIENCE = 0.2  # s; Event Store says 408 after 10
+TIMEOUT_SECONDS = 0.2  # Event Store says 408 after 10
 
 # anonymous: who has no account is answered.  follows: a link that is asked for
 # by itself is shown as what it leads to, whatever ES-ResolveLinkTos says.
@@ -84,7 +84,7 @@ def try_harder(event):
 
 
 class EventStore:
-    """It listens until stop(); start() again begins anew at the same port."""
+    """It listens until stop(); start() reopens it at the same port."""
 
     def __init__(self, port=0, certificate=None, version="4.1.1"):
         self.does = VERSIONS[version]
@@ -94,7 +94,7 @@ class EventStore:
         self.events = [(PLACE * n, event) for n, event in enumerate(events)]
         self.end = PLACE * len(events)
         self.port, self.certificate = port, certificate  # the file to make
-        self.most = 20  # events in a page
+        self.max_page = 20  # events in a page
         self.faults, self.asked = [], []
         self.is_down = False  # whatever is asked for by itself
         self.groups, self.group = [("order-1", "mail")], GROUP
@@ -244,7 +244,7 @@ class Handler(http.server.BaseHTTPRequestHandler):
             events, behind = [], self.store.end
         else:  # a prepare behind its commit stands behind that event
             events, behind = self.store.page(
-                int(place[:16], 16) + (place[16:] > place[:16]), min(int(count), self.store.most),
+                int(place[:16], 16) + (place[16:] > place[:16]), min(int(count), self.store.max_page),
                 int(self.headers.get("ES-LongPoll", 0)))
         feed = f"{self.store.base}/streams/%24all"
         links = [{"uri": feed, "relation": "self"}]
@@ -287,7 +287,7 @@ class Handler(http.server.BaseHTTPRequestHandler):
             event = self.store.find(name, number)
         if event is None and "octet-stream" in kind and \
                 self.store.does["hangs"]:
-            time.sleep(PATIENCE)
+            time.sleep(TIMEOUT_SECONDS)
             self.answer(408)
         elif event is None:
             self.answer(404)

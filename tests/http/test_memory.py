@@ -15,7 +15,7 @@ from sse import Feed, live_path
 EVENTS, BYTES = 200, 30_000
 AT_ONCE = 8
 SLOW = 40
-MOST_MIB = 60
+MAX_MIB = 60
 
 
 def mib_of(node):
@@ -60,12 +60,12 @@ def test_clients_that_do_not_read_cost_little(node):
         with Feed(node, live_path("large")) as feed:
             *events, _ = feed.caught_up()
         assert [event.id for event in events] == list(range(5 * EVENTS))
-        assert mib_of(node) < MOST_MIB
+        assert mib_of(node) < MAX_MIB
 
 
 def test_memory_for_large_pages_is_given_back(node):
     with concurrent.futures.ThreadPoolExecutor(AT_ONCE) as pool:
         sizes = list(pool.map(read_page, [node] * AT_ONCE))
     assert min(sizes) > 5 * EVENTS * BYTES
-    wait_until(lambda: mib_of(node) < MOST_MIB, 30,
-               f"the worker has less than {MOST_MIB} MiB")
+    wait_until(lambda: mib_of(node) < MAX_MIB, 30,
+               f"the worker has less than {MAX_MIB} MiB")

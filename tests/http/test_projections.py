@@ -197,15 +197,15 @@ def test_a_deleted_one_leaves_no_state_and_its_name(projecting):
     await_state(projecting, name, {"n": 1})
 
 
-def test_a_transient_one_reads_what_its_maker_may_read(projecting):
+def test_a_transient_one_reads_what_its_owner_may_read(projecting):
     open_one, closed, name = new_name(), new_name(), new_name()
-    _, maker = make_user(projecting)
+    _, owner = make_user(projecting)
     projecting.append(open_one, {})
     projecting.append(closed, {})
     projecting.append("$$" + closed, {"$acl": {"$r": "$admins"}},
                       event_type="$metadata", headers=ADMIN)
     answer = make(projecting, name, f"fromStreams('{open_one}', '{closed}')" + COUNT,
-                  kind="transient", headers=maker)
+                  kind="transient", headers=owner)
     assert answer.status == 201
     wait_until(lambda: status(projecting, name)["status"].startswith("Completed"),
                SECONDS, "it has ended")

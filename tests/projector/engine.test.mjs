@@ -89,7 +89,7 @@ test("a deleted stream's state is changed once, until the stream is there again"
   assert.deepEqual(deleted, ["a"]);
 });
 
-test("a state that is null is none, and begins anew", async () => {
+test("a state that is null is none, and starts over", async () => {
   const source = "fromAll().foreachStream().when({$init: () => ({n: 0}), $any(s) { s.n++ }, $deleted: () => null})";
   const dropped = await run(source, [line("a", {}), line("a", {}), softly("a")]);
   assert.deepEqual(dropped.states, [["a", null]]);

@@ -8,7 +8,7 @@ import { Stamp } from "../../projector/stamp.mjs";
 /** @param {string} name @param {object} stored */
 const stampOf = (name, stored) => new Stamp(name, /** @type {any} */ ({ run: "0000009-", first: "0000001-", ...stored }));
 
-test("a namesake, another projection and a client are others", () => {
+test("one of the same name, another projection and a client are others", () => {
   const now = stampOf("p", { epoch: 3, version: 5 });
   const written = [stampOf("p", { epoch: 3, version: 3 }), stampOf("p", {}), stampOf("p", { first: "0000002-" }), stampOf("q", {})];
   assert.deepEqual(written.map(({ members }) => now.writerOf(members)), ["this", "earlier", "other", "other"]);

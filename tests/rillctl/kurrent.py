@@ -188,7 +188,7 @@ class Kurrent(EventStore):
         with self.lock:
             found = [((self.commits.get(p, p), p), e) for p, e in self.events]
         found = [each for each in found[::-1 if options.is_back else 1]
-                 if (each[0] < at) == options.is_back][:min(options.count, self.most)]
+                 if (each[0] < at) == options.is_back][:min(options.count, self.max_page)]
         fault = self.faults.pop(0) if self.faults and not options.is_back else None
         for (commit, prepare), event in found[:len(found) // 2 if fault else None]:
             yield pb.ReadResponse(event=pb.ReadEvent(

@@ -151,7 +151,7 @@ class Recorded(Kurrent):
 
     def __init__(self, records, served=None, **more):
         super().__init__(**more)
-        self.handler, self.most = GrpcOnly, NOWHERE
+        self.handler, self.max_page = GrpcOnly, NOWHERE
         self.records, self.served = records, 0
         self.all, self.streams = [], {}
         self.grow(served)
@@ -198,7 +198,7 @@ class Recorded(Kurrent):
         return pb.ReadResponse(event=pb.ReadEvent(**parts, position=record["commit"]))
 
     def read_all(self, options):
-        given, count = options.all.position, min(options.count, self.most)
+        given, count = options.all.position, min(options.count, self.max_page)
         start = {"start": (0, 0), "end": (NOWHERE, NOWHERE)}.get(
             options.all.WhichOneof("from"), (given.commit, given.prepare))
         if start[1] > start[0]:

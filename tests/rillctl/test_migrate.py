@@ -98,7 +98,7 @@ def test_what_passes_is_gone_on_from(node, old, fault):
 
 
 def test_a_server_that_is_scavenged_meanwhile_may_be(node, old):
-    old.most, old.faults = 5, ["slow"] * 8
+    old.max_page, old.faults = 5, ["slow"] * 8
     with subprocess.Popen([BUILD / "store/rillctl", *command(node, old)],
                           stdout=subprocess.DEVNULL) as running:
         wait_until(lambda: len(old.asked) > 8, 30, "it reads")
@@ -168,7 +168,7 @@ def test_a_server_that_follows_links_is_not_read(node, old):
 
 @pytest.mark.fault_run
 def test_it_is_killed_at_any_moment_and_goes_on(node, old):
-    old.most = 5
+    old.max_page = 5
     for n in range(8):
         before = len(old.asked)
 
@@ -190,7 +190,7 @@ def test_it_is_killed_at_any_moment_and_goes_on(node, old):
 
 
 def test_it_can_be_interrupted(node, old):
-    old.most, old.faults = 5, ["slow"] * 50
+    old.max_page, old.faults = 5, ["slow"] * 50
     with subprocess.Popen([BUILD / "store/rillctl", *command(node, old)],
                           stderr=subprocess.PIPE, text=True) as running:
         wait_until(lambda: len(old.asked) > 6, 30, "it reads")

@@ -159,7 +159,7 @@ def test_a_query_that_was_set_here_stays(node, old):
 
 
 def test_a_page_may_end_within_a_transaction(node, old):
-    old.most = 7
+    old.max_page = 7
     old.append_transaction([event("bulk", n, "t", {"n": n}) for n in range(20)])
     assert ", 0 already present" in migrate(node, old)
     assert_same(node, old)
@@ -167,14 +167,14 @@ def test_a_page_may_end_within_a_transaction(node, old):
 
 
 def test_what_breaks_off_is_gone_on_from(node, old):
-    old.most, old.faults = 6, [14, "cut", 10, 2, "cut", 4]
+    old.max_page, old.faults = 6, [14, "cut", 10, 2, "cut", 4]
     assert ", 0 already present" in migrate(node, old)
     assert old.faults == []
     assert_same(node, old)
 
 
 def test_a_busy_server_is_waited_for(node, old):
-    old.most, old.faults = 2, [14] * 4  # after the event that came last time
+    old.max_page, old.faults = 2, [14] * 4  # after the event that came last time
     assert "status 14: Server Is Too Busy; trying again" in migrate(node, old)
     assert_same(node, old)
 

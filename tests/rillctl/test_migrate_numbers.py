@@ -165,7 +165,7 @@ def test_random_histories_keep_their_numbers_over_several_runs(node, seed):
     chance = random.Random(seed)
     records = random_history(chance)
     with Recorded(records, served=1) as old:
-        old.most = chance.choice([20, 200, 5000])
+        old.max_page = chance.choice([20, 200, 5000])
         while old.served < len(records):
             old.grow(chance.randrange(1500))
             migrate(node, old, "--verify")

@@ -37,7 +37,7 @@ def new_node(folder):
 
 @pytest.fixture(params=["folder", "server"])
 def source(request, sample_folder, sample_server):
-    sample_server.most = 300
+    sample_server.max_page = 300
     return sample_server if request.param == "server" else types.SimpleNamespace(url=sample_folder)
 
 

@@ -15,7 +15,7 @@ from events import ADMIN, JSON
 
 ACCOUNTS, OPENED_WITH = 100, 1000
 RETRY_SECONDS = 0.02
-PATIENCE_SECONDS = 60  # within which it is known what came of a transfer
+TIMEOUT_SECONDS = 60  # within which it is known what came of a transfer
 PAGE = 4096
 
 EVENT = "application/vnd.eventstore.event+json"
@@ -73,9 +73,9 @@ class Customer:
         begun = time.monotonic()
         while (reply := self.ask("POST", "/streams", body,
                                  {"Content-Type": JSON})) is None:
-            if time.monotonic() > begun + PATIENCE_SECONDS:
+            if time.monotonic() > begun + TIMEOUT_SECONDS:
                 self.troubles.append(f"{payer} to {payee}: no answer in "
-                                     f"{PATIENCE_SECONDS} s")
+                                     f"{TIMEOUT_SECONDS} s")
                 return
             time.sleep(RETRY_SECONDS)
         self.times.append(time.monotonic())

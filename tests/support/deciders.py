@@ -22,8 +22,8 @@ STREAMS = [f"{category}-{n}" for category in (RULE["category"], "note") for n in
 VALUES, EVENTS_A_VALUE = 10, 25  # of a key that are in use; until the next one is
 RECENT = 100  # positions that a query reads if it does not begin at the start
 RETRY_SECONDS = 0.02
-PATIENCE_SECONDS = 60  # within which it is known what came of a request
-LEAST = 10  # of each outcome
+TIMEOUT_SECONDS = 60  # within which it is known what came of a request
+MIN_COUNT = 10  # of each outcome
 PAGE = 4096
 
 
@@ -83,7 +83,7 @@ class Decider:
         if minimum != START:
             headers["ES-MinimumPosition"] = str(minimum)
         request = "POST", path, json.dumps(document), headers
-        end = time.monotonic() + PATIENCE_SECONDS
+        end = time.monotonic() + TIMEOUT_SECONDS
         while (reply := self.ask(*request)) is None and time.monotonic() < end:
             time.sleep(RETRY_SECONDS)
         if reply is None or reply.status not in statuses:
@@ -172,7 +172,7 @@ def has_every_outcome(writers):
     """Many times: appends written and refused, with and without `after`, and reads with
     and without events."""
     counts = boundaries.outcomes(history_of(writers))
-    return len(counts) == 6 and min(counts.values()) >= LEAST
+    return len(counts) == 6 and min(counts.values()) >= MIN_COUNT
 
 
 def summary(writers):

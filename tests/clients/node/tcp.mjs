@@ -137,8 +137,8 @@ const scenarios = {
       if (each.originalStreamId === stream) seen.push(numberOf(each));
       position = each.originalPosition;
     };
-    const follow = (onLive) => connection.subscribeToAllFrom(position, false, note, onLive, anew, admin);
-    const anew = (old) => {
+    const follow = (onLive) => connection.subscribeToAllFrom(position, false, note, onLive, resubscribe, admin);
+    const resubscribe = (old) => {
       old.stop();
       follow();
     };
