@@ -1,7 +1,7 @@
 #include "config.h"
 
 #include "gateway/connection.h"
-#include "gateway/upstream/fastcgi.h"
+#include "lib/net/fastcgi.h"
 #include "protocol/relay.h"
 
 void

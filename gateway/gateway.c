@@ -3,8 +3,8 @@
 #include <sys/param.h>
 
 #include "gateway/gateway.h"
-#include "gateway/upstream/fastcgi.h"
 #include "lib/clock.h"
+#include "lib/net/fastcgi.h"
 
 /* A connection that holds more of all room gets none of its last half. */
 #define MODEST_SHARE 16 /* the 16th part */

@@ -8,11 +8,11 @@
 #include "gateway/http2/session.h"
 #include "gateway/http2/status_details.h"
 #include "gateway/http2/web_ui.h"
-#include "gateway/upstream/fastcgi.h"
 #include "lib/alloc.h"
 #include "lib/be.h"
 #include "lib/clock.h"
 #include "lib/log.h"
+#include "lib/net/fastcgi.h"
 #include "protocol/mux.h"
 
 #define MOST_REPEATS 5 /* of a request that workers close their ears to */

@@ -3,8 +3,8 @@
 #include <strings.h>
 
 #include "gateway/http2/request_headers.h"
-#include "gateway/upstream/fastcgi.h"
 #include "lib/array_size.h"
+#include "lib/net/fastcgi.h"
 
 #define LONGEST_NAME   256
 #define LENGTH_DIGITS  18

@@ -5,8 +5,8 @@
 #include "gateway/http2/call.h"
 #include "gateway/http2/session.h"
 #include "gateway/http2/web_ui.h"
-#include "gateway/upstream/fastcgi.h"
 #include "lib/array_size.h"
+#include "lib/net/fastcgi.h"
 
 #define VERSION_WORD "HTTP/1.0"
 

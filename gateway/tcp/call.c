@@ -5,9 +5,9 @@
 
 #include "gateway/tcp/call.h"
 #include "gateway/tcp/send.h"
-#include "gateway/upstream/fastcgi.h"
 #include "lib/alloc.h"
 #include "lib/clock.h"
+#include "lib/net/fastcgi.h"
 #include "protocol/relay.h"
 
 /* After so many workers in vain, it is the client's turn to try again. */

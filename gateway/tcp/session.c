@@ -5,8 +5,8 @@
 #include "gateway/tcp/send.h"
 #include "gateway/tcp/session.h"
 #include "gateway/transport.h"
-#include "gateway/upstream/fastcgi.h"
 #include "lib/alloc.h"
+#include "lib/net/fastcgi.h"
 #include "protocol/relay.h"
 
 /* Beyond these nothing is read: bytes of requests, and packages not taken. */

@@ -4,10 +4,10 @@
 #include <unistd.h>
 
 #include "gateway/connection.h"
-#include "gateway/upstream/fastcgi.h"
 #include "gateway/upstream/mux.h"
 #include "gateway/upstream/request.h"
 #include "lib/alloc.h"
+#include "lib/net/fastcgi.h"
 #include "protocol/mux.h"
 
 /* A request id.  It stays in use until the worker has ended the request. */
@@ -141,11 +141,11 @@ take_management(struct mux *m, int type)
 static void
 take_event(struct mux *m, enum fastcgi_event event, struct slice content)
 {
-	unsigned int id = fastcgi_id(&m->reader);
+	int id = m->reader.header.id;
 	struct slot *s = &m->slots[id <= MUX_MOST_CALLS ? id : 0];
 
 	if (event == FASTCGI_MANAGEMENT)
-		take_management(m, fastcgi_type(&m->reader));
+		take_management(m, m->reader.header.type);
 	else if (event == FASTCGI_BROKEN || !s->is_used)
 		break_off(m, WORKER_LOST);
 	else if (event != FASTCGI_OUTPUT)

@@ -7,10 +7,10 @@
 #include <unistd.h>
 
 #include "gateway/connection.h"
-#include "gateway/upstream/fastcgi.h"
 #include "gateway/upstream/mux.h"
 #include "gateway/upstream/worker_pool.h"
 #include "lib/alloc.h"
+#include "lib/net/fastcgi.h"
 #include "protocol/mux.h"
 
 #define AGAIN_MS    20   /* between attempts to reach a worker */

@@ -4,7 +4,7 @@
 #include <stdint.h>
 
 #include "gateway/http2/request_headers.h"
-#include "gateway/upstream/fastcgi.h"
+#include "lib/net/fastcgi.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t n);
 

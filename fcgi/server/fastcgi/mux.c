@@ -1,7 +1,6 @@
 #include "config.h"
 
 #include <errno.h>
-#include <fastcgi.h>
 #include <fcntl.h>
 #include <poll.h>
 #include <stddef.h>
@@ -70,10 +69,6 @@ struct muxes {
 	struct mux_calls inbox;
 	bool is_ringing, is_closing;
 };
-
-static const FCGI_Header hello = {.version = FCGI_VERSION_1, .type = MUX_HELLO},
-			 goodbye = {
-			     .version = FCGI_VERSION_1, .type = MUX_GOODBYE};
 
 /* An event that epoll tells once; it must be watched again after that. */
 static struct epoll_event
@@ -195,7 +190,7 @@ static void
 say_goodbye_if_done(struct mux *m)
 {
 	if (m->has_ended && m->ncalls == 0)
-		buf_add(&m->out, &goodbye, sizeof(goodbye));
+		fastcgi_add_management(&m->out, MUX_GOODBYE);
 }
 
 /*
@@ -335,6 +330,8 @@ muxes_free(struct muxes **allp)
 bool
 muxes_are_wanted(struct slice said)
 {
+	FCGI_Header hello = fastcgi_encode_header(MUX_HELLO, 0, 0);
+
 	return slice_eq(said, slice(&hello, sizeof(hello)));
 }
 
@@ -377,7 +374,7 @@ muxes_add(struct muxes *all, int fd)
 	if (begin_mux(all, m)) {
 		LIST_INSERT_HEAD(&all->list, m, link);
 		atomic_fetch_add(&all->n, 1);
-		buf_add(&m->out, &hello, sizeof(hello));
+		fastcgi_add_management(&m->out, MUX_HELLO);
 		write_out(m);
 	} else {
 		free_mux(m);

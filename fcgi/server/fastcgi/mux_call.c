@@ -1,6 +1,5 @@
 #include "config.h"
 
-#include <fastcgi.h>
 #include <stdlib.h>
 
 #include "fcgi/server/fastcgi/mux_call.h"
@@ -17,21 +16,15 @@ struct joined {
 static void
 join_records(struct joined *to, struct slice records, int type)
 {
-	FCGI_Header h;
-	size_t content;
+	struct fastcgi_header h;
+	struct slice content;
 
 	to->n = 0;
-	while (records.n > 0) {
-		memcpy(&h, records.p, sizeof(h));
-		content = (size_t)h.contentLengthB1 << 8 | h.contentLengthB0;
+	while (fastcgi_read_record(&records, &h, &content))
 		if (h.type == type) {
-			memcpy(
-			    to->bytes + to->n, records.p + sizeof(h), content);
-			to->n += content;
+			memcpy(to->bytes + to->n, content.p, content.n);
+			to->n += content.n;
 		}
-		records =
-		    slice_from(records, sizeof(h) + content + h.paddingLength);
-	}
 }
 
 /* False: they are malformed. */
@@ -99,16 +92,17 @@ mux_call_new(struct slice records)
 {
 	struct joined pairs, body;
 	struct mux_call *c;
-	FCGI_Header first;
+	struct fastcgi_header first;
+	struct slice begin;
 
-	memcpy(&first, records.p, sizeof(first));
-	if (records.n > MUX_REQUEST_BYTES || first.version != FCGI_VERSION_1 ||
-	    first.type != FCGI_BEGIN_REQUEST)
+	if (records.n > MUX_REQUEST_BYTES ||
+	    !fastcgi_read_record(&records, &first, &begin) ||
+	    first.version != FCGI_VERSION_1 || first.type != FCGI_BEGIN_REQUEST)
 		return NULL;
 	join_records(&pairs, records, FCGI_PARAMS);
 	join_records(&body, records, FCGI_STDIN);
 	if ((c = make_call(&pairs, &body)) != NULL)
-		c->id = first.requestIdB1 << 8 | first.requestIdB0;
+		c->id = first.id;
 	explicit_bzero(pairs.bytes, pairs.n);
 	explicit_bzero(body.bytes, body.n);
 	return c;

@@ -1,7 +1,6 @@
 #include "config.h"
 
 #include <errno.h>
-#include <fastcgi.h>
 #include <linux/sockios.h>
 #include <poll.h>
 #include <stdint.h>
@@ -13,9 +12,8 @@
 #include "fcgi/server/fastcgi/records.h"
 #include "lib/clock.h"
 
-#define LARGEST_CONTENT 65528 /* a multiple of 8, as FastCGI advises */
-#define AHEAD_MS        10000 /* for a web server to read what was sent ahead */
-#define HEARD_AT_ONCE   32768
+#define AHEAD_MS      10000 /* for a web server to read what was sent ahead */
+#define HEARD_AT_ONCE 32768
 
 /* The end of the stream, and of the request; all zero is its success. */
 struct end {
@@ -26,42 +24,26 @@ struct end {
 size_t
 records_request_size(struct slice s)
 {
-	FCGI_Header first, h;
-	size_t content, all = s.n;
+	struct slice content, rest = s;
+	struct fastcgi_header h;
+	int id = -1;
 
-	if (s.n >= sizeof(first))
-		memcpy(&first, s.p, sizeof(first));
-	while (s.n >= sizeof(h)) {
-		memcpy(&h, s.p, sizeof(h));
-		content = (size_t)h.contentLengthB1 << 8 | h.contentLengthB0;
-		if (h.requestIdB1 != first.requestIdB1 ||
-		    h.requestIdB0 != first.requestIdB0 ||
-		    s.n < sizeof(h) + content + h.paddingLength)
-			return 0;
-		s = slice_from(s, sizeof(h) + content + h.paddingLength);
-		if (h.type == FCGI_STDIN && content == 0)
-			return all - s.n;
+	while (fastcgi_read_record(&rest, &h, &content) &&
+	       (id < 0 || h.id == id)) {
+		if (h.type == FCGI_STDIN && content.n == 0)
+			return s.n - rest.n;
+		id = h.id;
 	}
 	return 0;
-}
-
-static FCGI_Header
-header_of(const FCGX_Request *r, unsigned char type, size_t content)
-{
-	return (FCGI_Header){.version = FCGI_VERSION_1,
-	    .type = type,
-	    .requestIdB1 = (unsigned char)(r->requestId >> 8),
-	    .requestIdB0 = (unsigned char)r->requestId,
-	    .contentLengthB1 = (unsigned char)(content >> 8),
-	    .contentLengthB0 = (unsigned char)content};
 }
 
 static struct end
 end_of(const FCGX_Request *r)
 {
-	return (struct end){.stream = header_of(r, FCGI_STDOUT, 0),
-	    .request.header =
-		header_of(r, FCGI_END_REQUEST, sizeof(FCGI_EndRequestBody)),
+	return (struct end){
+	    .stream = fastcgi_encode_header(FCGI_STDOUT, r->requestId, 0),
+	    .request.header = fastcgi_encode_header(
+		FCGI_END_REQUEST, r->requestId, sizeof(FCGI_EndRequestBody)),
 	    .request.body.appStatusB0 = (unsigned char)r->appStatus};
 }
 
@@ -158,12 +140,12 @@ records_send(const FCGX_Request *r, struct answer a, int ms)
 	bool is_last, sent;
 
 	do {
-		v[1] = take_iovec(&a.head, LARGEST_CONTENT);
-		v[2] = take_iovec(&a.body, LARGEST_CONTENT - v[1].iov_len);
+		v[1] = take_iovec(&a.head, FASTCGI_MAX_CONTENT);
+		v[2] = take_iovec(&a.body, FASTCGI_MAX_CONTENT - v[1].iov_len);
 		v[3] = take_iovec(
-		    &a.tail, LARGEST_CONTENT - v[1].iov_len - v[2].iov_len);
-		header = header_of(
-		    r, FCGI_STDOUT, v[1].iov_len + v[2].iov_len + v[3].iov_len);
+		    &a.tail, FASTCGI_MAX_CONTENT - v[1].iov_len - v[2].iov_len);
+		header = fastcgi_encode_header(FCGI_STDOUT, r->requestId,
+		    v[1].iov_len + v[2].iov_len + v[3].iov_len);
 		v[0] = iovec_of(&header, sizeof(header));
 		is_last = a.head.n + a.body.n + a.tail.n == 0;
 		v[4] = iovec_of(&end, is_last ? sizeof(end) : 0);
@@ -176,7 +158,8 @@ bool
 records_send_ahead(const FCGX_Request *r, struct slice head)
 {
 	struct way way = {r->ipcFd, AHEAD_MS};
-	FCGI_Header header = header_of(r, FCGI_STDOUT, head.n);
+	FCGI_Header header =
+	    fastcgi_encode_header(FCGI_STDOUT, r->requestId, head.n);
 	struct iovec v[] = {
 	    iovec_of(&header, sizeof(header)), iovec_of(head.p, head.n)};
 	int64_t end = clock_mono_ms() + AHEAD_MS;
@@ -193,15 +176,7 @@ records_send_ahead(const FCGX_Request *r, struct slice head)
 void
 records_add(struct buf *b, const FCGX_Request *r, struct slice piece)
 {
-	struct iovec content;
-	FCGI_Header header;
-
-	while (piece.n > 0) {
-		content = take_iovec(&piece, LARGEST_CONTENT);
-		header = header_of(r, FCGI_STDOUT, content.iov_len);
-		buf_add(b, &header, sizeof(header));
-		buf_add(b, content.iov_base, content.iov_len);
-	}
+	fastcgi_add_records(b, FCGI_STDOUT, r->requestId, piece);
 }
 
 void
@@ -244,15 +219,13 @@ records_add_sent_back(struct buf *b, int id)
 struct slice
 records_rest_of_current(struct slice records, size_t written)
 {
-	FCGI_Header h;
+	struct slice content, rest = records;
+	struct fastcgi_header h;
 	size_t end = 0;
 
-	while (end < written) {
-		memcpy(&h, records.p + end, sizeof(h));
-		end += sizeof(h) +
-		       ((size_t)h.contentLengthB1 << 8 | h.contentLengthB0);
-	}
-	return slice(records.p + written, end - written);
+	while (end < written && fastcgi_read_record(&rest, &h, &content))
+		end = records.n - rest.n;
+	return slice(records.p + written, MAX(end, written) - written);
 }
 
 bool
@@ -270,41 +243,19 @@ records_write(const FCGX_Request *r, struct slice s, size_t *n)
 	return true;
 }
 
-/* A header is whole.  False: it is not of a body. */
-static bool
-begin_record(struct records_body *b)
-{
-	FCGI_Header h;
-
-	memcpy(&h, b->header, sizeof(h));
-	b->nheader = 0;
-	b->content = (size_t)h.contentLengthB1 << 8 | h.contentLengthB0;
-	b->padding = h.paddingLength;
-	b->has_ended = b->content == 0;
-	b->is_aborted = h.type == FCGI_ABORT_REQUEST && b->has_ended;
-	return h.type == FCGI_STDIN || b->is_aborted;
-}
-
+/* False: a record is not part of a body. */
 static bool
 take_records(struct records_body *b, struct slice s, struct buf *to)
 {
-	size_t n;
+	const struct fastcgi_header *h = &b->reader.header;
+	struct slice content;
 
-	for (; s.n > 0; s = slice_from(s, n)) {
-		if (b->content > 0) {
-			n = MIN(b->content, s.n);
-			buf_add(to, s.p, n);
-			b->content -= n;
-		} else if (b->padding > 0) {
-			n = MIN(b->padding, s.n);
-			b->padding -= n;
-		} else {
-			n = MIN(sizeof(b->header) - b->nheader, s.n);
-			memcpy(b->header + b->nheader, s.p, n);
-			b->nheader += n;
-			if (b->nheader == sizeof(b->header) && !begin_record(b))
-				return false;
-		}
+	while (fastcgi_read_piece(&b->reader, &s, &content)) {
+		b->has_ended = h->length == 0;
+		b->is_aborted = h->type == FCGI_ABORT_REQUEST && b->has_ended;
+		if (h->type != FCGI_STDIN && !b->is_aborted)
+			return false;
+		buf_add_slice(to, content);
 	}
 	return true;
 }

@@ -13,6 +13,7 @@
 #include <stdbool.h>
 
 #include "fcgi/server/reply.h"
+#include "lib/net/fastcgi.h"
 
 /*
  * How many of the bytes that a web server has sent are its first request.  0:
@@ -62,9 +63,7 @@ bool records_write(const FCGX_Request *, struct slice, size_t *n);
 
 /* How far a body is that comes bit by bit.  All zero: nothing has come. */
 struct records_body {
-	unsigned char header[8];
-	size_t nheader;          /* bytes of the header that have come */
-	size_t content, padding; /* bytes of the record that are to come */
+	struct fastcgi_reader reader;
 	bool has_ended;
 	bool is_aborted; /* it has ended with FCGI_ABORT_REQUEST */
 };

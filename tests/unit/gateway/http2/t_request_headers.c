@@ -9,8 +9,8 @@
 #include <cmocka.h>
 
 #include "gateway/http2/request_headers.h"
-#include "gateway/upstream/fastcgi.h"
 #include "lib/array_size.h"
+#include "lib/net/fastcgi.h"
 
 static struct request r;
 

@@ -8,8 +8,8 @@
 
 #include <cmocka.h>
 
-#include "gateway/upstream/fastcgi.h"
 #include "lib/array_size.h"
+#include "lib/net/fastcgi.h"
 
 static void
 parameters_are_read_as_they_were_written(void **state)
@@ -105,6 +105,43 @@ what_is_no_fastcgi_is_broken(void **state)
 	buf_fini(&output);
 }
 
+static void
+long_content_is_split_into_records(void **state)
+{
+	static const char body[FASTCGI_MAX_CONTENT + 1];
+	static const size_t lengths[] = {FASTCGI_MAX_CONTENT, 1, 0};
+	struct slice rest, content;
+	struct fastcgi_header h;
+	struct buf b = {0};
+	size_t i;
+
+	(void)state;
+	fastcgi_add_content(&b, FASTCGI_STDIN, slice(body, sizeof(body)));
+	fastcgi_add_end(&b, FASTCGI_STDIN);
+	fastcgi_set_id(&b, 0, 300);
+	rest = buf_slice(&b);
+	for (i = 0; i < ARRAY_SIZE(lengths); i++) {
+		assert_true(fastcgi_read_record(&rest, &h, &content));
+		assert_true(h.type == FCGI_STDIN && h.id == 300);
+		assert_int_equal(content.n, lengths[i]);
+	}
+	assert_int_equal(rest.n, 0);
+	buf_fini(&b);
+}
+
+static void
+a_record_is_whole_only_with_its_padding(void **state)
+{
+	struct slice content, rest = slice("\1\6\0\1\0\3\5\0ans.pad.", 0);
+	struct fastcgi_header h;
+
+	(void)state;
+	for (; rest.n < 16; rest.n++)
+		assert_false(fastcgi_read_record(&rest, &h, &content));
+	assert_true(fastcgi_read_record(&rest, &h, &content));
+	assert_true(slice_is(content, "ans") && rest.n == 0);
+}
+
 int
 main(void)
 {
@@ -112,6 +149,8 @@ main(void)
 	    cmocka_unit_test(parameters_are_read_as_they_were_written),
 	    cmocka_unit_test(an_answer_is_read_in_pieces_of_any_size),
 	    cmocka_unit_test(what_is_no_fastcgi_is_broken),
+	    cmocka_unit_test(long_content_is_split_into_records),
+	    cmocka_unit_test(a_record_is_whole_only_with_its_padding),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -3,7 +3,7 @@
 #include <assert.h>
 #include <stdint.h>
 
-#include "gateway/upstream/fastcgi.h"
+#include "lib/net/fastcgi.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t n);
 
@@ -41,6 +41,22 @@ read_pairs(struct slice rest)
 	}
 }
 
+/* A whole record is also one piece. */
+static void
+read_records(struct slice rest)
+{
+	struct slice content, piece, pieces = rest;
+	struct fastcgi_reader r = {0};
+	struct fastcgi_header h;
+
+	while (fastcgi_read_record(&rest, &h, &content)) {
+		bool has_piece = fastcgi_read_piece(&r, &pieces, &piece);
+
+		assert(has_piece && slice_eq(piece, content));
+		assert(pieces.n == rest.n && r.header.id == h.id);
+	}
+}
+
 /* However it is cut, the same comes of it. */
 int
 LLVMFuzzerTestOneInput(const uint8_t *data, size_t n)
@@ -55,6 +71,7 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t n)
 	       read_all(&cut, all, (size_t)data[0] % 16 + 1));
 	assert(slice_eq(buf_slice(&whole), buf_slice(&cut)));
 	read_pairs(all);
+	read_records(all);
 	buf_fini(&whole);
 	buf_fini(&cut);
 	return 0;
