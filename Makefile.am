@@ -77,7 +77,7 @@ gateway_libgateway_a_SOURCES = $(gateway_files)
 sbin_PROGRAMS += gateway/rill-gateway
 gateway_rill_gateway_SOURCES = gateway/main.c
 gateway_rill_gateway_LDADD = gateway/libgateway.a $(base_libs) protocol/libprotocol.a \
-	$(HTTP_PARSER_LIBS) $(NGHTTP2_LIBS) $(OPENSSL_LIBS) $(PROTOBUF_LIBS) $(UV_LIBS)
+	$(NGHTTP2_LIBS) $(OPENSSL_LIBS) $(PROTOBUF_LIBS) $(UV_LIBS)
 
 dist_man_MANS += gateway/rill-gateway.8
 

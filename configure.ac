@@ -84,11 +84,6 @@ AC_CHECK_HEADER([fcgiapp.h], [],
     [RILL_NEED([fcgiapp.h of libfcgi], [libfcgi-dev])])
 AC_CHECK_LIB([fcgi], [FCGX_Accept_r], [AC_SUBST([FCGI_LIBS], [-lfcgi])],
     [RILL_NEED([the library libfcgi], [libfcgi-dev])])
-AC_CHECK_HEADER([http_parser.h], [],
-    [RILL_NEED([http_parser.h of http-parser], [libhttp-parser-dev])])
-AC_CHECK_LIB([http_parser], [http_parser_execute],
-    [AC_SUBST([HTTP_PARSER_LIBS], [-lhttp_parser])],
-    [RILL_NEED([the library http-parser], [libhttp-parser-dev])])
 AC_CHECK_LIB([crypt], [crypt_r], [AC_SUBST([CRYPT_LIBS], [-lcrypt])],
     [RILL_NEED([the library libcrypt], [libcrypt-dev])])
 

@@ -1,6 +1,11 @@
 #include "config.h"
 
+#include <sys/param.h>
+
 #include "gateway/upstream/cgi_response.h"
+#include "lib/hex.h"
+
+#define MAX_SIZE_LINE (80 * 1024) /* of a chunk, with its extension */
 
 #define BAD_CHUNK "A chunk of the response is malformed, or cannot be kept."
 #define NO_MEMORY "There is not enough memory for the response."
@@ -66,89 +71,63 @@ heed_field(struct cgi_response *r, struct cgi_field f)
 		r->has_length = true;
 }
 
-/* What the callbacks of http-parser need during one read. */
-struct decoding {
-	struct cgi_response *response;
-	struct slice input;
-	cgi_body_f *take;
-	void *owner;
-};
-
-/*
- * Debian's http-parser skips the two bytes after a chunk unseen, so a chunk
- * that is longer than its size says could pass.  False: next lacks the CRLF.
- */
 static bool
-match_crlf(struct cgi_response *r, struct slice next)
+read_chunk_size(struct cgi_response *r, char c)
 {
-	for (; r->crlf.n > 0 && next.n > 0; next = slice_from(next, 1)) {
-		if (next.p[0] != r->crlf.p[0])
-			return false;
-		r->crlf = slice_from(r->crlf, 1);
+	int digit = hex_value(c);
+
+	if (digit < 0) {
+		r->chunk_state = c == '\r' ? CGI_SIZE_LF : CGI_EXTENSION;
+		return r->size_line > 1 && (c == '\r' || c == ';' || c == ' ');
 	}
+	if (r->chunk_left >= UINT64_MAX / 16)
+		return false;
+	r->chunk_left = r->chunk_left * 16 + (uint64_t)digit;
 	return true;
 }
 
-static int
-on_chunk_data(http_parser *parser, const char *p, size_t n)
+/* Read a byte before or after a chunk's data.  False: it is malformed. */
+static bool
+read_framing(struct cgi_response *r, char c)
 {
-	struct decoding *d = parser->data;
-	struct slice next = slice_from(d->input, (size_t)(p + n - d->input.p));
-
-	if (parser->content_length == 0)
-		d->response->crlf = slice("\r\n", 2);
-	return !d->take(d->owner, slice(p, n)) ||
-	       !match_crlf(d->response, next);
-}
-
-/* Trailers go to read_line(), so that they have the rules of headers. */
-static int
-on_chunk_header(http_parser *parser)
-{
-	if (parser->content_length == 0)
-		http_parser_pause(parser, 1);
-	return 0;
-}
-
-static const http_parser_settings chunk_settings = {
-    .on_body = on_chunk_data, .on_chunk_header = on_chunk_header};
-
-/*
- * http-parser decodes chunks only after an HTTP head, and a CGI response has
- * none.  So each response copies a parser that has read a constant one.
- */
-static http_parser
-chunk_parser(void)
-{
-	static const char head[] =
-	    "HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n";
-	static http_parser parser;
-
-	if (parser.status_code == 0) {
-		http_parser_init(&parser, HTTP_RESPONSE);
-		http_parser_execute(
-		    &parser, &chunk_settings, head, strlen(head));
+	if (r->chunk_state < CGI_DATA && ++r->size_line > MAX_SIZE_LINE)
+		return false;
+	switch (r->chunk_state) {
+	case CGI_SIZE:
+		return read_chunk_size(r, c);
+	case CGI_EXTENSION:
+		if (c == '\r')
+			r->chunk_state = CGI_SIZE_LF;
+		return true;
+	case CGI_SIZE_LF:
+		r->chunk_state = CGI_DATA;
+		if (r->chunk_left == 0)
+			r->part = CGI_TRAILERS;
+		break;
+	case CGI_DATA:
+		r->chunk_state = CGI_DATA_LF;
+		return c == '\r';
+	case CGI_DATA_LF:
+		r->chunk_state = CGI_SIZE;
+		r->size_line = 0;
+		break;
 	}
-	return parser;
+	return c == '\n';
 }
 
 static const char *
 read_chunks(
     struct cgi_response *r, struct slice *rest, cgi_body_f *take, void *owner)
 {
-	struct decoding d = {r, *rest, take, owner};
+	struct slice s = slice(rest->p, (size_t)MIN(rest->n, r->chunk_left));
 
-	if (!match_crlf(r, *rest))
-		return BAD_CHUNK;
-	r->chunks.data = &d;
-	*rest = slice_from(*rest,
-	    http_parser_execute(&r->chunks, &chunk_settings, rest->p, rest->n));
-	r->chunks.data = NULL;
-	if (r->chunks.http_errno == HPE_PAUSED)
-		r->part = CGI_TRAILERS;
-	else if (r->chunks.http_errno != HPE_OK)
-		return BAD_CHUNK;
-	return NULL;
+	if (r->chunk_state != CGI_DATA || s.n == 0) {
+		*rest = slice_from(*rest, 1);
+		return read_framing(r, s.p[0]) ? NULL : BAD_CHUNK;
+	}
+	*rest = slice_from(*rest, s.n);
+	r->chunk_left -= s.n;
+	return take(owner, s) ? NULL : BAD_CHUNK;
 }
 
 static const char *
@@ -161,7 +140,6 @@ end_lines(struct cgi_response *r)
 	if (r->status == 0)
 		return "The response has an invalid status.";
 	r->part = r->is_chunked ? CGI_CHUNKS : CGI_BODY;
-	r->chunks = chunk_parser();
 	r->line = r->nlines = 0;
 	return NULL;
 }

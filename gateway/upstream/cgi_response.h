@@ -2,13 +2,12 @@
  * cgi_response - an incremental parser of a worker's response.
  *
  * A response is header lines, an empty line and a body.  After the header
- * "Transfer-Encoding: chunked", http-parser decodes the body, and trailers
+ * "Transfer-Encoding: chunked", the body comes in chunks, and trailers
  * follow it.  Headers and trailers are bounded, and valid in HTTP/2.
  */
 #ifndef GATEWAY_UPSTREAM_CGI_RESPONSE_H
 #define GATEWAY_UPSTREAM_CGI_RESPONSE_H
 
-#include <http_parser.h>
 #include <stdbool.h>
 
 #include "lib/buf.h"
@@ -19,6 +18,15 @@
 
 enum cgi_part { CGI_HEAD, CGI_BODY, CGI_CHUNKS, CGI_TRAILERS, CGI_DONE };
 
+/* A chunk is: size [extension] CR LF data CR LF. */
+enum cgi_chunk_state {
+	CGI_SIZE,
+	CGI_EXTENSION,
+	CGI_SIZE_LF,
+	CGI_DATA,
+	CGI_DATA_LF
+};
+
 /* A new one is {0}. */
 struct cgi_response {
 	enum cgi_part part;        /* that is read next */
@@ -28,8 +36,9 @@ struct cgi_response {
 	int status; /* 200 if the head has no Status */
 	bool is_chunked;
 	bool has_length; /* the head has a Content-Length */
-	http_parser chunks;
-	struct slice crlf; /* what is still due of the CRLF after a chunk */
+	enum cgi_chunk_state chunk_state;
+	uint64_t chunk_left; /* bytes of data that are to come */
+	size_t size_line;    /* bytes read of the line with the chunk's size */
 };
 
 void cgi_response_fini(struct cgi_response *);

@@ -42,7 +42,6 @@ def sees(header):
 
 @pytest.mark.parametrize("header,folder", [("db.h", "store/bdb/"),
                                            ("fcgiapp.h", "fcgi/"),
-                                           ("http_parser.h", "gateway/"),
                                            ("nghttp2/nghttp2.h", "gateway/"),
                                            ("openssl/ssl.h", ("cluster-agent/", "gateway/",
                                                               "lib/tls/", "rillctl/")),

@@ -92,6 +92,11 @@ what_is_no_answer_is_broken(void **state)
 	    ": no name\r\n\r\n", "A b: 1\r\n\r\n", "A: \x01\r\n\r\n",
 	    "A: 1\r2\r\n\r\n", ":status: 200\r\n\r\n", "Status: x\r\n\r\n",
 	    "Status: 2000\r\n\r\n", "Status: 101 Switching\r\n\r\n",
+	    "Transfer-Encoding: chunked\r\n\r\n;x\r\n",
+	    "Transfer-Encoding: chunked\r\n\r\n1\na",
+	    "Transfer-Encoding: chunked\r\n\r\n1\rxa",
+	    "Transfer-Encoding: chunked\r\n\r\n1\x80\r\n",
+	    "Transfer-Encoding: chunked\r\n\r\n1\r\na\r\n\r\n",
 	    "Transfer-Encoding: chunked\r\n\r\nx\r\n",
 	    "Transfer-Encoding: chunked\r\n\r\n\r\n",
 	    "Transfer-Encoding: chunked\r\n\r\n1\r\nab\r\n",
@@ -170,6 +175,19 @@ trailers_are_bounded(void **state)
 	buf_fini(&made);
 }
 
+static void
+chunk_extensions_are_bounded(void **state)
+{
+	struct buf line = {0}, made = {0};
+
+	(void)state;
+	buf_printf(&line, "Transfer-Encoding: chunked\r\n\r\n1;%90000s", "");
+	assert_string_equal(
+	    read_in_pieces(&made, buf_slice(&line), 1000), "broken");
+	buf_fini(&line);
+	buf_fini(&made);
+}
+
 static bool
 refuse_piece(void *count, struct slice piece)
 {
@@ -201,6 +219,7 @@ main(void)
 	    cmocka_unit_test(an_answer_that_is_cut_off_may_not_end),
 	    cmocka_unit_test(headers_are_bounded),
 	    cmocka_unit_test(trailers_are_bounded),
+	    cmocka_unit_test(chunk_extensions_are_bounded),
 	    cmocka_unit_test(a_refused_chunk_is_the_last),
 	};
 
