@@ -7,6 +7,7 @@
 #include "gateway/http1_proxy.h"
 #include "gateway/transport.h"
 #include "lib/alloc.h"
+#include "lib/net/unix_socket.h"
 
 /*
  * So many checks find nothing new if the web server has nothing to add: more
@@ -208,9 +209,9 @@ http1_proxy_begin(struct gateway *g, uv_tcp_t *tcp,
 	struct http1_proxy *p;
 	int fd;
 
-	errno = 0;
-	fd = worker_pool_connect(g->options->http_socket);
-	if (fd < 0 && (errno == EAGAIN || errno == EMFILE))
+	fd = unix_socket_connect(
+	    NULL, g->options->http_socket, UNIX_SOCKET_NONBLOCKING);
+	if (fd == -EAGAIN || fd == -EMFILE)
 		return false;
 	p = xcalloc(1, sizeof(*p));
 	p->gateway = g;

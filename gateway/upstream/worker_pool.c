@@ -3,7 +3,6 @@
 #include <errno.h>
 #include <stdlib.h>
 #include <sys/socket.h>
-#include <sys/un.h>
 #include <unistd.h>
 
 #include "gateway/connection.h"
@@ -11,6 +10,7 @@
 #include "gateway/upstream/worker_pool.h"
 #include "lib/alloc.h"
 #include "lib/net/fastcgi.h"
+#include "lib/net/unix_socket.h"
 #include "protocol/mux.h"
 
 #define AGAIN_MS    20   /* between attempts to reach a worker */
@@ -159,7 +159,8 @@ accept_offer(struct worker *worker, struct output_queue *outputs)
 	if (worker->mux != NULL || now < worker->offer_ms)
 		return;
 	worker->offer_ms = now + OFFER_MS;
-	if ((fd = worker_pool_connect(worker->path)) >= 0)
+	if ((fd = unix_socket_connect(
+		 NULL, worker->path, UNIX_SOCKET_NONBLOCKING)) >= 0)
 		mux_open(&worker->mux, outputs, fd);
 }
 
@@ -260,31 +261,15 @@ on_deaf(void *owner)
 static const struct output_events output_events = {
     .written = on_written, .broken = on_deaf};
 
-int
-worker_pool_connect(const char *path)
-{
-	struct sockaddr_un a = {.sun_family = AF_UNIX};
-	int fd;
-
-	if (strlen(path) >= sizeof(a.sun_path))
-		return -1;
-	memcpy(a.sun_path, path, strlen(path));
-	fd = socket(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
-	if (fd >= 0 && connect(fd, (struct sockaddr *)&a, sizeof(a)) != 0) {
-		close(fd);
-		fd = -1;
-	}
-	return fd;
-}
-
 static struct channel *
 open_channel(struct worker_pool *w, struct worker *worker)
 {
-	int fd = worker_pool_connect(worker->path);
+	int fd =
+	    unix_socket_connect(NULL, worker->path, UNIX_SOCKET_NONBLOCKING);
 	struct channel *c;
 	size_t i;
 
-	w->lacks_files = fd < 0 && (errno == EMFILE || errno == ENFILE);
+	w->lacks_files = fd == -EMFILE || fd == -ENFILE;
 	for (i = 0; w->lacks_files && i < w->n; i++)
 		close_idle(&w->all[i], 0);
 	if (fd < 0)

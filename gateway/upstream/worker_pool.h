@@ -52,12 +52,6 @@ void worker_pool_check(struct worker_pool *, int64_t now);
  */
 void worker_pool_close(struct worker_pool *);
 
-/*
- * Connect to a Unix socket; -1: nobody listens, or there is no room, with errno
- * EAGAIN or EMFILE.  That does not wait.
- */
-int worker_pool_connect(const char *path);
-
 /* When it has ended again. */
 void worker_pool_fini(struct worker_pool *);
 

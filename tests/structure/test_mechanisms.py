@@ -1,0 +1,25 @@
+"""One mechanism for one job: what marks each job appears in one place."""
+
+import re
+
+import pytest
+
+import source
+
+DATA_FOLDER = "lib/files/data_folder.h"
+FILE_NAMES = re.findall(r'#define \w+ +("\w+\.\w*")', source.text(DATA_FOLDER))
+
+OWNERS = {
+    "fcgi/worker/route.c": r"\br->as_kurrentdb =|as_kurrentdb = true[,}]|a->as_kurrentdb = true",
+    "lib/array_size.h": r"sizeof\((\w+)\) / sizeof\((\*\1|\(?\1\)?\[0\])\)",
+    "lib/net/fastcgi.c": r"contentLengthB[01]",
+    "lib/net/unix_socket.c": r"\bsocket\(\s*AF_UNIX",
+    "lib/prometheus.c": r"# HELP ",
+    DATA_FOLDER: "|".join(map(re.escape, FILE_NAMES)),
+}
+
+
+@pytest.mark.parametrize("owner", OWNERS)
+def test_only_its_owner_does_a_job(owner: str) -> None:
+    assert [str(path) for path in source.files(".c", ".h", folders=source.PROGRAM_FOLDERS)
+            if re.search(OWNERS[owner], source.text(path))] == [owner]
